@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A member: the state machines of Serf and SWIM between real sockets and a real clock.
+// Connects the Serf and SWIM state machines to real sockets and a real clock.
 
 import { lookup } from 'node:dns/promises';
 import {
@@ -28,22 +28,23 @@ import { GossipSockets } from './transport/sockets.ts';
 const hour = 3_600_000;
 /** Timeout in milliseconds for a gossip broadcast to be sent often enough. After it, the caller stops waiting. */
 const broadcastTimeoutMs = 5000;
-/** After the last word: others pass it on while this member still answers. */
+/** How long a leaving member keeps responding while its leave message propagates, in milliseconds. */
 const leavePropagateMs = 1000;
 
+/** The identity, addresses and timing of this agent's gossip member. */
 export interface GossipOptions {
   readonly name: string;
-  /** IP address; port 0: any that is free */
+  /** The IP address to listen on. Port 0 picks a free one. */
   readonly bind: Address;
-  /** what others are told: a name is looked up; port 0: as bound */
+  /** The address that other members use. A host name is resolved, and port 0 means the bound port. */
   readonly advertise: Address;
   readonly tags: Tags;
   readonly timing?: SwimTiming;
-  /** in front of each packet; all members must have the same; left out: none, as Nomad's servers */
+  /** A prefix for every packet, which all members must share. Default: none, like Nomad's servers. */
   readonly label?: string;
-  /** how long a failed member is remembered and tried again */
+  /** How long a failed member is kept in the list and retried. */
   readonly keepFailedMs?: number;
-  /** … and one that left */
+  /** How long a member that left is kept in the list. */
   readonly keepLeftMs?: number;
 }
 
@@ -53,9 +54,9 @@ export interface GossipDependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly keyring: KeyringStore;
-  /** Why a member is not wanted here, in words for its log; undefined: it is. */
+  /** Returns why a member must be rejected, or undefined to admit it. */
   readonly refuses?: (name: string, tags: Tags) => string | undefined;
-  /** It has not said yet where it belongs, and goes again when it does not fit. Left out: who is in stays. */
+  /** Whether a member is provisional: its tags are incomplete, and it is removed if it later fails admission. */
   readonly onTrial?: (tags: Tags) => boolean;
 }
 
@@ -64,6 +65,7 @@ interface Running {
   readonly exchanger: Exchanger;
 }
 
+/** This agent's member of a gossip pool, compatible with Serf and memberlist. */
 export class Gossip implements Membership, Startable {
   readonly keys: KeyManager;
   readonly #options: GossipOptions;
@@ -114,7 +116,7 @@ export class Gossip implements Membership, Startable {
     });
   }
 
-  /** Listens. There are no others before `join`, or before others join. */
+  /** Starts listening. The pool has only this member until it joins others or they join it. */
   async start(): Promise<void> {
     const { bind, advertise, name, tags } = this.#options;
     const { clock, random, log } = this.#deps;
@@ -152,10 +154,10 @@ export class Gossip implements Membership, Startable {
       onFault: (error) => this.#reject(error),
     });
     this.#running = { serf, exchanger };
-    log.info('gossip listens', { address: `${address.host}:${address.port}` });
+    log.info('gossip listening', { address: `${address.host}:${address.port}` });
   }
 
-  /** Without `leave` before, the others find out that this member failed. */
+  /** Stops gossiping. Unless `leave` was called first, other members see this one as failed. */
   async stop(): Promise<void> {
     this.#running = undefined;
     this.#timer?.cancel();
@@ -169,7 +171,7 @@ export class Gossip implements Membership, Startable {
 
   self(): Member {
     const member = this.#serf.members().find(({ name }) => name === this.#options.name);
-    if (!member) throw new AppError('internal', 'this member does not know itself');
+    if (!member) throw new AppError('internal', 'the local member is missing from the member list');
     return member;
   }
 
@@ -230,10 +232,10 @@ export class Gossip implements Membership, Startable {
   }
 
   get #started(): Running {
-    if (!this.#running) throw new AppError('unavailable', 'gossip does not run');
+    if (!this.#running) throw new AppError('unavailable', 'gossip is not running');
     return this.#running;
   }
-  /** With its time up to date: it may have slept for long. */
+  /** The Serf state machine, with its time advanced to now. */
   get #serf(): Serf {
     const { serf } = this.#started;
     serf.advance(this.#deps.clock.monotonicMs());
@@ -255,7 +257,7 @@ export class Gossip implements Membership, Startable {
     throw failure;
   }
 
-  /** Resolves when the words were sent often enough, or when that takes too long. */
+  /** Queues a broadcast and resolves when it has been sent often enough, or after a timeout. */
   #told(words: (onTold: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#deps.clock.after(broadcastTimeoutMs, resolve, { unref: true });
@@ -283,7 +285,7 @@ export class Gossip implements Membership, Startable {
     this.#pump();
   }
 
-  /** Does what the state machine wants done, and wakes it when it is time. */
+  /** Performs the state machine's pending I/O and schedules its next timer. */
   #pump(): void {
     const running = this.#running;
     if (!running) return;

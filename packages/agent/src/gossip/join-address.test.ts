@@ -16,7 +16,7 @@ test('addresses to join are read as people write them', () => {
   assert.equal(read('[fe80::1]:5'), 'fe80::1 5');
   assert.equal(read('name.global/10.0.0.1:7'), '10.0.0.1 7');
   for (const wrong of ['', ':5', 'a:b', 'a:70000', 'a:0', 'provider=aws tag_key=x'])
-    assert.throws(() => parseJoinAddress(wrong, 4648), /is no address|clouds/, wrong);
+    assert.throws(() => parseJoinAddress(wrong, 4648), /is not an address|cloud auto-join/, wrong);
 });
 
 test('each IP address has one text', () => {

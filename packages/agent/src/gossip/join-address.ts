@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Addresses to join, as people write them: `host`, `host:port`, `[::1]:port`, and Serf's `name/host:port`.
+// Parses join addresses: `host`, `host:port`, `[::1]:port`, and Serf's `name/host:port`.
 
 import { isIPv6 } from 'node:net';
 import { AppError } from '#base';
@@ -11,7 +11,7 @@ export function parseJoinAddress(text: string, defaultPort: number): Address {
   if (/\bprovider=/.test(text)) {
     throw new AppError(
       'invalid',
-      `${JSON.stringify(text)}: clouds are not asked for addresses; write them down`,
+      `${JSON.stringify(text)}: cloud auto-join is not supported; list the addresses instead`,
     );
   }
   if (isIPv6(written)) return { host: written, port: defaultPort };
@@ -19,7 +19,7 @@ export function parseJoinAddress(text: string, defaultPort: number): Address {
   const host = match?.[1] ?? match?.[2] ?? '';
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
   if (host === '' || port < 1 || port > 65_535) {
-    throw new AppError('invalid', `${JSON.stringify(text)} is no address: write host or host:port`);
+    throw new AppError('invalid', `${JSON.stringify(text)} is not an address: use host or host:port`);
   }
   return { host, port };
 }

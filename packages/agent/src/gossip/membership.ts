@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the rest of the agent sees of gossip. A fake in a test implements the same.
+// The interface that the rest of the agent uses for gossip.
 
 /**
  * A gossip member's status, as Serf sees it.
@@ -11,6 +11,7 @@
  */
 export type MemberStatus = 'none' | 'alive' | 'leaving' | 'left' | 'failed';
 
+/** A member of the gossip pool. */
 export interface Member {
   /** unique in the pool; servers are called `<name>.<region>` */
   readonly name: string;
@@ -21,10 +22,11 @@ export interface Member {
   readonly status: MemberStatus;
   /** versions of memberlist's protocol that it speaks */
   readonly protocol: VersionRange;
-  /** … and of Serf's */
+  /** The versions of Serf's protocol that it supports. */
   readonly delegate: VersionRange;
 }
 
+/** The protocol versions that a member supports, and the one that it uses. */
 export interface VersionRange {
   readonly min: number;
   readonly max: number;
@@ -37,26 +39,28 @@ export interface MemberChange {
   readonly member: Member;
 }
 
+/** The outcome of joining a gossip pool through a list of addresses. */
 export interface JoinResult {
-  /** addresses that answered */
+  /** The number of addresses that responded. */
   readonly joined: number;
-  /** one text for each of the others */
+  /** An error message for each address that failed. */
   readonly failures: readonly string[];
 }
 
+/** Lists, watches and changes the membership of a gossip pool. */
 export interface Membership {
-  /** All that are known, this one too; also those that failed or left lately. Ordered by name. */
+  /** All known members by name, including this one and those that recently failed or left. */
   members(): readonly Member[];
   /** This agent's own entry. */
   self(): Member;
-  /** Calls after each change; returns the function that ends it. */
+  /** Subscribes to membership changes. Returns a function that unsubscribes. */
   onChange(listener: (change: MemberChange) => void): () => void;
   /**
    * Exchanges members with each address (`host`, `host:port`).
    * @throws AppError with the reason of each when none answers
    */
   join(addresses: readonly string[]): Promise<JoinResult>;
-  /** Says goodbye, so that others show this member as left, not as failed. */
+  /** Leaves gracefully, so that other members show this one as left instead of failed. */
   leave(): Promise<void>;
   /** A failed member counts as left from now on; with `prune` it is forgotten at once. @throws AppError `not-found` */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;

@@ -9,6 +9,7 @@ import type { Plan } from '#model';
 type ByNode = Plan['nodeUpdate'];
 type NodeChanges = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
 
+/** The changes of a plan that can be committed, and the nodes that were rejected. */
 export interface AcceptedPart extends NodeChanges {
   readonly rejectedNodes: readonly string[];
 }
@@ -24,8 +25,8 @@ export function acceptedPart(
     if (!fits(plan, nodeId)) rejected.add(nodeId);
   if (rejected.size === 0) return { nodeUpdate, nodeAllocation, nodePreemptions, rejectedNodes: [] };
   const stops = new Stops(nodeUpdate);
-  // What stays because its replacement was refused may have been to make room on its own node. A set is also walked
-  // over what is added on the way.
+  // An allocation that keeps running because its replacement was rejected may have been meant to free capacity on its
+  // own node. The loop also visits nodes that are added to the set meanwhile.
   for (const nodeId of rejected) {
     const replaced = (nodeAllocation.get(nodeId) ?? []).map((alloc) => alloc.PreviousAllocation);
     for (const other of stops.takeBack(replaced))

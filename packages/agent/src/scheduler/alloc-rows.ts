@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The rows that a plan is made of: new allocations and changed copies of old ones.
+// Builds the allocations in a plan: new ones, and changed copies of existing ones.
 
 import {
   type AllocatedResources,
@@ -30,6 +30,7 @@ export const newCanary: AllocDeploymentStatus = {
   ModifyIndex: 0,
 };
 
+/** The values from which the scheduler creates an allocation. */
 export interface NewAllocation {
   readonly id: string;
   readonly evalId: string;
@@ -46,6 +47,7 @@ export interface NewAllocation {
   readonly rescheduleTracker?: RescheduleTracker | null | undefined;
 }
 
+/** Creates a pending allocation with the desired status `run`. */
 export function newAllocation(from: NewAllocation): Allocation {
   return {
     ID: from.id,
@@ -89,12 +91,13 @@ export function newAllocation(from: NewAllocation): Allocation {
 
 export interface StopOptions {
   readonly description: string;
-  /** what the server decides about the client's side: lost or unknown */
+  /** A client status that the server sets: `lost` or `unknown`. */
   readonly clientStatus?: string | undefined;
   readonly followupEvalId?: string | undefined;
   readonly nowNs: number;
 }
 
+/** Returns a copy of an allocation with the desired status `stop`. */
 export function stoppedAllocation(alloc: Allocation, options: StopOptions): Allocation {
   const stopped: Allocation = {
     ...alloc,

@@ -5,6 +5,7 @@ import type { Allocation, AllocMetric, Evaluation, Job, TaskGroup } from '@serai
 import type { Plan } from '#model';
 import type { Breather, SchedulerDeps, StateView } from './contract.ts';
 
+/** The evaluation and state snapshot that one scheduling attempt works on. */
 export interface AttemptInput {
   readonly evaluation: Evaluation;
   readonly state: StateView;
@@ -29,6 +30,7 @@ export const groupsPerBreath = 100;
 /** A scheduling attempt as a generator that yields whenever it can be paused. */
 export type AttemptRun = Generator<Breather, Attempt, unknown>;
 
+/** The result of one scheduling attempt: its plan, and what could not be placed. */
 export interface Attempt {
   readonly job: Job | undefined;
   readonly plan: Plan;
@@ -38,10 +40,10 @@ export interface Attempt {
   readonly queued: ReadonlyMap<string, number>;
   readonly classes: Readonly<Record<string, boolean>> | null;
   readonly escaped: boolean;
-  /** quota for which something was refused; '': none */
+  /** The name of the quota that blocked a placement, or ''. */
   readonly quotaReached: string;
   readonly deploymentId: string | undefined;
-  /** system: nodes without room, each waits on its own */
+  /** System jobs: nodes without capacity, each of which gets its own blocked evaluation. */
   readonly blockedNodes: readonly string[];
   /** system: more updates wait for the next step, after this many nanoseconds */
   readonly staggerNs: number | undefined;

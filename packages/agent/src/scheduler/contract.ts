@@ -27,8 +27,8 @@ export interface StateView {
   allocsByNode(nodeId: string): readonly Allocation[];
   alloc?(id: string): Allocation | undefined;
   /**
-   * What they take together, without a walk through them. `version` is the same object as long as none of them changes.
-   * Optional: without it they are walked through.
+   * The total usage of a node's allocations. `version` stays the same object while none of them changes. Without this
+   * method, the scheduler sums them itself.
    */
   nodeAllocs?(nodeId: string): { readonly use: NodeUsage; readonly version: object };
   allocsByJob(namespace: string, jobId: string): readonly Allocation[];
@@ -36,16 +36,16 @@ export interface StateView {
   jobVersion(namespace: string, id: string, version: number): Job | undefined;
   latestDeployment(namespace: string, jobId: string): Deployment | undefined;
   nodePool(name: string): NodePool | undefined;
-  /** The quota that a namespace is under, and what its namespaces take now. Optional: without it there are none. */
+  /** A namespace's quota and its current usage. Without this method there are no quotas. */
   quotaOf?(namespace: string): QuotaState | undefined;
-  /** Volumes that were made on request, and the groups that keep to them. Optional: without them there are none. */
+  /** Dynamic host volumes and sticky claims. Without these methods there are none. */
   hostVolume?(id: string): HostVolume | undefined;
   hostVolumesNamed?(name: string): readonly HostVolume[];
   volumeClaims?(namespace: string, jobId: string): readonly TaskGroupHostVolumeClaim[];
-  /** Volumes of plugins, and who has them. Optional: without them there are none. */
+  /** CSI volumes and their claims. Without these methods there are none. */
   csiVolume?(namespace: string, id: string): CsiVolumeRow | undefined;
   csiClaims?(namespace: string, volumeId: string): readonly CsiClaimRow[];
-  /** a controller of the plugin answers somewhere */
+  /** Whether any node runs a healthy controller of the plugin. */
   hasCsiController?(pluginId: string): boolean;
   schedulerConfig(): SchedulerConfiguration;
   /**
@@ -55,6 +55,7 @@ export interface StateView {
   changedNodesSince?(index: number): Iterable<string> | undefined;
 }
 
+/** A quota specification with its current usage. */
 export interface QuotaState {
   readonly spec: QuotaSpec;
   readonly use: QuotaUsage;

@@ -4,6 +4,7 @@
 import { type AllocMetric, Evaluation, type Job, make } from '@serai/api';
 import { isoOfNs } from './alloc-rows.ts';
 
+/** The statuses of an evaluation. */
 export const evalStatus = {
   blocked: 'blocked',
   pending: 'pending',
@@ -12,6 +13,7 @@ export const evalStatus = {
   canceled: 'canceled',
 } as const;
 
+/** The `TriggeredBy` values of evaluations that the scheduler creates. */
 export const trigger = {
   queuedAllocs: 'queued-allocs',
   maxPlans: 'max-plan-attempts',

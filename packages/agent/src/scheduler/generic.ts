@@ -24,6 +24,7 @@ import { nextRescheduleTracker } from './reconcile/reschedule.ts';
 import type { Placement, Reconciled } from './reconcile/result.ts';
 import { taintedNodes } from './reconcile/taint.ts';
 
+/** Runs one scheduling attempt for a service or batch job. */
 export function attemptGeneric(input: AttemptInput): AttemptRun {
   return new GenericAttempt(input).run();
 }
@@ -215,12 +216,12 @@ class GenericAttempt {
   }
 }
 
-/** Where it failed, now and before. */
+/** Returns the nodes on which the allocation and its predecessors failed. */
 function avoidedNodes(previous: Allocation): string[] {
   return [previous.NodeID, ...(previous.RescheduleTracker?.Events ?? []).map((event) => event.PrevNodeID)];
 }
 
-/** Of this very version, also when it has ended: who registers the same job again asks how that went. */
+/** Returns the deployment of this exact job version, even if it has finished, so that a resubmission can report it. */
 function ownDeployment(latest: Deployment | undefined, job: Job | undefined): Deployment | undefined {
   const isOwn =
     latest &&
@@ -231,7 +232,7 @@ function ownDeployment(latest: Deployment | undefined, job: Job | undefined): De
   return isOwn ? latest : undefined;
 }
 
-/** What may move to another node is better off where it is. */
+/** Whether the group's ephemeral disk is sticky or migrates, in which case the previous node is preferred. */
 function keepsFiles({ EphemeralDisk: disk }: TaskGroup): boolean {
   return disk !== null && (disk.Sticky || disk.Migrate);
 }

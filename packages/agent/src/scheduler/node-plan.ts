@@ -16,6 +16,7 @@ import type { StateView } from './contract.ts';
 import { isReadyNode } from './fleet/fleet.ts';
 import { forEachPort, hostAddresses, portUseOf } from './fleet/port-use.ts';
 
+/** Whether a plan fits on a node, and if not, why. */
 export type NodePlanVerdict =
   | { readonly fits: true; readonly reason: '' }
   | { readonly fits: false; readonly reason: string };

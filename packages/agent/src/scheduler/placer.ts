@@ -27,10 +27,11 @@ export interface PlacerOptions {
   /** of the job */
   readonly namespace: string;
   readonly jobAllocs: readonly Allocation[];
-  /** false: nobody is pushed out, whatever the operator's settings say */
+  /** False disables preemption, regardless of the scheduler configuration. */
   readonly preempts?: false;
 }
 
+/** An allocation that the placer should find a node for. */
 export interface PlaceRequest {
   readonly job: Job;
   readonly group: TaskGroup;
@@ -46,6 +47,7 @@ export interface PlaceRequest {
   >;
 }
 
+/** The result of one placement: the new allocation and those that it preempts, or metrics that explain the failure. */
 export type PlaceOutcome =
   | { readonly kind: 'placed'; readonly alloc: Allocation; readonly evicted: readonly Allocation[] }
   /** no node will do; the counts say why */
@@ -59,6 +61,7 @@ interface Stack {
   readonly preemptor: Preemptor | undefined;
 }
 
+/** Finds nodes for the allocations of one scheduling attempt, and tracks the resources that they take. */
 export class Placer {
   readonly #options: PlacerOptions;
   readonly #stacks = new Map<string, Stack>();
@@ -170,14 +173,14 @@ export class Placer {
     return new GroupFit(groupAsk(job, group, { memoryOversubscription }), this.proposal);
   }
 
-  /** Makes room for a group, if the operator wants that for this kind of job. */
+  /** Returns a preemptor for a group, or undefined if preemption is disabled for the job's type. */
   preemptorFor(job: Job, fit: GroupFit): Preemptor | undefined {
     const { preemption, algorithm } = settingsFor(this.#options.state, job);
     if (!preemption || this.#options.preempts === false) return undefined;
     return new Preemptor({ job, fit, proposal: this.proposal, algorithm, tally: this.#tally });
   }
 
-  /** Takes the evicted out of the proposal. False, and nothing is changed, when that makes no room after all. */
+  /** Applies an eviction to the proposal. Returns false and undoes it if it does not free enough capacity. */
   evict(eviction: Eviction, makesRoom: () => boolean): boolean {
     for (const alloc of eviction.evict) this.proposal.stop(alloc);
     if (makesRoom()) {

@@ -11,6 +11,7 @@ import type {
 } from '@serai/api';
 import type { Plan } from '#model';
 
+/** Collects the stops, placements, preemptions and deployment changes of one attempt into a plan. */
 export class PlanBuilder {
   readonly #nodeUpdate = new Map<string, Allocation[]>();
   readonly #nodeAllocation = new Map<string, Allocation[]>();

@@ -4,12 +4,14 @@
 import { formatIp, parseIp, unmapIp } from '#base';
 import { PacketError } from './packet-error.ts';
 
+/** The IP address and port of a gossip member. */
 export interface Address {
   /** IP address in normal form */
   readonly host: string;
   readonly port: number;
 }
 
+/** Converts an IP address from its wire form to its canonical string. @throws PacketError for an invalid length */
 export function ipText(bytes: Uint8Array): string {
   if (bytes.length !== 4 && bytes.length !== 16)
     throw new PacketError('content', `an address has ${bytes.length} bytes`);

@@ -13,6 +13,7 @@ export const maxNameBytes = 512;
  */
 export const maxMetaBytes = 512;
 
+/** The type bytes of memberlist's messages. */
 export const messageType = {
   ping: 0,
   indirectPing: 1,
@@ -83,15 +84,23 @@ const shapes = {
   error: errorShape,
 } as const;
 
+/** A direct memberlist probe. */
 export type Ping = Of<typeof pingShape>;
+/** A request to probe a member on the sender's behalf. */
 export type IndirectPing = Of<typeof indirectPingShape>;
+/** The response to a memberlist probe. */
 export type Ack = Of<typeof ackShape>;
+/** The body of a `suspect` or `dead` message: `From` reports that `Node` is unreachable. */
 export type Accusation = Of<typeof accusationShape>;
+/** A message that announces a live member with its address, metadata and incarnation. */
 export type Alive = Of<typeof aliveShape>;
+/** One member's entry in a push/pull exchange. */
 export type NodeState = Of<typeof nodeStateShape>;
 
 type Kind = keyof typeof shapes;
+/** The body type of a memberlist message of kind K. */
 export type Body<K extends Kind> = Of<(typeof shapes)[K]>;
+/** A decoded memberlist message. */
 export type Message =
   | { [K in Kind]: { readonly kind: K; readonly body: Body<K> } }[Kind]
   | { readonly kind: 'user'; readonly body: Buffer };
@@ -100,10 +109,12 @@ const kindOf = new Map<number, Kind>(
   (Object.keys(shapes) as Kind[]).map((kind) => [messageType[kind], kind]),
 );
 
+/** Encodes a memberlist message with its type byte. */
 export function encodeMessage<K extends Kind>(kind: K, body: Body<K>): Buffer {
   return withType(messageType[kind], encodeMsgpack(shapes[kind] as MsgpackShape<Body<K>>, body));
 }
 
+/** Prefixes a message body with its type byte. */
 export function withType(type: number, body: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(body.length + 1);
   out[0] = type;

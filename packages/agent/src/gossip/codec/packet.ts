@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a datagram holds once it is decrypted: one message, or several in wrappers of wrappers.
+// Packs and unpacks decrypted datagrams: one message, or several in nested compound and compressed wrappers.
 
 import { crc32 } from 'node:zlib';
 import { unpackLzw } from './lzw.ts';
@@ -19,12 +19,14 @@ const maxMessagesPerPacket = 1024;
 const maxCompoundParts = 255;
 const checksumHeaderBytes = 5;
 
+/** The callbacks through which `readPacket` delivers messages and errors. */
 export interface PacketReader {
   readonly onMessage: (message: Message) => void;
-  /** One part is bad; the others still come. */
+  /** Called for an invalid part. The remaining parts are still delivered. */
   readonly onFault: (error: PacketError) => void;
 }
 
+/** Unwraps a decrypted gossip datagram and passes each message in it to `reader`. */
 export function readPacket(plain: Buffer, reader: PacketReader): void {
   new Unwrapping(reader).open(plain);
 }
@@ -78,6 +80,7 @@ function checked(plain: Buffer): Buffer {
   return rest;
 }
 
+/** Decompresses the body of a memberlist `compress` message. @throws PacketError if it exceeds `maxBytes` */
 export function unpack(body: Buffer, maxBytes: number): Buffer {
   const { Algo: algorithm, Buf: packed } = decodeBody(compressShape, body);
   if (algorithm !== 0) throw new PacketError('compression', `unknown compression ${algorithm}`);

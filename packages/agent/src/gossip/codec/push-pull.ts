@@ -15,12 +15,14 @@ import { PacketError } from './packet-error.ts';
 /** Maximum number of members in one gossip push/pull exchange. Exchanges with more are rejected. */
 export const maxExchangeMembers = 16_384;
 
+/** The full state that one member sends in a push/pull exchange. `userState` is Serf's part. */
 export interface Exchange {
   readonly join: boolean;
   readonly nodes: readonly NodeState[];
   readonly userState: Buffer;
 }
 
+/** Encodes a push/pull message, including its type byte. */
 export function encodeExchange({ join, nodes, userState }: Exchange): Buffer {
   const header = encodeMsgpack(pushPullHeaderShape, {
     Nodes: nodes.length,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Building blocks for declaring messages: a shape, and the type of what it reads.
+// Builders for the msgpack schemas of gossip messages.
 
 import type { MsgpackShape } from '#base';
 
@@ -12,27 +12,39 @@ type Struct<F extends Fields> = {
   -readonly [K in Exclude<keyof F, OptionalKeys<F>>]: Value<F[K]>;
 } & { -readonly [K in OptionalKeys<F>]?: Value<F[K]> };
 
+/** The TypeScript type that a msgpack schema decodes to. */
 export type Of<S> = Value<S>;
 
+/** Schema of a Go string in a gossip message. */
 export const text: MsgpackShape<string> = { kind: 'string' };
+/** Schema of a Go bool in a gossip message. */
 export const flag: MsgpackShape<boolean> = { kind: 'bool' };
+/** Schema of a Go unsigned integer in a gossip message. */
 export const count: MsgpackShape<number> = { kind: 'int', signed: false };
+/** Schema of a Go signed integer in a gossip message. */
 export const integer: MsgpackShape<number> = { kind: 'int', signed: true };
+/** Schema of a Go float64 in a gossip message. */
 export const float: MsgpackShape<number> = { kind: 'float' };
+/** Schema of a Go []byte in a gossip message. */
 export const bytes: MsgpackShape<Uint8Array | null> = { kind: 'bytes', raw: true };
 
+/** Returns the schema of a Go slice. */
 export function list<T>(of: MsgpackShape<T>): MsgpackShape<T[] | null> {
   return { kind: 'list', of: () => of };
 }
+/** Returns the schema of a Go map with string keys. */
 export function map<T>(of: MsgpackShape<T>): MsgpackShape<Record<string, T> | null> {
   return { kind: 'map', of: () => of };
 }
+/** Returns the schema of a Go pointer. */
 export function pointer<T>(of: MsgpackShape<T>): MsgpackShape<T | null> {
   return { kind: 'pointer', of: () => of };
 }
+/** Marks a struct field as optional. */
 export function optional<T>(of: MsgpackShape<T>): MsgpackShape<T> & { readonly optional: true } {
   return { ...of, optional: true };
 }
+/** Returns the schema of a Go struct. */
 export function struct<F extends Fields>(name: string, fields: F): MsgpackShape<Struct<F>> {
   return { kind: 'struct', name, fields };
 }

@@ -12,6 +12,7 @@ const ciphers: Readonly<Record<number, GossipCipher>> = {
   32: 'aes-256-gcm',
 };
 
+/** An AES key that encrypts gossip traffic. */
 export class GossipKey {
   readonly #bytes: Buffer;
   readonly cipher: GossipCipher;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Changes keys on all members, and on this one when others ask for it.
+// Cluster-wide gossip key operations.
 
 import { AppError, type Logger } from '#base';
 import { PacketError } from '../codec/packet-error.ts';
@@ -20,11 +20,11 @@ export interface KeyReport {
   /** members that were asked */
   readonly members: number;
   readonly answered: number;
-  /** names of the others */
+  /** Names of the members that did not respond. */
   readonly silent: readonly string[];
-  /** by member: what went wrong there */
+  /** Error messages by member. */
   readonly problems: ReadonlyMap<string, string>;
-  /** by member: what it says though all went well there */
+  /** Informational messages from members that succeeded. */
   readonly notes: ReadonlyMap<string, string>;
   /** by key in base64: members that have it; only for `list` */
   readonly keys: ReadonlyMap<string, number>;
@@ -46,6 +46,7 @@ export interface KeyManagerDependencies {
   readonly expected: () => readonly string[];
 }
 
+/** Installs, activates, removes and lists gossip keys on all members, and serves such requests from others. */
 export class KeyManager {
   readonly #deps: KeyManagerDependencies;
   /** one change after the other */
@@ -55,7 +56,7 @@ export class KeyManager {
     this.#deps = deps;
   }
 
-  /** Asks all members, this one too. Resolves when all answered, or time is up. */
+  /** Runs a key operation on all members, including this one. Resolves when all have responded or on timeout. */
   async run(operation: KeyOperation, key?: GossipKey): Promise<KeyReport> {
     const silent = new Set(this.#deps.expected());
     const members = silent.size;
@@ -81,7 +82,7 @@ export class KeyManager {
       payload: encodeSerf('keyRequest', { Key: key?.bytes ?? null }),
     };
     await this.#ask(question, { silent, onAnswer });
-    // Questions travel as single packets. Whoever has done it already says so again.
+    // Queries are single packets that can be lost. Repeating one is safe, because key operations are idempotent.
     if (silent.size > 0 && silent.size <= maxAskedAgain)
       await this.#ask({ ...question, nodes: [...silent] }, { silent, onAnswer });
     return { members, answered: heard.size, silent: [...silent], problems, notes, keys, primary };
@@ -106,7 +107,7 @@ export class KeyManager {
     });
   }
 
-  /** Another member, or `run` here, wants something of this member's ring. */
+  /** Applies a key request from any member to the local keyring, and responds to it. */
   handle({ operation, key, answer }: KeyRequest): void {
     const { store, log } = this.#deps;
     const change = async (): Promise<KeyResponse> => {

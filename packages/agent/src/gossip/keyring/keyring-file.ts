@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ring on disk: a JSON list of keys in base64, the one in use first, readable for the owner alone.
+// Persists the gossip keyring.
 
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -8,6 +8,7 @@ import { GossipKey } from './gossip-key.ts';
 import type { KeyringStore } from './key-manager.ts';
 import { Keyring } from './keyring.ts';
 
+/** A gossip keyring stored in an owner-only file, as a JSON list of base64 keys with the primary first. */
 export class KeyringFile implements KeyringStore {
   readonly #path: string;
   #ring: Keyring;
@@ -17,7 +18,7 @@ export class KeyringFile implements KeyringStore {
     this.#ring = ring;
   }
 
-  /** undefined: there is none yet. @throws AppError `invalid` when it can't be used */
+  /** Loads the file, or returns undefined if it does not exist. @throws AppError `invalid` if it is corrupt */
   static async load(path: string): Promise<KeyringFile | undefined> {
     const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
@@ -53,13 +54,13 @@ function parseKeyring(bytes: Uint8Array, path: string): Keyring {
   } catch {
     throw new AppError(
       'invalid',
-      `the gossip keyring "${path}" is no JSON list of keys: restore or remove it`,
+      `the gossip keyring "${path}" is not a JSON list of keys: restore or remove it`,
     );
   }
   if (!Array.isArray(keys) || keys.some((key) => typeof key !== 'string'))
     throw new AppError(
       'invalid',
-      `the gossip keyring "${path}" is no JSON list of keys: restore or remove it`,
+      `the gossip keyring "${path}" is not a JSON list of keys: restore or remove it`,
     );
   if (keys.length === 0) throw new AppError('invalid', `no keys present in keyring file: ${path}`);
   return new Keyring(keys.map((key: string) => GossipKey.fromText(key)));

@@ -10,6 +10,7 @@ import type { GossipKey } from './gossip-key.ts';
  */
 export const maxKeys = 16;
 
+/** An immutable list of gossip keys. The first encrypts, and all of them decrypt. */
 export class Keyring {
   readonly keys: readonly GossipKey[];
 
@@ -42,18 +43,18 @@ export class Keyring {
     );
   }
 
-  /** Knows the key from now on. */
+  /** Returns a keyring that also contains `key`. */
   install(key: GossipKey): Keyring {
     return this.has(key) ? this : new Keyring([...this.keys, key]);
   }
 
-  /** Encrypts with it from now on. @throws AppError `invalid` when it is not installed */
+  /** Returns a keyring with `key` as the primary. @throws AppError `invalid` if it is not installed */
   use(key: GossipKey): Keyring {
     if (!this.has(key)) throw new AppError('invalid', 'requested key is not in the keyring');
     return new Keyring([key, ...this.keys.filter((each) => !each.equals(key))]);
   }
 
-  /** @throws AppError `invalid` when it is the one in use */
+  /** Returns a keyring without `key`. @throws AppError `invalid` if it is the primary */
   remove(key: GossipKey): Keyring {
     if (this.primary.equals(key)) throw new AppError('invalid', 'removing the primary key is not allowed');
     return this.has(key) ? new Keyring(this.keys.filter((each) => !each.equals(key))) : this;

@@ -25,8 +25,8 @@ export function seal(plain: Uint8Array, extra: Uint8Array, by: { keyring: Keyrin
 
 /** Decrypts a gossip message with any key in the keyring. @throws PacketError if no key matches */
 export function open(sealed: Buffer, extra: Uint8Array, keyring: Keyring): Buffer {
-  // Version 0 pads what it encrypts, and does not say so in what it signs: who flips that byte could cut off an end. Nobody
-  // has sent it for ten years.
+  // Version 0 pads the plaintext and the version byte is not authenticated, so an attacker could flip it to truncate a
+  // message. That version has been obsolete for ten years.
   if (sealed[0] !== 1) throw new PacketError('key', `unsupported encryption version ${sealed[0]}`);
   if (sealed.length < sealOverheadBytes) throw new PacketError('size', 'payload is too small to decrypt');
   for (const key of keyring.keys) {
@@ -56,7 +56,7 @@ function tryKey(sealed: Buffer, extra: Uint8Array, key: GossipKey): Buffer | und
   }
 }
 
-/** The header that a label puts in front of a packet or a connection; empty without one. */
+/** Returns the header that carries a pool's label at the start of a packet or connection. Empty without a label. */
 export function labelHeader(label: Uint8Array): Buffer {
   return label.length === 0
     ? Buffer.alloc(0)

@@ -38,6 +38,7 @@ const origin = (): Coordinate => ({
   Height: heightMin,
 });
 
+/** Maintains this member's Vivaldi network coordinate from measured round-trip times. */
 export class Coordinates {
   readonly #random: Random;
   #own = origin();

@@ -9,6 +9,7 @@ const maxJump = 2 ** 32;
 /** Upper bound of a Lamport time, which keeps it exact as a double. Times at or above it are ignored. */
 const maxTime = 2 ** 52;
 
+/** A Lamport clock that ignores implausibly large times from other members. */
 export class LamportClock {
   #time = 1;
 
@@ -16,11 +17,12 @@ export class LamportClock {
     return this.#time;
   }
 
+  /** Whether a received time is close enough to the local one to be accepted. */
   believes(time: number): boolean {
     return time <= this.#time + maxJump && time < maxTime;
   }
 
-  /** Later than this from now on. */
+  /** Advances the clock past a received time. */
   witness(time: number): void {
     if (time >= this.#time && this.believes(time)) this.#time = time + 1;
   }

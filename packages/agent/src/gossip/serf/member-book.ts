@@ -8,7 +8,7 @@ import type { LamportClock } from './lamport-clock.ts';
 import type { JoinIntent, LeaveIntent } from './serf-messages.ts';
 import { decodeTags } from './tags.ts';
 
-/** Intents about members that are not known yet: kept so long … */
+/** How long an intent about a member that is not known yet is buffered, in milliseconds. */
 const intentTtlMs = 5 * 60_000;
 /**
  * Maximum number of join and leave intents buffered for gossip members that are not known yet. The oldest are dropped
@@ -21,7 +21,7 @@ export interface BookOptions {
   readonly self: string;
   /** how long a failed member is remembered, in milliseconds */
   readonly keepFailedMs: number;
-  /** … and one that left */
+  /** How long a member that left is remembered, in milliseconds. */
   readonly keepLeftMs: number;
 }
 
@@ -41,6 +41,7 @@ interface Intent {
   readonly atMs: number;
 }
 
+/** Serf's list of members: applies join and leave intents, and reaps failed and departed members. */
 export class MemberBook {
   readonly #options: BookOptions;
   readonly #timetable: Timetable;
@@ -93,7 +94,7 @@ export class MemberBook {
     this.#onChange({ kind: 'update', member: entry.member });
   }
 
-  /** It left when it had said so, in either of the two ways; otherwise it failed. */
+  /** Marks a member as left if it announced that through Serf or SWIM, and otherwise as failed. */
   gone(peer: Peer): void {
     const entry = this.#entries.get(peer.name);
     if (!entry) return;
@@ -103,7 +104,7 @@ export class MemberBook {
     if (entry.prune && entry.member.status === 'left') this.#forget(entry);
   }
 
-  /** @returns true when it is news that others should hear */
+  /** Applies a join intent. Returns true if it is new and should be rebroadcast. */
   joinIntent({ LTime: time, Node: name }: JoinIntent): boolean {
     if (!this.#clock.believes(time)) return false;
     this.#clock.witness(time);
@@ -115,7 +116,7 @@ export class MemberBook {
     return true;
   }
 
-  /** @returns true when it is news that others should hear */
+  /** Applies a leave intent. Returns true if it is new and should be rebroadcast. */
   leaveIntent({ LTime: time, Node: name, Prune: prune }: LeaveIntent): boolean {
     if (!this.#clock.believes(time)) return false;
     this.#clock.witness(time);
@@ -199,6 +200,7 @@ export class MemberBook {
   }
 }
 
+/** Converts a SWIM peer to a Serf member with the given status. */
 export function memberOf(peer: Peer, status: MemberStatus): Member {
   const version = (at: number): number => peer.versions[at] ?? 0;
   return {

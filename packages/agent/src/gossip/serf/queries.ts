@@ -12,7 +12,9 @@ import type { LamportClock } from './lamport-clock.ts';
 import { encodeSerf, type QueryMessage, type QueryResponse } from './serf-messages.ts';
 import type { Tags } from './tags.ts';
 
+/** Flag of a Serf query that requests an acknowledgment, and of the response that is one. */
 export const ackFlag = 1;
+/** Flag of a Serf query that must not be rebroadcast. */
 export const noBroadcastFlag = 2;
 /**
  * Maximum size in bytes of an encoded Serf query or response, the same in all implementations. Larger ones are
@@ -24,6 +26,7 @@ const maxAnswers = 16_384;
 /** Maximum length in characters of a tag pattern in a Serf query filter. Longer patterns match nothing. */
 const maxPatternLength = 512;
 
+/** A Serf query to send, with callbacks for its responses. */
 export interface QueryOptions {
   readonly name: string;
   readonly payload?: Uint8Array;
@@ -41,6 +44,7 @@ interface Running {
   readonly answered: Set<string>;
 }
 
+/** Tracks this member's open Serf queries and collects their responses. */
 export class Queries {
   readonly #running = new Map<number, Running>();
   readonly #clock: LamportClock;

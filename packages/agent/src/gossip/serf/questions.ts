@@ -24,6 +24,7 @@ import {
 } from './serf-messages.ts';
 import type { Tags } from './tags.ts';
 
+/** An operation on the gossip keyring. */
 export type KeyOperation = 'install' | 'use' | 'remove' | 'list';
 
 /** An incoming request to change or list the gossip keys. */
@@ -35,6 +36,7 @@ export interface KeyRequest {
   readonly answer: (response: KeyResponse) => void;
 }
 
+/** The name of the Serf query for each keyring operation. */
 export const keyQueries: Readonly<Record<KeyOperation, string>> = {
   install: '_serf_install-key',
   use: '_serf_use-key',
@@ -68,6 +70,7 @@ export interface QuestionsDependencies {
   readonly onKeyRequest: (request: KeyRequest) => void;
 }
 
+/** Sends Serf queries, and deduplicates, rebroadcasts and responds to incoming ones. */
 export class Questions {
   readonly clock = new LamportClock();
   readonly queue: BroadcastQueue;
@@ -109,7 +112,7 @@ export class Questions {
     if (this.#isMember(to)) this.#deps.swim.send(to, withType(messageType.user, content));
   }
 
-  /** @param isFirst what was asked before is over: a recorded query can't be played to a server that has just started */
+  /** Merges a peer's query clock. On the first merge, older queries are ignored to prevent replays after a restart. */
   mergeClock(time: number, isFirst: boolean): void {
     if (time > 0) this.clock.witness(time - 1);
     if (isFirst) this.#seen.ignoreBefore(time);

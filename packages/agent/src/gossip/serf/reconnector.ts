@@ -14,6 +14,7 @@ export interface ReconnectorDependencies {
   readonly members: () => readonly Member[];
 }
 
+/** Periodically reconnects to a random failed member, which heals network partitions. */
 export class Reconnector {
   readonly #deps: ReconnectorDependencies;
   readonly #connect: (to: Address) => void;

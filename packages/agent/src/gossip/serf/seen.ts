@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Remembers which events and queries came by, so that each is handled and passed on once.
+// Deduplicates Serf events and queries.
 
 import type { LamportClock } from './lamport-clock.ts';
 
-/** Times that are remembered; what is older than the newest by more is taken for old news. */
+/** Number of recent Lamport times that are tracked. Older messages count as duplicates. */
 const rememberedTimes = 512;
 /**
  * Maximum number of distinct Serf messages with the same Lamport time. Further ones are treated as duplicates. Real
@@ -11,6 +11,7 @@ const rememberedTimes = 512;
  */
 const maxPerTime = 64;
 
+/** Detects duplicate Serf events and queries by Lamport time and key, so that each is handled and rebroadcast once. */
 export class Seen {
   readonly #clock: LamportClock;
   readonly #slots = new Map<number, { time: number; keys: Set<string> }>();

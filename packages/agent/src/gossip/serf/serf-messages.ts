@@ -6,6 +6,7 @@ import { decodeBody, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import { bytes, count, flag, integer, list, map, type Of, pointer, struct, text } from '../codec/shape.ts';
 
+/** The type bytes of Serf's messages. */
 export const serfType = {
   leave: 0,
   join: 1,
@@ -60,6 +61,7 @@ const keyResponseShape = struct('nodeKeyResponse', {
   PrimaryKey: text,
 });
 
+/** The msgpack schemas of Serf's messages, by kind. */
 export const serfShapes = {
   leave: leaveShape,
   join: joinShape,
@@ -71,8 +73,11 @@ export const serfShapes = {
   keyResponse: keyResponseShape,
 } as const;
 
+/** A Serf message that announces that a member is leaving. */
 export type LeaveIntent = Of<typeof leaveShape>;
+/** A Serf message that announces that a member has joined. */
 export type JoinIntent = Of<typeof joinShape>;
+/** Serf's part of a push/pull exchange: its Lamport clocks, member statuses and recent events. */
 export type SerfState = Of<typeof pushPullShape>;
 export type UserEventMessage = Of<typeof userEventShape>;
 export type QueryMessage = Of<typeof queryShape>;
@@ -82,6 +87,7 @@ export type KeyResponse = Of<typeof keyResponseShape>;
 type Kind = keyof typeof serfShapes;
 type SerfBody<K extends Kind> = Of<(typeof serfShapes)[K]>;
 
+/** Encodes a Serf message with its type byte. */
 export function encodeSerf<K extends Kind>(kind: K, body: SerfBody<K>): Buffer {
   return withType(serfType[kind], encodeMsgpack(serfShapes[kind] as MsgpackShape<SerfBody<K>>, body));
 }

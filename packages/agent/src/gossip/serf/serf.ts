@@ -44,15 +44,16 @@ export interface SerfDependencies {
   readonly random: Random;
   readonly log: Logger;
   readonly onChange: (change: MemberChange) => void;
-  /** Why a member is not wanted here; undefined: it is. */
+  /** Returns why a member must be rejected, or undefined to admit it. */
   readonly refuses: (name: string, tags: Tags) => string | undefined;
-  /** It has not said yet where it belongs. */
+  /** Whether a member is provisional, because its tags are incomplete. */
   readonly onTrial: (tags: Tags) => boolean;
   readonly onKeyRequest: (request: KeyRequest) => void;
   readonly onEvent: (event: UserEvent) => void;
   readonly onFault: (error: PacketError) => void;
 }
 
+/** The Serf state machine: graceful joins and leaves, tags, events and queries on top of SWIM. It performs no I/O. */
 export class Serf {
   readonly swim: Swim;
   readonly #deps: SerfDependencies;
@@ -130,12 +131,12 @@ export class Serf {
     return this.#tags;
   }
 
-  /** Time goes on. */
+  /** Advances the time and runs the timers that are due. */
   advance(nowMs: number): void {
     this.#timetable.advance(nowMs);
   }
 
-  /** What is to be done since the last call. */
+  /** Returns the I/O requests since the last call. */
   outputs(): readonly SwimOutput[] {
     return this.swim.outputs();
   }
@@ -151,7 +152,7 @@ export class Serf {
     this.swim.table.setMeta(meta);
   }
 
-  /** Why nobody of this pool may come in; undefined: they may. */
+  /** Returns why a joining pool must be rejected, or undefined if all of its live members are admitted. */
   refuses({ nodes }: Exchange): string | undefined {
     for (const node of nodes) {
       if (node.Name === this.swim.table.self.name || node.State > 1) continue;
@@ -171,7 +172,7 @@ export class Serf {
     this.#intents.add(encodeSerf('join', intent));
   }
 
-  /** @param onTold the others know, as far as possible */
+  /** Broadcasts this member's leave intent. `onTold` is called when it has been sent often enough. */
   announceLeave(onTold: () => void): void {
     this.#leaving = true;
     this.#sendLeave({ name: this.swim.table.self.name, prune: false, onTold });
@@ -263,7 +264,7 @@ export class Serf {
   #onLeave(message: Buffer): void {
     const intent = decodeSerf('leave', message);
     if (intent.Node === this.swim.table.self.name && !this.#leaving) {
-      // Somebody believes that this member goes: it says that it stays.
+      // Refute a leave intent about this member.
       if (!this.#clock.believes(intent.LTime) || intent.LTime <= this.#book.statusTime(intent.Node)) return;
       this.#clock.witness(intent.LTime);
       this.announceJoin();

@@ -6,6 +6,7 @@ import { decodeBody, maxMetaBytes, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import { map, text } from '../codec/shape.ts';
 
+/** The key-value tags that a gossip member advertises. */
 export type Tags = Readonly<Record<string, string>>;
 
 const tagsMark = 0xff;

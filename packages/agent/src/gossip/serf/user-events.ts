@@ -11,6 +11,7 @@ import { decodeSerf, encodeSerf, type SerfState } from './serf-messages.ts';
 /** Maximum size in bytes of a Serf user event's encoded name and payload. Larger events are rejected. */
 export const maxUserEventBytes = 512;
 
+/** A custom Serf event, which is broadcast to all members. */
 export interface UserEvent {
   readonly time: number;
   readonly name: string;
@@ -21,6 +22,7 @@ export interface UserEvent {
 
 type Group = NonNullable<NonNullable<SerfState['Events']>[number]>;
 
+/** Sends, deduplicates and rebroadcasts Serf user events. */
 export class UserEvents {
   readonly clock = new LamportClock();
   readonly queue: BroadcastQueue;

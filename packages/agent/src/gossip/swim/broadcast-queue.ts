@@ -10,22 +10,24 @@ interface Broadcast {
 }
 
 export interface BroadcastOptions {
-  /** news about the same thing replaces what is queued of it */
+  /** The subject. A new broadcast replaces a queued one with the same subject. */
   readonly about?: string;
   /** it was sent as often as it should, or replaced */
   readonly onSent?: () => void;
 }
 
+/** Limits on the broadcasts that are piggybacked on one packet. */
 export interface Budget {
-  /** room in the packet, in bytes */
+  /** Free space in the packet, in bytes. */
   readonly bytes: number;
   /** that each message takes beyond its own length */
   readonly overhead: number;
-  /** how often news is sent */
+  /** How many times each broadcast is sent. */
   readonly limit: number;
   readonly messages: number;
 }
 
+/** A bounded queue of gossip broadcasts, each of which is retransmitted a limited number of times. */
 export class BroadcastQueue {
   /** by the number of times they were sent */
   readonly #tiers: Broadcast[][] = [];

@@ -5,10 +5,11 @@
 /** Highest score; probe intervals stretch to this plus one. */
 const worstHealth = 7;
 
+/** Lifeguard's local health score, which lengthens probe intervals while this member is degraded. */
 export class Health {
   #score = 0;
 
-  /** 0: well */
+  /** 0 means healthy. */
   get score(): number {
     return this.#score;
   }

@@ -25,16 +25,18 @@ const maxAccusedIncarnation = 0xc000_0000;
  */
 const maxAliveIncarnation = 0xe000_0000;
 
+/** Decides which SWIM members are admitted, and is notified when they join, change or go. */
 export interface PeerListener {
-  /** Why this member is not wanted; undefined: it is. */
+  /** Returns why a member must be rejected, or undefined to admit it. */
   refuses(name: string, meta: Buffer): string | undefined;
-  /** It has not said yet where it belongs: it is let in, and has to go when it turns out that it does not fit. */
+  /** Whether a member is provisional: it is admitted now, and removed if it later fails admission. */
   onTrial(meta: Buffer): boolean;
   joined(peer: Peer): void;
   updated(peer: Peer): void;
   gone(peer: Peer): void;
 }
 
+/** The local member's identity when SWIM starts. */
 export interface SelfDescription {
   readonly name: string;
   readonly address: Address;
@@ -52,6 +54,7 @@ export interface PeerTableDependencies {
   readonly log: Logger;
 }
 
+/** SWIM's member list, which applies `alive`, `suspect` and `dead` messages. */
 export class PeerTable {
   readonly self: Peer;
   readonly #timing: SwimTiming;
@@ -203,7 +206,7 @@ export class PeerTable {
     this.#deps.listener.gone(peer);
   }
 
-  /** What another member knows. Its view alone never kills a member: whoever it calls dead is suspected first. */
+  /** Merges another member's list. A member that it reports as dead is only suspected at first. */
   merge(states: readonly NodeState[]): void {
     for (const state of states) {
       const accusation = { Node: state.Name, Incarnation: state.Incarnation, From: this.self.name };
@@ -235,7 +238,7 @@ export class PeerTable {
     for (const peer of this.#order.filter((other) => other !== this.self && isHere(other))) {
       const refusal = this.#deps.listener.refuses(peer.name, peer.meta);
       if (refusal === undefined) continue;
-      this.#deps.log.warn('member no longer fits in', { member: peer.name, reason: refusal });
+      this.#deps.log.warn('member no longer admitted', { member: peer.name, reason: refusal });
       this.#dismiss(peer);
     }
   }
@@ -270,7 +273,7 @@ export class PeerTable {
     return incarnation > Math.max(maxAccusedIncarnation, peer.incarnation) ? undefined : peer;
   }
 
-  /** Only this member can say that it lives: louder than whoever denies it. */
+  /** Refutes a suspicion about this member by announcing a higher incarnation. */
   #object(accused: number): void {
     const { self } = this;
     self.incarnation = Math.max(self.incarnation, accused) + 1;
@@ -316,7 +319,7 @@ export class PeerTable {
     const confirmations = this.size - 2 < wanted ? 0 : wanted;
     const maxMs = minMs * this.#timing.suspicionMaxMult;
     return new Suspicion({ minMs, maxMs, confirmations, accuser }, this.#deps.timetable, () => {
-      this.#deps.log.info('member does not answer and counts as dead', { member: peer.name });
+      this.#deps.log.info('member did not refute suspicion and is marked dead', { member: peer.name });
       this.dead({ Node: peer.name, Incarnation: peer.incarnation, From: this.self.name });
     });
   }

@@ -16,6 +16,7 @@ export type PeerState = 'alive' | 'suspect' | 'dead' | 'left';
 /** Member states, indexed by their number in a push/pull exchange. */
 export const stateNumbers: readonly PeerState[] = ['alive', 'suspect', 'dead', 'left'];
 
+/** A member as the SWIM failure detector tracks it. */
 export interface Peer {
   readonly name: string;
   address: Address;
@@ -31,6 +32,7 @@ export interface Peer {
   suspicion: Suspicion | undefined;
 }
 
+/** Whether a peer is alive or suspect, as opposed to dead or left. */
 export function isHere(peer: Peer): boolean {
   return peer.state === 'alive' || peer.state === 'suspect';
 }

@@ -43,6 +43,7 @@ interface Probe {
   streamAnswered: boolean;
 }
 
+/** SWIM's failure detector: probes one member per interval, directly and then indirectly, and responds to probes. */
 export class Prober {
   readonly #timing: SwimTiming;
   readonly #deps: ProberDependencies;
@@ -149,12 +150,12 @@ export class Prober {
     const { peer, incarnation, expectedNacks, nacks } = probe;
     health.add(expectedNacks > 0 ? expectedNacks - nacks : 1);
     if (probe.streamAnswered) {
-      log.warn('a member answers over TCP but not over UDP: is the port open for both?', {
+      log.warn('member responds over TCP but not over UDP: check that the port is open for both', {
         member: peer.name,
       });
       return;
     }
-    log.info('member does not answer', { member: peer.name });
+    log.info('member is not responding', { member: peer.name });
     table.suspect({ Node: peer.name, Incarnation: incarnation, From: table.self.name });
   }
 
@@ -187,7 +188,7 @@ export class Prober {
     send(this.#replyAddress(from, ping), ack);
   }
 
-  /** Probes for another member. Only members that are known: nobody sends our packets elsewhere. */
+  /** Probes on behalf of another member. Only known members are probed, so that packets cannot be redirected. */
   onIndirectPing(from: Address, request: IndirectPing): void {
     if (this.#relays.size >= maxRelays) return;
     const { table, send, timetable } = this.#deps;

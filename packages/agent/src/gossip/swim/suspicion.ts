@@ -11,6 +11,7 @@ export interface SuspicionOptions {
   readonly accuser: string;
 }
 
+/** The timer after which a suspected member is declared dead. Confirmations by other members shorten it. */
 export class Suspicion {
   readonly #options: SuspicionOptions;
   readonly #timetable: Timetable;

@@ -69,6 +69,7 @@ export interface SwimDependencies {
   readonly onFault: (error: PacketError) => void;
 }
 
+/** The SWIM membership protocol as a state machine that takes packets and the time, and returns I/O requests. */
 export class Swim {
   readonly table: PeerTable;
   readonly #options: SwimOptions;
@@ -126,7 +127,7 @@ export class Swim {
     });
   }
 
-  /** Wishes for a full exchange, with somebody who may not be a member at the moment. */
+  /** Requests a push/pull exchange with an address, which need not be a current member. */
   exchangeWith(to: Address): void {
     this.#outputs.push({ kind: 'exchange', to });
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A timer queue without a clock: the caller supplies the time.
 
+/** A cancelable timer in a `TimerQueue`. */
 export interface Alarm {
   cancel(): void;
 }
@@ -11,6 +12,7 @@ interface Entry {
   run: (() => void) | undefined;
 }
 
+/** A queue of timers that fire when the caller advances the time. */
 export class Timetable {
   /** Binary heap, earliest first. */
   readonly #heap: Entry[] = [];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Memberlist's timing profiles. Nomad's servers use the WAN profile.
 
+/** The intervals, timeouts and fan-out of the SWIM protocol. */
 export interface SwimTiming {
   /** one member is probed in each interval; a failure is noticed after about one round of all members */
   readonly probeIntervalMs: number;
@@ -27,6 +28,7 @@ export interface SwimTiming {
   readonly packetBytes: number;
 }
 
+/** Memberlist's WAN timing profile, which Nomad's servers use. */
 export const wideAreaTiming: SwimTiming = {
   probeIntervalMs: 5000,
   probeTimeoutMs: 3000,
@@ -42,6 +44,7 @@ export const wideAreaTiming: SwimTiming = {
   packetBytes: 1400,
 };
 
+/** Memberlist's LAN timing profile. */
 export const localAreaTiming: SwimTiming = {
   ...wideAreaTiming,
   probeIntervalMs: 1000,
@@ -59,7 +62,7 @@ export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
 
-/** Shortest time between suspicion and declaring a member failed. */
+/** Returns the shortest time between suspecting a member and declaring it failed, in milliseconds. */
 export function suspicionMinMs(timing: SwimTiming, members: number): number {
   const scale = Math.max(1, Math.log10(Math.max(1, members)));
   return Math.floor(timing.suspicionMult * scale * timing.probeIntervalMs);

@@ -25,6 +25,7 @@ export interface EnvelopeDependencies {
   readonly keyring: () => Keyring;
 }
 
+/** Encrypts and labels outgoing gossip messages, and authenticates and decrypts incoming ones. */
 export class Envelope {
   readonly #label: Buffer;
   readonly #deps: EnvelopeDependencies;

@@ -24,6 +24,7 @@ export interface ExchangerDependencies {
   readonly onFault: (error: PacketError) => void;
 }
 
+/** Runs and serves gossip over TCP: push/pull exchanges and fallback pings. */
 export class Exchanger {
   readonly #deps: ExchangerDependencies;
   readonly #reader: StreamReader;
@@ -33,10 +34,10 @@ export class Exchanger {
     this.#reader = new StreamReader(deps.envelope);
   }
 
-  /** Tells another member all, and learns all it knows. @throws AppError `unavailable` */
+  /** Exchanges the full member list with another member. @throws AppError `unavailable` */
   async exchange(to: Address, { join }: { readonly join: boolean }): Promise<void> {
     try {
-      // Whoever is there would take in what it is told before it answers: it hears of nobody until it fits in here.
+      // The peer merges what it receives before it responds, so send an empty list first to check that it is admissible.
       if (join) await this.#hear(to, encodeExchange({ join: false, nodes: [], userState: nothing }), join);
       const exchange = await this.#hear(to, this.#deps.serf().swim.localState(join), join);
       this.#deps.serf().swim.merge({ ...exchange, join });
@@ -108,7 +109,7 @@ export class Exchanger {
     const exchange = serf.swim.readExchange(message.subarray(1));
     const refusal = exchange.join ? serf.refuses(exchange) : undefined;
     if (refusal !== undefined) {
-      log.warn('another pool wants to join and may not', { peer, reason: refusal });
+      log.warn('rejected a join from another gossip pool', { peer, reason: refusal });
       return encodeMessage('error', { Error: refusal });
     }
     const state = serf.swim.localState(exchange.join);

@@ -4,11 +4,12 @@
 /** Nonces that are remembered at least; twice as many at most. */
 const remembered = 16_384;
 
+/** Remembers recent nonces to detect replayed gossip messages. */
 export class ReplayGuard {
   #recent = new Set<string>();
   #older = new Set<string>();
 
-  /** True the first time. Call it only for what a key has opened: others could fill it. */
+  /** Returns true the first time. Call it only for authenticated messages, or attackers could flush the set. */
   isNew(nonce: string): boolean {
     if (this.#recent.has(nonce) || this.#older.has(nonce)) return false;
     if (this.#recent.size >= remembered) {

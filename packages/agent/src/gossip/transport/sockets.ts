@@ -16,12 +16,14 @@ const maxConnections = 128;
 /** Maximum lifetime in milliseconds of an inbound gossip TCP connection. After it, the connection is closed. */
 const inboundTimeoutMs = 30_000;
 
+/** Callbacks for incoming gossip datagrams and connections. */
 export interface SocketHandlers {
   readonly onPacket: (packet: Buffer, from: Address) => void;
   /** Must end the socket. */
   readonly onConnection: (socket: Socket, from: Address) => void;
 }
 
+/** The UDP socket and TCP listener of the gossip port. */
 export class GossipSockets {
   readonly #handlers: SocketHandlers;
   readonly #clock: Clock;

@@ -8,6 +8,7 @@ import { type Envelope, streamHeaderBytes } from './envelope.ts';
 /** Maximum total size in bytes of incomplete messages on all gossip TCP connections. The read that exceeds it fails. */
 const maxPendingBytes = 32 * 1024 * 1024;
 
+/** Reads and decrypts gossip messages from TCP connections, bounding the memory that unauthenticated peers can use. */
 export class StreamReader {
   readonly #envelope: Envelope;
   #pendingBytes = 0;

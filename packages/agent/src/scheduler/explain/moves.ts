@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where allocations would go if they had to leave their nodes now.
+// Simulates a drain: where allocations would be placed if they left their nodes now.
 
 import type { Allocation, Node } from '@serai/api';
 import type { SlicedWork } from '#base';
@@ -9,6 +9,7 @@ import { newFleet } from '../fleet/fleet.ts';
 import { Placer } from '../placer.ts';
 import { nextPlace, type Room } from './room.ts';
 
+/** The allocations and nodes of a simulated drain. */
 export interface MoveRequest {
   readonly state: StateView;
   readonly deps: Pick<SchedulerDeps, 'random' | 'nowNs'>;
@@ -17,6 +18,7 @@ export interface MoveRequest {
   readonly leaving: ReadonlySet<string>;
 }
 
+/** Where one allocation would be placed in a simulated drain, or why it fits nowhere. */
 export interface Move {
   readonly alloc: Allocation;
   /** undefined: no node takes it */

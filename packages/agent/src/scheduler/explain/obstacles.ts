@@ -12,6 +12,7 @@ import type { GroupFit } from '../place/fit.ts';
 import type { Placer } from '../placer.ts';
 import { JobCounts } from '../rank/job-counts.ts';
 
+/** The category of a reason why a node cannot take an allocation. */
 export type ObstacleKind =
   /** down, disconnected, draining, ineligible */
   | 'status'
@@ -23,6 +24,7 @@ export type ObstacleKind =
   | 'neighbour'
   | 'resource';
 
+/** One reason why a node cannot take another allocation of a group. */
 export interface Obstacle {
   readonly kind: ObstacleKind;
   /** `${node.class} = gpu`, `draining`, `memory` */
@@ -32,12 +34,14 @@ export interface Obstacle {
   readonly free?: number;
 }
 
+/** How much of one resource an allocation needs, and how much a node has free. */
 export interface Amount {
   readonly text: string;
   readonly needed: number;
   readonly free: number;
 }
 
+/** Identifies an allocation to be placed: its job, group and name. */
 export interface GroupOf {
   readonly job: Job;
   readonly group: TaskGroup;
@@ -47,6 +51,7 @@ export interface GroupOf {
 
 const missingDrivers = 'missing drivers';
 
+/** Finds all reasons why each node cannot take another allocation of a group. */
 export class ObstacleFinder {
   readonly #placer: Placer;
   readonly #of: GroupOf;

@@ -9,18 +9,20 @@ import type { SchedulerDeps, StateView } from '../contract.ts';
 import { Placer } from '../placer.ts';
 import { type Amount, type GroupOf, type Obstacle, ObstacleFinder } from './obstacles.ts';
 
-/** Placements between two turns of others. */
+/** Simulated placements between two yields to the event loop. */
 const perSlice = 50;
 
+/** The group whose remaining capacity is to be explained. */
 export interface RoomRequest {
   readonly state: StateView;
   readonly deps: SchedulerDeps;
   readonly job: Job;
   readonly group: TaskGroup;
-  /** stop counting there; 0: only what stands in the way now */
+  /** Stop simulating after this many placements. With 0, only the current obstacles are reported. */
   readonly most: number;
 }
 
+/** An obstacle with the number of nodes that it excludes. */
 export interface ObstacleCount extends Pick<Obstacle, 'kind' | 'text'> {
   readonly nodes: number;
   /** nodes that nothing else keeps out */
@@ -43,11 +45,12 @@ export interface Way extends Obstacle {
   readonly node: Node;
 }
 
+/** How many more allocations of a group fit in the cluster, and what blocks the next one. */
 export interface Room {
   readonly nodes: number;
-  /** that would do if they had room */
+  /** Nodes that would be feasible if they had free capacity. */
   readonly suitable: number;
-  /** further allocations that fit, nobody being pushed out */
+  /** How many more allocations fit without preemption. */
   readonly room: number;
   /** nodes that would take another one after these */
   readonly free: number;
@@ -59,6 +62,7 @@ export interface Room {
   readonly ways: readonly Way[];
 }
 
+/** Computes how many more allocations of a group fit by simulating placements, in slices. */
 export function* findRoom(request: RoomRequest): SlicedWork<Room> {
   const { state, deps, job, group, most } = request;
   const jobAllocs = state.allocsByJob(job.Namespace, job.ID);
@@ -168,7 +172,7 @@ function count(
 /** A node that is half as large as asked for is not yet a small change. */
 const largeCut = 0.5;
 
-/** How much a change asks of people: less of something, then a rule of the job, then a node's state, then another place. */
+/** Ranks a remedy by how disruptive it is: smaller resources, then job rules, node status, and another datacenter. */
 function size({ kind, needed = 0, free = 0 }: Way): number {
   switch (kind) {
     case 'resource':

@@ -47,6 +47,7 @@ export function matcherOf(
   return (node) => compare(left(node), right(node));
 }
 
+/** Whether a constraint or affinity refers to an attribute that is unique to a node. */
 export function isUnique(rule: Pick<Constraint, 'LTarget' | 'RTarget'>): boolean {
   return isUniqueTarget(rule.LTarget) || isUniqueTarget(rule.RTarget);
 }

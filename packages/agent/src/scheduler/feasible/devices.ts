@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which devices of a node the tasks of a group get. Pure.
+// Assigns a node's devices to the tasks of a group. Pure.
 
 import type {
   Affinity,
@@ -13,6 +13,7 @@ import type {
 import { deviceKey, matchesDevice } from '#model';
 import { comparisonOf } from './operators.ts';
 
+/** A task's request for devices. */
 export interface DeviceAsk {
   readonly task: string;
   readonly device: RequestedDevice;
@@ -21,6 +22,7 @@ export interface DeviceAsk {
 /** The devices assigned to a group, by task name. */
 export type GivenDevices = ReadonlyMap<string, readonly AllocatedDeviceResource[]>;
 
+/** Returns the device requests of all tasks in a group. */
 export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
   return (group.Tasks ?? []).flatMap((task) =>
     (task.Resources?.Devices ?? []).map((device) => ({ task: task.Name, device })),

@@ -12,6 +12,7 @@ function isOn(value: string): boolean {
 /** The scope of a `distinct_hosts` constraint: no two allocations of the `job`, or of the `group`, may share a node. */
 export type DistinctHosts = 'job' | 'group' | undefined;
 
+/** Returns the scope of the `distinct_hosts` constraint that applies to a group, if any. */
 export function distinctHostsOf(job: Job, group: TaskGroup): DistinctHosts {
   const asks = (constraints: readonly Constraint[] | null): boolean =>
     (constraints ?? []).some((c) => c.Operand === 'distinct_hosts' && isOn(c.RTarget));
@@ -19,6 +20,7 @@ export function distinctHostsOf(job: Job, group: TaskGroup): DistinctHosts {
   return asks(group.Constraints) ? 'group' : undefined;
 }
 
+/** A parsed `distinct_property` constraint. */
 export interface DistinctProperty {
   /** as in the jobspec: `${meta.rack}` */
   readonly attribute: string;
@@ -29,6 +31,7 @@ export interface DistinctProperty {
   readonly unique: boolean;
 }
 
+/** Returns the `distinct_property` constraints of a job and one of its groups. */
 export function distinctPropertiesOf(job: Job, group: TaskGroup, context: TargetContext): DistinctProperty[] {
   const found: DistinctProperty[] = [];
   const add = (constraints: readonly Constraint[] | null, scope: 'job' | 'group'): void => {

@@ -101,7 +101,7 @@ export class NodeFilter {
     );
   }
 
-  /** The reason for which the node is refused; undefined when it will do. */
+  /** Returns the reason why the node is filtered out, or undefined if it is feasible. */
   refuse(node: Node, classId: number): string | undefined {
     let state = this.#job.get(classId);
     if (state === unknown) {

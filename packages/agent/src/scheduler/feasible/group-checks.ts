@@ -15,6 +15,7 @@ export interface GroupChecks {
   readonly group: readonly NodeCheck[];
 }
 
+/** Builds the feasibility checks for a group: constraints, drivers, host volumes, devices and networks. */
 export function groupChecks(job: Job, group: TaskGroup): GroupChecks {
   const context: TargetContext = { region: job.Region };
   return {
@@ -74,8 +75,10 @@ function volumeChecks(group: TaskGroup): readonly NodeCheck[] {
   ];
 }
 
+/** The filter reason for a node that lacks a requested host volume. */
 export const missingVolumes = 'missing compatible host volumes';
 
+/** Whether a node has the named host volume, writable unless the request is read-only. */
 export function hasHostVolume(node: Node, source: string, request: VolumeRequest): boolean {
   const volume =
     node.HostVolumes && Object.hasOwn(node.HostVolumes, source) ? node.HostVolumes[source] : undefined;

@@ -27,12 +27,13 @@ export function missingNetwork(node: Node, mode: string): string | undefined {
   return mode === 'bridge' ? 'missing network' : `missing network ${mode}`;
 }
 
-/** Name of the host network that a port is published on, on this node. */
+/** Returns the name of the host network that a port is published on, resolved for this node. */
 export function hostNetworkOf(port: Port, node: Node, context: TargetContext): string {
   if (port.HostNetwork === '' || port.HostNetwork === defaultHostNetwork) return defaultHostNetwork;
   return targetReader(port.HostNetwork, context)(node) ?? '';
 }
 
+/** Returns the filter reason if a node lacks the host network of one of the ports, otherwise undefined. */
 export function missingHostNetwork(
   node: Node,
   ports: readonly Port[],

@@ -3,9 +3,10 @@
 
 import type { Node } from '@serai/api';
 
-/** Value of a target on a node; undefined when the node doesn't have it. */
+/** Resolves a constraint target such as `${attr.kernel.name}` on a node. Returns undefined if the node lacks it. */
 export type TargetReader = (node: Node) => string | undefined;
 
+/** The values that constraint targets need beyond the node itself. */
 export interface TargetContext {
   /** region of the job: nodes do not store it */
   readonly region: string;

@@ -9,6 +9,7 @@ import { hasHostVolume, missingVolumes } from './group-checks.ts';
 
 const singleWriter = 'single-node-single-writer';
 
+/** The allocation whose volume requests are checked: its job, group and name. */
 export interface VolumeUser {
   readonly job: Job;
   readonly group: TaskGroup;
@@ -16,6 +17,7 @@ export interface VolumeUser {
   readonly name: string;
 }
 
+/** The part of the state that host volume checks read. */
 export type VolumeState = Pick<StateView, 'hostVolume' | 'hostVolumesNamed' | 'volumeClaims' | 'alloc'>;
 
 /**

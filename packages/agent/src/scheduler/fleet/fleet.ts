@@ -44,7 +44,7 @@ export class FleetRow {
     this.#source = source;
   }
 
-  /** Those that hold resources. */
+  /** The node's allocations that hold resources. */
   get active(): readonly Allocation[] {
     this.#active ??= activeOf(must(this.#source.state, 'state of a fleet').allocsByNode(this.node.ID));
     return this.#active;
@@ -82,6 +82,7 @@ export class Labels {
   }
 }
 
+/** A columnar cache of every node's capacity, usage and eligibility, which the scheduler keeps between evaluations. */
 export class Fleet {
   readonly rows: (FleetRow | undefined)[] = [];
   /** by row, as the operator named it */
@@ -130,7 +131,7 @@ export class Fleet {
     this.#index = state.index;
   }
 
-  /** Until the next `sync`: lets go of the snapshot, which would keep all rows of its time. */
+  /** Releases the snapshot until the next `sync`, so that its rows can be garbage collected. */
   rest(): void {
     this.#source.state = undefined;
   }
@@ -241,6 +242,7 @@ export class Fleet {
   }
 }
 
+/** Creates an empty node cache for one scheduler worker. */
 export function newFleet(): Fleet {
   return new Fleet();
 }
@@ -250,11 +252,13 @@ export function isReadyNode(node: Node): boolean {
   return node.Status === 'ready' && node.DrainStrategy === null && node.SchedulingEligibility === 'eligible';
 }
 
+/** Returns a node's host network addresses, cached on its fleet row. */
 export function addressesOf(row: FleetRow): HostAddresses {
   row.addresses ??= hostAddresses(row.node);
   return row.addresses;
 }
 
+/** Returns the host ports in use on a node, cached on its fleet row. */
 export function portsOf(row: FleetRow): PortUse {
   row.ports ??= portUseOf(row.node, addressesOf(row), row.active);
   return row.ports;
@@ -266,7 +270,7 @@ export function coresOf(row: FleetRow): readonly number[] {
   return row.cores;
 }
 
-/** An allocation holds its resources until its client says that it has ended, whatever the server wishes. */
+/** An allocation holds its resources until it is client-terminal, whatever its desired status. */
 function activeOf(allocs: readonly Allocation[]): readonly Allocation[] {
   return allocs.some(isClientTerminal) ? allocs.filter((alloc) => !isClientTerminal(alloc)) : allocs;
 }

@@ -15,6 +15,7 @@ export const defaultHostNetwork = 'default';
 /** The first address of each of a node's host networks, by alias. */
 export type HostAddresses = ReadonlyMap<string, string>;
 
+/** Returns the first address of each of a node's host networks, by alias. */
 export function hostAddresses(node: Node): HostAddresses {
   const found = new Map<string, string>();
   for (const network of node.NodeResources?.NodeNetworks ?? []) {
@@ -45,7 +46,7 @@ export class PortUse {
     this.#under = under;
   }
 
-  /** What is taken here and what will be taken there. */
+  /** Returns a writable overlay on top of this instance. */
   over(): PortUse {
     return new PortUse(this.#minDynamic, this.#maxDynamic, this);
   }
@@ -106,7 +107,7 @@ export class PortUse {
   }
 }
 
-/** Ports that the node reserves for itself and those of the allocations. */
+/** Returns the host ports in use on a node: those that it reserves and those of the allocations. */
 export function portUseOf(node: Node, addresses: HostAddresses, allocs: Iterable<Allocation>): PortUse {
   const resources = node.NodeResources;
   const use = new PortUse(

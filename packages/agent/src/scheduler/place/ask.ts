@@ -14,7 +14,7 @@ import { allocatedResourcesTotal, type ComparableResources } from '#model';
 import { type DeviceAsk, deviceAsks } from '../feasible/devices.ts';
 import { defaultHostNetwork } from '../fleet/port-use.ts';
 
-/** Ports asked for on one host network. */
+/** The ports that a group requests on one host network. */
 export interface HostNetworkAsk {
   /** may hold `${…}` */
   readonly hostNetwork: string;
@@ -24,6 +24,7 @@ export interface HostNetworkAsk {
   readonly dynamic: number;
 }
 
+/** The resources, ports, cores and devices that one allocation of a group requests. */
 export interface GroupAsk {
   readonly group: TaskGroup;
   readonly region: string;
@@ -45,6 +46,7 @@ export interface AskOptions {
   readonly memoryOversubscription: boolean;
 }
 
+/** Computes what one allocation of a group requests. */
 export function groupAsk(job: Job, group: TaskGroup, options: AskOptions): GroupAsk {
   const tasks = group.Tasks ?? [];
   const network = group.Networks?.[0];

@@ -8,6 +8,7 @@ import type { Fleet } from '../fleet/fleet.ts';
 /** Name of the built-in pool that holds every node. */
 export const allPools = 'all';
 
+/** The fleet rows of the nodes that may receive a job's allocations, with counts for placement metrics. */
 export interface Candidates {
   readonly rows: readonly number[];
   /** per datacenter; null when there is none */
@@ -16,6 +17,7 @@ export interface Candidates {
   readonly inPool: number;
 }
 
+/** Returns the ready nodes in a job's datacenters and node pool. */
 export function candidatesFor(fleet: Fleet, job: Job): Candidates {
   const wantedDatacenter = fleet.datacenters.names.map((name) => matchesAnyGlob(job.Datacenters, name));
   const anyPool = job.NodePool === allPools || job.NodePool === '';
@@ -38,7 +40,7 @@ export function candidatesFor(fleet: Fleet, job: Job): Candidates {
   return { rows, available: rows.length > 0 ? available : missing(job), inPool };
 }
 
-/** The job's datacenters without a single node, so that a slip in a name is seen. */
+/** Reports the job's datacenters with 0 nodes, which makes a misspelled name visible. */
 function missing(job: Pick<Job, 'Datacenters'>): Readonly<Record<string, number>> | null {
   const names = (job.Datacenters ?? []).filter((name) => !name.includes('*'));
   return names.length === 0 ? null : Object.fromEntries(names.map((name) => [name, 0]));

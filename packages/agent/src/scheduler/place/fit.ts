@@ -21,6 +21,7 @@ export function coreMhzOf(node: Node): number {
 
 const noDevices: GivenDevices = new Map();
 
+/** Checks whether one more allocation of a group fits on a node, and assigns its cores, devices and ports. */
 export class GroupFit {
   readonly ask: GroupAsk;
   readonly #proposal: Proposal;

@@ -17,6 +17,7 @@ interface RowChanges {
   placed?: Allocation[];
 }
 
+/** The fleet's resource usage with the plan under construction applied, as a working copy. */
 export class Proposal {
   readonly fleet: Fleet;
   readonly cpuUsed: Float64Array;
@@ -52,7 +53,7 @@ export class Proposal {
     this.#tell(row, alloc, -1);
   }
 
-  /** Takes a stop back. */
+  /** Undoes a `stop`. */
   keep(alloc: Allocation): void {
     const row = this.fleet.rowOf(alloc.NodeID);
     if (row === undefined || !this.#changes.get(row)?.stopped?.delete(alloc.ID)) return;

@@ -14,6 +14,7 @@ import {
 import type { QuotaState, StateView } from '../contract.ts';
 import type { Proposal } from './proposal.ts';
 
+/** Tracks the remaining quota of a job's namespace while a plan is built. */
 export class QuotaBudget {
   readonly #state: StateView;
   readonly #quota: QuotaState;

@@ -5,12 +5,14 @@ import type { Job } from '@serai/api';
 import type { StateView } from '../contract.ts';
 import type { Algorithm } from './fit-score.ts';
 
+/** The scheduler settings that apply to one job. */
 export interface Settings {
   readonly algorithm: Algorithm;
   readonly memoryOversubscription: boolean;
   readonly preemption: boolean;
 }
 
+/** Returns the scheduler settings for a job: those of its node pool, falling back to the region's. */
 export function settingsFor(state: StateView, job: Job): Settings {
   const region = state.schedulerConfig();
   const pool = state.nodePool(job.NodePool)?.SchedulerConfiguration;

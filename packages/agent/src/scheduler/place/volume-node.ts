@@ -5,10 +5,11 @@ import type { HostVolume, Node } from '@serai/api';
 import type { Random } from '#base';
 import { constraintChecks, type NodeCheck } from '../feasible/constraint.ts';
 
+/** A dynamic host volume that needs a node. */
 export interface VolumeWish {
   readonly volume: HostVolume;
   readonly region: string;
-  /** of a node, also those that it does not offer yet */
+  /** Returns a node's volumes, including those that it does not advertise yet. */
   readonly volumesOf: (nodeId: string) => readonly HostVolume[];
 }
 

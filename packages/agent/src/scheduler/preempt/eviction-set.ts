@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which allocations of one node have to go so that another one fits: those of the lowest priority first, among equals
-// the ones whose size is nearest to what is missing, and none that could stay.
+// Chooses which allocations to preempt on one node: lowest priority first, then those closest in size to what is missing.
 
 /**
  * An allocation that may be preempted. `gives` has the same dimensions, in the same order, as the missing resources.
@@ -13,6 +12,7 @@ export interface Evictable {
   readonly penalty: number;
 }
 
+/** The resources that are missing on a node, and the allocations that could be preempted to free them. */
 export interface EvictionRequest<E extends Evictable> {
   /** amounts that are missing; 0 or less: enough */
   readonly missing: readonly number[];

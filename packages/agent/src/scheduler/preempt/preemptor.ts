@@ -23,6 +23,7 @@ const staleChoicesMax = 16;
 const scoreOrigin = 2048;
 const scoreRate = 0.0048;
 
+/** The allocations to preempt on one node to make room for a placement. */
 export interface Eviction {
   readonly row: number;
   readonly evict: readonly Allocation[];
@@ -50,6 +51,7 @@ export interface PreemptorOptions {
   readonly tally: EvictionTally;
 }
 
+/** Chooses the node and the lower-priority allocations to preempt for a group's placement. */
 export class Preemptor implements ProposalListener {
   readonly #options: PreemptorOptions;
   /** null: no eviction makes room there */
@@ -65,8 +67,8 @@ export class Preemptor implements ProposalListener {
   }
 
   /**
-   * Of these rows the one where the least important allocations give way, the fewest of them, the node that is used best
-   * afterwards.
+   * Returns the best eviction among these rows: lowest priority first, then fewest allocations, then the best fit
+   * afterward.
    */
   best(rows: Iterable<number>, accept?: (node: Node) => string | undefined): Eviction | undefined {
     const { fleet } = this.#options.proposal;

@@ -9,6 +9,7 @@ import type { HostNetworkAsk } from '../place/ask.ts';
 import type { GroupFit } from '../place/fit.ts';
 import type { Proposal } from '../place/proposal.ts';
 
+/** The resources that a node lacks for one more allocation, and how much preempting each allocation would free. */
 export interface Shortage {
   /** cpu, memory, disk, cores, then dynamic ports of each host network that is asked for */
   readonly missing: readonly number[];

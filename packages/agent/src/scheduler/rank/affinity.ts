@@ -5,6 +5,7 @@ import type { Affinity, Job, Node, TaskGroup } from '@serai/api';
 import { isUnique, matcherOf } from '../feasible/constraint.ts';
 import type { TargetContext } from '../feasible/target.ts';
 
+/** Scores nodes from -1 to 1 by a group's affinities. */
 export interface AffinityScorer {
   /** Score may differ between nodes of one class. */
   readonly unique: boolean;

@@ -15,6 +15,7 @@ import { type SpreadCounter, spreadCounters } from './spread.ts';
 /** Values of one node for all spreads and distinct properties, in order. */
 export type PropertyValues = readonly (string | undefined)[];
 
+/** Counts a job's allocations per node and attribute value, for anti-affinity, spreads and `distinct_*` constraints. */
 export class JobCounts {
   readonly spreads: readonly SpreadCounter[];
   readonly properties: readonly DistinctProperty[];

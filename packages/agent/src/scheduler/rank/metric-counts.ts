@@ -22,6 +22,7 @@ class Counter {
   }
 }
 
+/** Counts evaluated, filtered and exhausted nodes, and builds the `AllocMetric` that explains a placement. */
 export class MetricCounts {
   readonly #available: Readonly<Record<string, number>> | null;
   readonly #inPool: number;

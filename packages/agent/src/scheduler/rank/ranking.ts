@@ -34,6 +34,7 @@ export interface RankingOptions {
   readonly jobAllocs: readonly Allocation[];
 }
 
+/** Adjustments to the ranking for one placement. */
 export interface SelectOptions {
   /** rows that should be avoided: an allocation failed there */
   readonly penalty?: readonly number[];
@@ -43,6 +44,7 @@ export interface SelectOptions {
   readonly accept?: ((node: Node) => string | undefined) | undefined;
 }
 
+/** The chosen node's fleet row, with the scores of the best nodes. */
 export interface Selection {
   readonly row: number;
   readonly scores: readonly NodeScoreMeta[];
@@ -68,6 +70,7 @@ const ranked = 1;
 const exhausted = 2;
 const takenHost = 3;
 
+/** Ranks the feasible nodes for one task group by score, and updates incrementally after each placement. */
 export class Ranking implements ProposalListener {
   readonly #options: RankingOptions;
   readonly #counts: JobCounts;

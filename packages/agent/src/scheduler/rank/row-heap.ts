@@ -10,6 +10,7 @@ export interface HeapColumns {
   before(a: number, b: number): boolean;
 }
 
+/** An indexed binary heap of fleet rows, best score first, that can update or remove any row. */
 export class RowHeap {
   readonly rows: number[] = [];
   readonly #columns: HeapColumns;

@@ -2,6 +2,7 @@
 // The scores of a node under Nomad's names. Every allocation keeps those of five nodes for good, and nodes that are ranked one
 // after another mostly have the same: they share one object.
 
+/** The components of a node's placement score. */
 export interface ScoreParts {
   readonly fit: number;
   readonly antiAffinity: number;
@@ -13,6 +14,7 @@ export interface ScoreParts {
 
 type Scores = Readonly<Record<string, number>>;
 
+/** Builds score maps under Nomad's names, reusing the last object when the scores are equal, to save memory. */
 export class SharedScores {
   #last: Scores = {};
 

@@ -4,6 +4,7 @@
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 import { allocIndex, allocName } from '#model';
 
+/** Tracks which name indexes of a group are in use, and hands out names such as `web.frontend[3]`. */
 export class AllocNames {
   readonly #jobId: string;
   readonly #group: string;

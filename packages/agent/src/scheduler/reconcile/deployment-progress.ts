@@ -10,6 +10,7 @@ import {
   zeroTime,
 } from '@serai/api';
 
+/** The statuses of a deployment. */
 export const deploymentStatus = {
   running: 'running',
   paused: 'paused',
@@ -38,6 +39,7 @@ export function hasUpdateStrategy(group: TaskGroup): boolean {
   return group.Update !== null && group.Update.MaxParallel > 0;
 }
 
+/** Tracks the deployment of the job version being reconciled, and the status updates that the plan must include. */
 export class DeploymentProgress {
   /** of this job version, if there is one that isn't finished well */
   current: Deployment | undefined;
@@ -147,7 +149,7 @@ function newDeployment(job: Job, priority: number, id: string): Deployment {
   };
 }
 
-/** State of a group that is about to be deployed. */
+/** Returns the initial deployment state of a group. */
 export function newDeploymentState(group: TaskGroup): DeploymentState {
   const update = hasUpdateStrategy(group) ? group.Update : null;
   return {

@@ -8,6 +8,7 @@ import { nsOfIso } from '../alloc-rows.ts';
 /** Default kill timeout of a task, nanoseconds. */
 const defaultKillTimeoutNs = 5_000_000_000;
 
+/** How a group's allocations are treated while their client is disconnected. */
 export interface DisconnectRules {
   /** how long an allocation of an unreachable client may come back, nanoseconds, perhaps Infinity; undefined: lost at once */
   readonly lostAfterNs: number | undefined;
@@ -18,6 +19,7 @@ export interface DisconnectRules {
   readonly reconcile: 'best_score' | 'keep_original' | 'keep_replacement' | 'longest_running';
 }
 
+/** Reads a group's disconnect policy from its `disconnect` block or the older keys. */
 export function disconnectRules(group: TaskGroup | undefined): DisconnectRules {
   const block = group?.Disconnect;
   const neverLost = group?.PreventRescheduleOnLost ?? false;
@@ -41,6 +43,7 @@ function reconcileChoice(text: string | undefined): DisconnectRules['reconcile']
   }
 }
 
+/** Returns the disconnect policy of an allocation's group. */
 export function rulesOf(alloc: Allocation): DisconnectRules {
   return disconnectRules(findTaskGroup(alloc.Job, alloc.TaskGroup));
 }

@@ -26,6 +26,7 @@ import { stopExcess } from './stops.ts';
 import { sortByTaint } from './taint.ts';
 import { updateLimit } from './update-limit.ts';
 
+/** A task group to reconcile, with its allocations and the collector for the results. */
 export interface GroupInput {
   readonly input: ReconcileInput;
   readonly job: Job;

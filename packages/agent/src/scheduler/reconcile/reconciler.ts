@@ -21,6 +21,7 @@ export type UpdateVerdict =
   | { readonly kind: 'destructive' }
   | { readonly kind: 'inplace'; readonly alloc: Allocation };
 
+/** The job, allocations, nodes and deployment that the reconciler compares. */
 export interface ReconcileInput {
   readonly evaluation: Evaluation;
   /** undefined: purged */
@@ -33,6 +34,7 @@ export interface ReconcileInput {
   readonly updateVerdict: (alloc: Allocation, job: Job, group: TaskGroup) => UpdateVerdict;
 }
 
+/** Computes the placements, stops and updates that bring a service or batch job to its desired state. */
 export function reconcile(input: ReconcileInput): Reconciled {
   const progress = new DeploymentProgress(input.deployment, input.job);
   const collected = new Collector(input, progress);

@@ -7,6 +7,7 @@ import { nsOfIso, withClientStatus } from '../alloc-rows.ts';
 import { rulesOf } from './disconnect.ts';
 import { type Stop, stopReason } from './result.ts';
 
+/** The allocations to stop and to keep after a client reconnects. */
 export interface ReconnectOutcome {
   readonly stop: readonly Stop[];
   /** originals that stay, with a note that their client is back */

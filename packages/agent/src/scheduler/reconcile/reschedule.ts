@@ -47,6 +47,7 @@ function fibonacciDelay(events: readonly RescheduleEvent[], policy: ReschedulePo
   return before === policy.MaxDelay && last === policy.Delay ? last : before + last;
 }
 
+/** Whether and when a failed allocation is rescheduled. */
 export interface RescheduleVerdict {
   /** now: place it in this plan; later: at `atNs`; never: it stays failed */
   readonly when: 'now' | 'later' | 'never';
@@ -55,6 +56,7 @@ export interface RescheduleVerdict {
 
 const never: RescheduleVerdict = { when: 'never', atNs: 0 };
 
+/** The time, evaluation and deployment that a reschedule decision depends on. */
 export interface RescheduleContext {
   readonly nowNs: number;
   readonly evalId: string;

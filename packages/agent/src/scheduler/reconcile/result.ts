@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What reconciliation wants: the difference between what a job asks for and what is there. No node is chosen yet.
+// The results of reconciliation: the difference between a job's desired and actual state. No node is chosen yet.
 
 import type {
   Allocation,
@@ -27,7 +27,7 @@ export interface Placement {
   readonly job?: Job;
 }
 
-/** One allocation to be stopped, whatever becomes of the placements. */
+/** An allocation to stop, regardless of whether any placement succeeds. */
 export interface Stop {
   readonly alloc: Allocation;
   readonly description: string;
@@ -36,6 +36,7 @@ export interface Stop {
   readonly followupEvalId?: string;
 }
 
+/** The placements, stops, updates and deployment changes that reconciliation requires. */
 export interface Reconciled {
   readonly place: readonly Placement[];
   readonly stop: readonly Stop[];
@@ -69,6 +70,7 @@ export function lostStop(alloc: Allocation): Stop {
   return { alloc, description: stopReason.lost, clientStatus: clientStatus.lost };
 }
 
+/** Counts a group's planned changes by kind, for the annotations of `job plan`. */
 export class DesiredCounts {
   ignore = 0;
   place = 0;

@@ -12,7 +12,7 @@ import {
   TaskSet,
   type Timer,
 } from '#base';
-import { type Address, normalIp } from './codec/address.ts';
+import { type Address, canonicalIp } from './codec/address.ts';
 import { PacketError } from './codec/packet-error.ts';
 import { parseJoinAddress } from './join-address.ts';
 import { KeyManager, type KeyringStore } from './keyring/key-manager.ts';
@@ -209,19 +209,19 @@ export class Gossip implements Membership, Startable {
     const others = this.members().some(
       ({ name, status }) => status === 'alive' && name !== this.#options.name,
     );
-    const say = async (words: (onTold: () => void) => void): Promise<void> => {
+    const say = async (words: (onBroadcast: () => void) => void): Promise<void> => {
       const told = this.#told(words);
       if (others) await told;
     };
-    await say((onTold) => serf.announceLeave(onTold));
-    await say((onTold) => serf.swim.table.leave(onTold));
+    await say((onBroadcast) => serf.announceLeave(onBroadcast));
+    await say((onBroadcast) => serf.swim.table.leave(onBroadcast));
     if (others) await this.#deps.clock.sleep(leavePropagateMs);
   }
 
   async forceLeave(name: string, { prune = false }: { readonly prune?: boolean } = {}): Promise<void> {
     const member = this.members().find((each) => each.name === name);
     if (!member) throw new AppError('not-found', `No node found with name ${JSON.stringify(name)}`);
-    const told = this.#told((onTold) => this.#serf.forceLeave(name, { prune, onTold }));
+    const told = this.#told((onBroadcast) => this.#serf.forceLeave(name, { prune, onBroadcast }));
     const others = this.members().some((each) => each.status === 'alive' && each.name !== this.#options.name);
     if (others) await told;
   }
@@ -248,7 +248,7 @@ export class Gossip implements Membership, Startable {
     let failure: unknown = new AppError('unavailable', `${host} has no address`);
     for (const { address } of found) {
       try {
-        await exchanger.exchange({ host: normalIp(address), port }, { join: true });
+        await exchanger.exchange({ host: canonicalIp(address), port }, { join: true });
         return;
       } catch (error) {
         failure = error;
@@ -258,7 +258,7 @@ export class Gossip implements Membership, Startable {
   }
 
   /** Queues a broadcast and resolves when it has been sent often enough, or after a timeout. */
-  #told(words: (onTold: () => void) => void): Promise<void> {
+  #told(words: (onBroadcast: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#deps.clock.after(broadcastTimeoutMs, resolve, { unref: true });
       words(() => {
@@ -341,5 +341,5 @@ export class Gossip implements Membership, Startable {
 
 async function resolveOne(host: string): Promise<string> {
   const { address } = await lookup(host);
-  return normalIp(address);
+  return canonicalIp(address);
 }

@@ -9,5 +9,5 @@ export type { KeyManager, KeyReport, KeyringStore } from './keyring/key-manager.
 export { Keyring } from './keyring/keyring.ts';
 export { KeyringFile } from './keyring/keyring-file.ts';
 export * from './membership.ts';
-export type { KeyOperation } from './serf/questions.ts';
+export type { KeyOperation } from './serf/query-handler.ts';
 export { localAreaTiming, type SwimTiming, wideAreaTiming } from './swim/timing.ts';

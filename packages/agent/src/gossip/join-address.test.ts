@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ipBytes, ipText, normalIp } from './codec/address.ts';
+import { canonicalIp, ipBytes, ipFromBytes } from './codec/address.ts';
 import { parseJoinAddress } from './join-address.ts';
 
 test('addresses to join are read as people write them', () => {
@@ -27,8 +27,8 @@ test('each IP address has one text', () => {
     ['2001:db8:0:0:1:0:0:1', '2001:db8::1:0:0:1'],
     ['::', '::'],
   ] as const) {
-    assert.equal(normalIp(text), normal);
-    assert.equal(ipText(ipBytes(normal)), normal);
+    assert.equal(canonicalIp(text), normal);
+    assert.equal(ipFromBytes(ipBytes(normal)), normal);
   }
   assert.throws(() => ipBytes('host'), /no IP address/);
 });

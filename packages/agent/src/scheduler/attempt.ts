@@ -3,7 +3,7 @@
 
 import type { Allocation, AllocMetric, Evaluation, Job, TaskGroup } from '@serai/api';
 import type { Plan } from '#model';
-import type { Breather, SchedulerDeps, StateView } from './contract.ts';
+import type { SchedulerDeps, StateView, YieldPoint } from './contract.ts';
 
 /** The evaluation and state snapshot that one scheduling attempt works on. */
 export interface AttemptInput {
@@ -13,7 +13,7 @@ export interface AttemptInput {
 }
 
 /** Number of placements between two yields to the event loop, about 5 ms of work. */
-export const placementsPerBreath = 200;
+export const placementsPerYield = 200;
 
 /** The cost of a placement that needs preemption, measured in ordinary placements. Every full node is examined. */
 export const preemptionCost = 50;
@@ -25,10 +25,10 @@ export const preemptionCost = 50;
 export const newGroupCost = 40;
 
 /** Number of task groups from which reconciling takes long enough that the scheduler yields before and after it. */
-export const groupsPerBreath = 100;
+export const groupsPerYield = 100;
 
 /** A scheduling attempt as a generator that yields whenever it can be paused. */
-export type AttemptRun = Generator<Breather, Attempt, unknown>;
+export type AttemptRun = Generator<YieldPoint, Attempt, unknown>;
 
 /** The result of one scheduling attempt: its plan, and what could not be placed. */
 export interface Attempt {
@@ -59,7 +59,7 @@ export function newAllocIds(plan: Pick<Plan, 'nodeAllocation'>): ReadonlySet<str
 }
 
 /** Collects placement failures per task group. The first keeps its metrics, and later ones are only counted. */
-export class Failures {
+export class PlacementFailures {
   readonly byGroup = new Map<string, AllocMetric>();
 
   has(group: TaskGroup): boolean {

@@ -70,14 +70,14 @@ export interface SchedulerDeps {
 }
 
 /** The caller's response to a yielded plan: its result and the state to continue from. */
-export interface PlanAnswer {
+export interface PlanResponse {
   readonly result: PlanResult;
   /** A newer snapshot when `result.refreshIndex` is not 0 (at least that index), else any snapshot. */
   readonly state: StateView;
 }
 
 /** The result of processing an evaluation. */
-export interface Outcome {
+export interface EvalOutcome {
   /** The evaluation with its final status, FailedTGAllocs, QueuedAllocations, BlockedEval: to be stored. */
   readonly evaluation: Evaluation;
   /**
@@ -97,10 +97,10 @@ export interface Outcome {
  * Marker that a long evaluation yields periodically, so that its runner can yield to the event loop. It needs no
  * response.
  */
-export const breather = Symbol('breather');
-export type Breather = typeof breather;
+export const yieldPoint = Symbol('breather');
+export type YieldPoint = typeof yieldPoint;
 
 /**
  * A scheduler run as a generator: it yields each plan and resumes with the result. It is synchronous between yields.
  */
-export type Schedule = Generator<Plan | Breather, Outcome, PlanAnswer | undefined>;
+export type SchedulerRun = Generator<Plan | YieldPoint, EvalOutcome, PlanResponse | undefined>;

@@ -12,7 +12,7 @@ import {
   mockTaskGroup,
   SchedulerHarness,
 } from '#testing';
-import { breather } from './contract.ts';
+import { yieldPoint } from './contract.ts';
 import { schedule } from './process.ts';
 import { acceptPlan } from './run.ts';
 
@@ -37,7 +37,7 @@ function breaths(harness: SchedulerHarness, job: Job): number {
   let count = 0;
   let step = steps.next();
   while (!step.done) {
-    if (step.value === breather) {
+    if (step.value === yieldPoint) {
       count++;
       step = steps.next();
     } else step = steps.next({ result: acceptPlan(step.value), state: harness });

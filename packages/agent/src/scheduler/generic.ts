@@ -8,20 +8,20 @@ import { newCanary, preemptedAllocation, stoppedAllocation } from './alloc-rows.
 import {
   type AttemptInput,
   type AttemptRun,
-  Failures,
-  groupsPerBreath,
+  groupsPerYield,
   newGroupCost,
-  placementsPerBreath,
+  PlacementFailures,
+  placementsPerYield,
   preemptionCost,
   updatedInPlace,
 } from './attempt.ts';
-import { type Breather, breather } from './contract.ts';
+import { type YieldPoint, yieldPoint } from './contract.ts';
 import { allPools } from './place/candidates.ts';
 import { Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';
 import { reconcile, type UpdateVerdict } from './reconcile/reconciler.ts';
 import { nextRescheduleTracker } from './reconcile/reschedule.ts';
-import type { Placement, Reconciled } from './reconcile/result.ts';
+import type { Placement, ReconcileResult } from './reconcile/result.ts';
 import { taintedNodes } from './reconcile/taint.ts';
 
 /** Runs one scheduling attempt for a service or batch job. */
@@ -34,7 +34,7 @@ class GenericAttempt {
   readonly #job: Job | undefined;
   readonly #allocs: readonly Allocation[];
   readonly #builder = new PlanBuilder();
-  readonly #failures = new Failures();
+  readonly #failures = new PlacementFailures();
   readonly #queued = new Map<string, number>();
   /** allocations that gave way, by the group they made room for */
   readonly #preempted = new Map<string, number>();
@@ -51,8 +51,8 @@ class GenericAttempt {
 
   *run(): AttemptRun {
     const { evaluation, state, deps } = this.#input;
-    const isWide = (this.#job?.TaskGroups?.length ?? 0) > groupsPerBreath;
-    if (isWide) yield breather;
+    const isWide = (this.#job?.TaskGroups?.length ?? 0) > groupsPerYield;
+    if (isWide) yield yieldPoint;
     const latest = state.latestDeployment(evaluation.Namespace, evaluation.JobID);
     const wanted = reconcile({
       evaluation,
@@ -66,7 +66,7 @@ class GenericAttempt {
     });
     for (const group of this.#job?.TaskGroups ?? []) this.#queued.set(group.Name, 0);
     this.#write(wanted);
-    if (isWide) yield breather;
+    if (isWide) yield yieldPoint;
     yield* this.#placeAll(wanted);
     if (evaluation.AnnotatePlan)
       this.#builder.annotations = { DesiredTGUpdates: this.#desired(wanted), PreemptedAllocs: null };
@@ -85,7 +85,7 @@ class GenericAttempt {
     };
   }
 
-  #desired(wanted: Reconciled): Record<string, DesiredUpdates> {
+  #desired(wanted: ReconcileResult): Record<string, DesiredUpdates> {
     const groups = Object.entries(wanted.desired).map(([name, counts]) => {
       return [name, { ...counts, Preemptions: this.#preempted.get(name) ?? 0 }] as const;
     });
@@ -105,7 +105,7 @@ class GenericAttempt {
     return this.#placer;
   }
 
-  #write(wanted: Reconciled): void {
+  #write(wanted: ReconcileResult): void {
     const { evaluation } = this.#input;
     for (const stop of wanted.stop) {
       this.#builder.stop(
@@ -135,20 +135,20 @@ class GenericAttempt {
   }
 
   /** Replacements of running allocations first: they free what they take. */
-  *#placeAll(wanted: Reconciled): Generator<Breather, void, unknown> {
+  *#placeAll(wanted: ReconcileResult): Generator<YieldPoint, void, unknown> {
     if (wanted.place.length === 0) return;
     for (const stop of wanted.stop) this.#placing.proposal.stop(stop.alloc);
     const replacing = wanted.place.filter((placement) => placement.stopPrevious !== undefined);
     const adding = wanted.place.filter((placement) => placement.stopPrevious === undefined);
-    let sinceBreath = 0;
+    let sinceYield = 0;
     let group: string | undefined;
     for (const placement of [...replacing, ...adding]) {
       const evicted = this.#place(placement, wanted.activeDeploymentId);
-      sinceBreath += evicted > 0 ? preemptionCost : placement.group.Name === group ? 1 : newGroupCost;
+      sinceYield += evicted > 0 ? preemptionCost : placement.group.Name === group ? 1 : newGroupCost;
       group = placement.group.Name;
-      if (sinceBreath < placementsPerBreath) continue;
-      sinceBreath = 0;
-      yield breather;
+      if (sinceYield < placementsPerYield) continue;
+      sinceYield = 0;
+      yield yieldPoint;
     }
   }
 

@@ -20,21 +20,26 @@
 
 export { type AcceptedPart, acceptedPart } from './accepted-part.ts';
 export type {
-  Outcome,
-  PlanAnswer,
-  Schedule,
+  EvalOutcome,
+  PlanResponse,
   SchedulerDeps,
+  SchedulerRun,
   StateView,
 } from './contract.ts';
-export { type Breather, breather } from './contract.ts';
-export { findMoves, type Move } from './explain/moves.ts';
+export { type YieldPoint, yieldPoint } from './contract.ts';
+export {
+  type CapacityReport,
+  explainCapacity,
+  type PlacementRemedy,
+  type Shortage,
+} from './explain/capacity.ts';
+export { type Move, simulateMoves } from './explain/moves.ts';
 export type { ObstacleKind } from './explain/obstacles.ts';
-export { findRoom, type Room, type Shortage, type Way } from './explain/room.ts';
-export { csiRule } from './feasible/csi-use.ts';
+export { csiRule } from './feasible/csi-volumes.ts';
 export { hasDevices } from './feasible/group-checks.ts';
-export { hostRequests, refuseVolumes } from './feasible/volume-use.ts';
+export { hostRequests, hostVolumeError } from './feasible/host-volumes.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';
-export { chooseVolumeNode, type VolumeWish } from './place/volume-node.ts';
+export { chooseVolumeNode, type VolumePlacementRequest } from './place/volume-node.ts';
 export { schedule } from './process.ts';
 export { type AsyncOptions, acceptPlan, processEval, processEvalSync, type SyncOptions } from './run.ts';

@@ -5,10 +5,10 @@ import type { Allocation, AllocMetric, Job, Node, TaskGroup } from '@serai/api';
 import { hash32, type Random, seededRandom } from '#base';
 import { newAllocation } from './alloc-rows.ts';
 import type { SchedulerDeps, StateView } from './contract.ts';
-import { csiRule } from './feasible/csi-use.ts';
+import { csiRule } from './feasible/csi-volumes.ts';
 import { Eligibility } from './feasible/eligibility.ts';
 import { groupChecks } from './feasible/group-checks.ts';
-import { needsVolumeRules, refuseStrangeVolumes, refuseVolumes } from './feasible/volume-use.ts';
+import { hostVolumeError, needsVolumeRules, stickyVolumeError } from './feasible/host-volumes.ts';
 import { Fleet } from './fleet/fleet.ts';
 import { groupAsk } from './place/ask.ts';
 import { type Candidates, candidatesFor } from './place/candidates.ts';
@@ -216,8 +216,8 @@ export class Placer {
       const others = this.proposal.allocsOf(this.fleet.rowOf(node.ID) ?? -1);
       const reason =
         refuseCsi?.(node, others) ??
-        refuseVolumes(state, user, { node, others }) ??
-        refuseStrangeVolumes(state, user, { node, placed, isGone });
+        hostVolumeError(state, user, { node, others }) ??
+        stickyVolumeError(state, user, { node, placed, isGone });
       if (reason !== undefined) refusals.set(reason, (refusals.get(reason) ?? new Set()).add(node.ID));
       return reason;
     };

@@ -14,7 +14,7 @@ import {
   mockTaskGroup,
   SchedulerHarness,
 } from '#testing';
-import { breather, type PlanAnswer } from './contract.ts';
+import { type PlanResponse, yieldPoint } from './contract.ts';
 import { schedule } from './process.ts';
 import { acceptPlan, processEval, processEvalSync } from './run.ts';
 
@@ -138,7 +138,7 @@ test('a partly committed plan is completed on a newer snapshot', () => {
   const outcome = processEvalSync(mockEvalOf(job), {
     state: harness,
     ...depsOf(harness),
-    submit: (plan): PlanAnswer => {
+    submit: (plan): PlanResponse => {
       submitted++;
       if (submitted === 2) harness.refuse.delete('n0');
       return commitVia(harness, plan);
@@ -151,7 +151,7 @@ test('a partly committed plan is completed on a newer snapshot', () => {
 });
 
 /** Commits with the harness's own applier. */
-function commitVia(harness: SchedulerHarness, plan: Plan): PlanAnswer {
+function commitVia(harness: SchedulerHarness, plan: Plan): PlanResponse {
   const refused = [...plan.nodeAllocation.keys()].filter((id) => harness.refuse.has(id));
   const accepted = new Map([...plan.nodeAllocation].filter(([id]) => !refused.includes(id)));
   for (const allocs of plan.nodeUpdate.values()) harness.putAllocs(...allocs);
@@ -207,7 +207,7 @@ test('the asynchronous runner gives the same outcome', async () => {
 test('when a plan can not be handed in the evaluation is not processed', async () => {
   const harness = cluster(1);
   const job = harness.putJob(jobOf(1));
-  const submit = (): Promise<PlanAnswer> => Promise.reject(new Error('no leader'));
+  const submit = (): Promise<PlanResponse> => Promise.reject(new Error('no leader'));
   await assert.rejects(
     processEval(mockEvalOf(job), { state: harness, ...depsOf(harness), submit }),
     /no leader/,
@@ -222,7 +222,7 @@ test('several evaluations may interleave over one fleet', () => {
   const a = schedule(mockEvalOf(first), harness, deps);
   const b = schedule(mockEvalOf(second), harness, deps);
   const plans = [a.next(), b.next()].map((step) =>
-    step.done || step.value === breather ? undefined : step.value,
+    step.done || step.value === yieldPoint ? undefined : step.value,
   );
   // both found room: neither sees the other's plan before it is committed
   for (const plan of plans) assert.equal(plan?.nodeAllocation.size, 1);

@@ -6,7 +6,7 @@ import type { AllocMetric, Evaluation } from '@serai/api';
 import { must } from '#base';
 import { isNoOpPlan, type Plan, type PlanResult } from '#model';
 import { type Attempt, type AttemptInput, type AttemptRun, newAllocIds } from './attempt.ts';
-import type { Outcome, Schedule, SchedulerDeps, StateView } from './contract.ts';
+import type { EvalOutcome, SchedulerDeps, SchedulerRun, StateView } from './contract.ts';
 import { blockedEvaluation, evalStatus, rollingEvaluation } from './evaluations.ts';
 import { attemptGeneric } from './generic.ts';
 import { attemptSystem } from './system/system.ts';
@@ -26,7 +26,7 @@ const kinds: ReadonlyMap<string, SchedulerKind> = new Map([
 ]);
 
 /** Processes one evaluation, starting from this snapshot. */
-export function* schedule(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): Schedule {
+export function* schedule(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): SchedulerRun {
   try {
     return yield* attempts(evaluation, start, deps);
   } finally {
@@ -34,7 +34,7 @@ export function* schedule(evaluation: Evaluation, start: StateView, deps: Schedu
   }
 }
 
-function* attempts(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): Schedule {
+function* attempts(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): SchedulerRun {
   const kind = kinds.get(evaluation.Type);
   if (!kind) return refusal(evaluation, deps);
   const plans: Plan[] = [];
@@ -98,7 +98,7 @@ function outcomeOf(
   kind: SchedulerKind,
   progress: Progress,
   deps: SchedulerDeps,
-): Outcome {
+): EvalOutcome {
   const { attempt, plans, state, conflict } = progress;
   const nowNs = deps.nowNs();
   const failed = attempt.failed.size > 0 ? Object.fromEntries(attempt.failed) : null;
@@ -187,7 +187,7 @@ function blockedFor(input: BlockInput, deps: SchedulerDeps): Evaluation | undefi
   });
 }
 
-function refusal(evaluation: Evaluation, deps: SchedulerDeps): Outcome {
+function refusal(evaluation: Evaluation, deps: SchedulerDeps): EvalOutcome {
   return {
     evaluation: {
       ...evaluation,

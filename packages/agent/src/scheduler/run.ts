@@ -3,18 +3,24 @@
 
 import type { Evaluation } from '@serai/api';
 import type { Plan, PlanResult } from '#model';
-import { breather, type Outcome, type PlanAnswer, type SchedulerDeps, type StateView } from './contract.ts';
+import {
+  type EvalOutcome,
+  type PlanResponse,
+  type SchedulerDeps,
+  type StateView,
+  yieldPoint,
+} from './contract.ts';
 import { schedule } from './process.ts';
 
 export interface SyncOptions extends SchedulerDeps {
   readonly state: StateView;
-  readonly submit: (plan: Plan) => PlanAnswer;
+  readonly submit: (plan: Plan) => PlanResponse;
 }
 
 export interface AsyncOptions extends SchedulerDeps {
   readonly state: StateView;
   /** Rejects when the plan could not be handed in: the evaluation is then not processed. */
-  readonly submit: (plan: Plan) => Promise<PlanAnswer>;
+  readonly submit: (plan: Plan) => Promise<PlanResponse>;
   /** Lets others work in the middle of a long evaluation; one turn of the event loop when not given. */
   readonly breathe?: () => Promise<void>;
 }
@@ -22,19 +28,19 @@ export interface AsyncOptions extends SchedulerDeps {
 const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Processes an evaluation synchronously, for tests, benchmarks and `job plan`. */
-export function processEvalSync(evaluation: Evaluation, options: SyncOptions): Outcome {
+export function processEvalSync(evaluation: Evaluation, options: SyncOptions): EvalOutcome {
   const steps = schedule(evaluation, options.state, options);
   let step = steps.next();
-  while (!step.done) step = steps.next(step.value === breather ? undefined : options.submit(step.value));
+  while (!step.done) step = steps.next(step.value === yieldPoint ? undefined : options.submit(step.value));
   return step.value;
 }
 
 /** Processes an evaluation in a server's worker. It yields to the event loop at least every 20 ms or so. */
-export async function processEval(evaluation: Evaluation, options: AsyncOptions): Promise<Outcome> {
+export async function processEval(evaluation: Evaluation, options: AsyncOptions): Promise<EvalOutcome> {
   const steps = schedule(evaluation, options.state, options);
   let step = steps.next();
   while (!step.done) {
-    if (step.value === breather) {
+    if (step.value === yieldPoint) {
       await (options.breathe ?? oneTurn)();
       step = steps.next();
     } else step = steps.next(await options.submit(step.value));

@@ -16,10 +16,10 @@ import { computeNodeClass, type Plan, type PlanResult } from '#model';
 import {
   acceptedPart,
   acceptPlan,
+  type EvalOutcome,
   evaluateNodePlan,
   type Fleet,
   newFleet,
-  type Outcome,
   processEvalSync,
   type SchedulerDeps,
   type StateView,
@@ -168,11 +168,11 @@ export class SchedulerHarness implements StateView {
   // ---- running it
 
   /** Processes an evaluation of the job and commits what comes out. */
-  evaluate(job: Job, evaluation: Partial<Evaluation> = {}, deps: Partial<SchedulerDeps> = {}): Outcome {
+  evaluate(job: Job, evaluation: Partial<Evaluation> = {}, deps: Partial<SchedulerDeps> = {}): EvalOutcome {
     return this.process(mockEvalOf(job, { ID: this.random.uuid(), ...evaluation }), deps);
   }
 
-  process(evaluation: Evaluation, deps: Partial<SchedulerDeps> = {}): Outcome {
+  process(evaluation: Evaluation, deps: Partial<SchedulerDeps> = {}): EvalOutcome {
     const outcome = processEvalSync(evaluation, {
       state: this,
       random: this.random,
@@ -186,7 +186,7 @@ export class SchedulerHarness implements StateView {
   }
 
   /** What would be planned; nothing is committed. */
-  dryRun(job: Job, evaluation: Partial<Evaluation> = {}): Outcome {
+  dryRun(job: Job, evaluation: Partial<Evaluation> = {}): EvalOutcome {
     return processEvalSync(mockEvalOf(job, { ID: this.random.uuid(), ...evaluation }), {
       state: this,
       random: this.random,

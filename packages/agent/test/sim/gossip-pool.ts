@@ -6,7 +6,7 @@ import type { Address } from '../../src/gossip/codec/address.ts';
 import type { Member, MemberChange } from '../../src/gossip/membership.ts';
 import { Serf } from '../../src/gossip/serf/serf.ts';
 import type { SwimOutput } from '../../src/gossip/swim/swim.ts';
-import { Timetable } from '../../src/gossip/swim/timetable.ts';
+import { Timetable } from '../../src/gossip/swim/timer-queue.ts';
 import { localAreaTiming, type SwimTiming } from '../../src/gossip/swim/timing.ts';
 
 /** What encryption adds to each packet, in bytes. */

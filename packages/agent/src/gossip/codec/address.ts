@@ -12,7 +12,7 @@ export interface Address {
 }
 
 /** Converts an IP address from its wire form to its canonical string. @throws PacketError for an invalid length */
-export function ipText(bytes: Uint8Array): string {
+export function ipFromBytes(bytes: Uint8Array): string {
   if (bytes.length !== 4 && bytes.length !== 16)
     throw new PacketError('content', `an address has ${bytes.length} bytes`);
   return formatIp(unmapIp(bytes));
@@ -26,8 +26,8 @@ export function ipBytes(text: string): Buffer {
 }
 
 /** Returns the canonical string of an IP address, for comparisons. */
-export function normalIp(text: string): string {
-  return ipText(ipBytes(text));
+export function canonicalIp(text: string): string {
+  return ipFromBytes(ipBytes(text));
 }
 
 export function sameAddress(a: Address, b: Address): boolean {

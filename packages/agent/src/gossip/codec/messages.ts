@@ -3,7 +3,7 @@
 
 import { decodeMsgpack, encodeMsgpack, MsgpackError, type MsgpackShape } from '#base';
 import { PacketError } from './packet-error.ts';
-import { bytes, count, flag, integer, type Of, optional, struct, text } from './shape.ts';
+import { bytes, count, type Decoded, flag, integer, optional, struct, text } from './shape.ts';
 
 /** Maximum size in bytes of a gossip member's name, in UTF-8. Messages with a longer one are rejected. */
 export const maxNameBytes = 512;
@@ -85,21 +85,21 @@ const shapes = {
 } as const;
 
 /** A direct memberlist probe. */
-export type Ping = Of<typeof pingShape>;
+export type Ping = Decoded<typeof pingShape>;
 /** A request to probe a member on the sender's behalf. */
-export type IndirectPing = Of<typeof indirectPingShape>;
+export type IndirectPing = Decoded<typeof indirectPingShape>;
 /** The response to a memberlist probe. */
-export type Ack = Of<typeof ackShape>;
+export type Ack = Decoded<typeof ackShape>;
 /** The body of a `suspect` or `dead` message: `From` reports that `Node` is unreachable. */
-export type Accusation = Of<typeof accusationShape>;
+export type SuspectMessage = Decoded<typeof accusationShape>;
 /** A message that announces a live member with its address, metadata and incarnation. */
-export type Alive = Of<typeof aliveShape>;
+export type Alive = Decoded<typeof aliveShape>;
 /** One member's entry in a push/pull exchange. */
-export type NodeState = Of<typeof nodeStateShape>;
+export type NodeState = Decoded<typeof nodeStateShape>;
 
 type Kind = keyof typeof shapes;
 /** The body type of a memberlist message of kind K. */
-export type Body<K extends Kind> = Of<(typeof shapes)[K]>;
+export type Body<K extends Kind> = Decoded<(typeof shapes)[K]>;
 /** A decoded memberlist message. */
 export type Message =
   | { [K in Kind]: { readonly kind: K; readonly body: Body<K> } }[Kind]

@@ -59,7 +59,7 @@ class Unwrapping {
       for (const part of partsOf(bytes)) this.#guard(() => this.#part(part, depth + 1));
     } else if (bytes[0] === messageType.compress) {
       const left = maxPacketUnpackedBytes - this.#unpackedBytes;
-      const unpacked = unpack(bytes.subarray(1), left);
+      const unpacked = decompressMessage(bytes.subarray(1), left);
       this.#unpackedBytes += unpacked.length;
       this.#part(unpacked, depth + 1);
     } else {
@@ -81,7 +81,7 @@ function checked(plain: Buffer): Buffer {
 }
 
 /** Decompresses the body of a memberlist `compress` message. @throws PacketError if it exceeds `maxBytes` */
-export function unpack(body: Buffer, maxBytes: number): Buffer {
+export function decompressMessage(body: Buffer, maxBytes: number): Buffer {
   const { Algo: algorithm, Buf: packed } = decodeBody(compressShape, body);
   if (algorithm !== 0) throw new PacketError('compression', `unknown compression ${algorithm}`);
   return unpackLzw(packed ?? new Uint8Array(), maxBytes);

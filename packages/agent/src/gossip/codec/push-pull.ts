@@ -16,14 +16,14 @@ import { PacketError } from './packet-error.ts';
 export const maxExchangeMembers = 16_384;
 
 /** The full state that one member sends in a push/pull exchange. `userState` is Serf's part. */
-export interface Exchange {
+export interface PushPullState {
   readonly join: boolean;
   readonly nodes: readonly NodeState[];
   readonly userState: Buffer;
 }
 
 /** Encodes a push/pull message, including its type byte. */
-export function encodeExchange({ join, nodes, userState }: Exchange): Buffer {
+export function encodeExchange({ join, nodes, userState }: PushPullState): Buffer {
   const header = encodeMsgpack(pushPullHeaderShape, {
     Nodes: nodes.length,
     UserStateLen: userState.length,
@@ -34,7 +34,7 @@ export function encodeExchange({ join, nodes, userState }: Exchange): Buffer {
 }
 
 /** Decodes a push/pull message, given without its type byte. @throws PacketError */
-export function decodeExchange(body: Buffer): Exchange {
+export function decodeExchange(body: Buffer): PushPullState {
   try {
     const reader = new MsgpackReader(body);
     const header = readMsgpack(reader, pushPullHeaderShape);

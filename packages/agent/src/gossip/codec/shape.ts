@@ -13,7 +13,7 @@ type Struct<F extends Fields> = {
 } & { -readonly [K in OptionalKeys<F>]?: Value<F[K]> };
 
 /** The TypeScript type that a msgpack schema decodes to. */
-export type Of<S> = Value<S>;
+export type Decoded<S> = Value<S>;
 
 /** Schema of a Go string in a gossip message. */
 export const text: MsgpackShape<string> = { kind: 'string' };

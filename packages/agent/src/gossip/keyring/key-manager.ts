@@ -4,7 +4,7 @@
 import { AppError, type Logger } from '#base';
 import { PacketError } from '../codec/packet-error.ts';
 import type { QueryOptions } from '../serf/queries.ts';
-import { type KeyOperation, type KeyRequest, keyQueries } from '../serf/questions.ts';
+import { type KeyOperation, type KeyRequest, keyQueries } from '../serf/query-handler.ts';
 import { decodeSerf, encodeSerf, type KeyResponse } from '../serf/serf-messages.ts';
 import { GossipKey } from './gossip-key.ts';
 import type { Keyring } from './keyring.ts';
@@ -36,7 +36,7 @@ export interface KeyReport {
  * Maximum number of unresponsive members for which a keyring query is repeated, since their names must fit in one
  * packet. With more, it is not repeated.
  */
-const maxAskedAgain = 8;
+const maxRetriedMembers = 8;
 
 export interface KeyManagerDependencies {
   readonly store: KeyringStore;
@@ -83,7 +83,7 @@ export class KeyManager {
     };
     await this.#ask(question, { silent, onAnswer });
     // Queries are single packets that can be lost. Repeating one is safe, because key operations are idempotent.
-    if (silent.size > 0 && silent.size <= maxAskedAgain)
+    if (silent.size > 0 && silent.size <= maxRetriedMembers)
       await this.#ask({ ...question, nodes: [...silent] }, { silent, onAnswer });
     return { members, answered: heard.size, silent: [...silent], problems, notes, keys, primary };
   }

@@ -5,7 +5,7 @@
 import { encodeMsgpack, type Random } from '#base';
 import { decodeBody, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
-import { float, list, type Of, struct } from '../codec/shape.ts';
+import { type Decoded, float, list, struct } from '../codec/shape.ts';
 
 const payloadVersion = 1;
 const dimensions = 8;
@@ -29,7 +29,7 @@ const maxFiltered = 4096;
 
 const shape = struct('Coordinate', { Vec: list(float), Error: float, Adjustment: float, Height: float });
 /** A member's network coordinate. Distances are in seconds. */
-export type Coordinate = Of<typeof shape>;
+export type Coordinate = Decoded<typeof shape>;
 
 const origin = (): Coordinate => ({
   Vec: Array<number>(dimensions).fill(0),

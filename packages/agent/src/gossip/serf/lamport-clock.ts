@@ -18,13 +18,13 @@ export class LamportClock {
   }
 
   /** Whether a received time is close enough to the local one to be accepted. */
-  believes(time: number): boolean {
+  isPlausible(time: number): boolean {
     return time <= this.#time + maxJump && time < maxTime;
   }
 
   /** Advances the clock past a received time. */
   witness(time: number): void {
-    if (time >= this.#time && this.believes(time)) this.#time = time + 1;
+    if (time >= this.#time && this.isPlausible(time)) this.#time = time + 1;
   }
 
   /** The time for a message of our own. */

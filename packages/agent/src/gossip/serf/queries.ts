@@ -7,7 +7,7 @@ import { type Address, ipBytes } from '../codec/address.ts';
 import { decodeBody, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import { list, struct, text } from '../codec/shape.ts';
-import type { Timetable } from '../swim/timetable.ts';
+import type { TimerQueue } from '../swim/timer-queue.ts';
 import type { LamportClock } from './lamport-clock.ts';
 import { encodeSerf, type QueryMessage, type QueryResponse } from './serf-messages.ts';
 import type { Tags } from './tags.ts';
@@ -45,15 +45,15 @@ interface Running {
 }
 
 /** Tracks this member's open Serf queries and collects their responses. */
-export class Queries {
+export class OpenQueries {
   readonly #running = new Map<number, Running>();
   readonly #clock: LamportClock;
-  readonly #timetable: Timetable;
+  readonly #timers: TimerQueue;
   readonly #random: Random;
 
-  constructor(deps: { clock: LamportClock; timetable: Timetable; random: Random }) {
+  constructor(deps: { clock: LamportClock; timers: TimerQueue; random: Random }) {
     this.#clock = deps.clock;
-    this.#timetable = deps.timetable;
+    this.#timers = deps.timers;
     this.#random = deps.random;
   }
 
@@ -77,7 +77,7 @@ export class Queries {
       throw new PacketError('limit', `a query takes at most ${maxQueryBytes} bytes`);
     }
     this.#running.set(id, { time: query.LTime, options, answered: new Set() });
-    this.#timetable.after(options.timeoutMs, () => this.finish(id));
+    this.#timers.after(options.timeoutMs, () => this.finish(id));
     return query;
   }
 
@@ -102,7 +102,7 @@ const namesShape = list(text);
 const tagShape = struct('filterTag', { Tag: text, Expr: text });
 
 /** Whether a Serf query's filters select this member. An unreadable filter selects nobody. */
-export function isAsked(
+export function matchesQueryFilters(
   filters: readonly (Uint8Array | null)[],
   self: { name: string; tags: Tags },
 ): boolean {

@@ -4,12 +4,12 @@
 import type { Random } from '#base';
 import type { Address } from '../codec/address.ts';
 import type { Member } from '../membership.ts';
-import type { Timetable } from '../swim/timetable.ts';
+import type { TimerQueue } from '../swim/timer-queue.ts';
 
 const reconnectIntervalMs = 30_000;
 
 export interface ReconnectorDependencies {
-  readonly timetable: Timetable;
+  readonly timers: TimerQueue;
   readonly random: Random;
   readonly members: () => readonly Member[];
 }
@@ -29,7 +29,7 @@ export class Reconnector {
   wake(): void {
     if (this.#running) return;
     this.#running = true;
-    this.#deps.timetable.after(reconnectIntervalMs, () => {
+    this.#deps.timers.after(reconnectIntervalMs, () => {
       this.#running = false;
       this.#try();
     });

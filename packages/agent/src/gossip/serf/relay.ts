@@ -2,7 +2,7 @@
 // A message inside another one, for a member that the sender may not reach.
 
 import { MsgpackError, MsgpackReader, readMsgpack } from '#base';
-import { type Address, ipText } from '../codec/address.ts';
+import { type Address, ipFromBytes } from '../codec/address.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import { bytes, integer, struct, text } from '../codec/shape.ts';
 
@@ -17,7 +17,7 @@ export function readRelay(message: Buffer): { readonly to: Address; readonly con
     const body = message.subarray(1);
     const reader = new MsgpackReader(body);
     const { DestAddr: to } = readMsgpack(reader, headerShape);
-    const address = { host: ipText(to.IP ?? new Uint8Array()), port: to.Port };
+    const address = { host: ipFromBytes(to.IP ?? new Uint8Array()), port: to.Port };
     return { to: address, content: body.subarray(reader.position) };
   } catch (error) {
     if (error instanceof MsgpackError) throw new PacketError('content', error.message);

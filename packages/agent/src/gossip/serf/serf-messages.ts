@@ -4,7 +4,18 @@
 import { encodeMsgpack, type MsgpackShape } from '#base';
 import { decodeBody, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
-import { bytes, count, flag, integer, list, map, type Of, pointer, struct, text } from '../codec/shape.ts';
+import {
+  bytes,
+  count,
+  type Decoded,
+  flag,
+  integer,
+  list,
+  map,
+  pointer,
+  struct,
+  text,
+} from '../codec/shape.ts';
 
 /** The type bytes of Serf's messages. */
 export const serfType = {
@@ -74,18 +85,18 @@ export const serfShapes = {
 } as const;
 
 /** A Serf message that announces that a member is leaving. */
-export type LeaveIntent = Of<typeof leaveShape>;
+export type LeaveIntent = Decoded<typeof leaveShape>;
 /** A Serf message that announces that a member has joined. */
-export type JoinIntent = Of<typeof joinShape>;
+export type JoinIntent = Decoded<typeof joinShape>;
 /** Serf's part of a push/pull exchange: its Lamport clocks, member statuses and recent events. */
-export type SerfState = Of<typeof pushPullShape>;
-export type UserEventMessage = Of<typeof userEventShape>;
-export type QueryMessage = Of<typeof queryShape>;
-export type QueryResponse = Of<typeof queryResponseShape>;
-export type KeyResponse = Of<typeof keyResponseShape>;
+export type SerfState = Decoded<typeof pushPullShape>;
+export type UserEventMessage = Decoded<typeof userEventShape>;
+export type QueryMessage = Decoded<typeof queryShape>;
+export type QueryResponse = Decoded<typeof queryResponseShape>;
+export type KeyResponse = Decoded<typeof keyResponseShape>;
 
 type Kind = keyof typeof serfShapes;
-type SerfBody<K extends Kind> = Of<(typeof serfShapes)[K]>;
+type SerfBody<K extends Kind> = Decoded<(typeof serfShapes)[K]>;
 
 /** Encodes a Serf message with its type byte. */
 export function encodeSerf<K extends Kind>(kind: K, body: SerfBody<K>): Buffer {

@@ -5,18 +5,18 @@ import type { Logger, Random } from '#base';
 import type { Address } from '../codec/address.ts';
 import { messageType, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
-import type { Exchange } from '../codec/push-pull.ts';
+import type { PushPullState } from '../codec/push-pull.ts';
 import type { Member, MemberChange } from '../membership.ts';
-import { BroadcastQueue, type Budget } from '../swim/broadcast-queue.ts';
+import { type BroadcastBudget, BroadcastQueue } from '../swim/broadcast-queue.ts';
 import type { Peer } from '../swim/peer.ts';
 import { Swim, type SwimDelegate, type SwimOutput } from '../swim/swim.ts';
-import { Timetable } from '../swim/timetable.ts';
+import { TimerQueue } from '../swim/timer-queue.ts';
 import type { SwimTiming } from '../swim/timing.ts';
 import { Coordinates } from './coordinates.ts';
 import { LamportClock } from './lamport-clock.ts';
-import { MemberBook } from './member-book.ts';
+import { MemberRegistry } from './member-registry.ts';
 import type { QueryOptions } from './queries.ts';
-import { type KeyRequest, Questions } from './questions.ts';
+import { type KeyRequest, QueryHandler } from './query-handler.ts';
 import { Reconnector } from './reconnector.ts';
 import { decodeSerf, encodeSerf, serfType } from './serf-messages.ts';
 import { decodeTags, encodeTags, type Tags } from './tags.ts';
@@ -57,12 +57,12 @@ export interface SerfDependencies {
 export class Serf {
   readonly swim: Swim;
   readonly #deps: SerfDependencies;
-  readonly #timetable = new Timetable();
+  readonly #timers = new TimerQueue();
   readonly #clock = new LamportClock();
-  readonly #book: MemberBook;
+  readonly #registry: MemberRegistry;
   readonly #intents = new BroadcastQueue(maxQueuedMessages);
   readonly #coordinates: Coordinates;
-  readonly #questions: Questions;
+  readonly #queryHandler: QueryHandler;
   readonly #events: UserEvents;
   #tags: Tags;
   #leaving = false;
@@ -74,16 +74,16 @@ export class Serf {
     this.#deps = deps;
     this.#tags = options.tags;
     const { random, log } = deps;
-    const timetable = this.#timetable;
-    timetable.advance(nowMs);
+    const timers = this.#timers;
+    timers.advance(nowMs);
     this.#coordinates = new Coordinates(random);
-    const reconnector = new Reconnector({ timetable, random, members: () => this.members() }, (to) =>
+    const reconnector = new Reconnector({ timers, random, members: () => this.members() }, (to) =>
       this.swim.exchangeWith(to),
     );
-    this.#book = new MemberBook(
+    this.#registry = new MemberRegistry(
       { self: options.name, keepFailedMs: options.keepFailedMs, keepLeftMs: options.keepLeftMs },
       {
-        timetable,
+        timers,
         clock: this.#clock,
         onChange: (change) => {
           if (change.kind === 'failed') reconnector.wake();
@@ -105,26 +105,26 @@ export class Serf {
         timing: options.timing,
         overheadBytes: options.overheadBytes,
       },
-      { random, log, timetable, delegate: this.#delegate(), onFault: deps.onFault },
+      { random, log, timers, delegate: this.#delegate(), onFault: deps.onFault },
     );
-    this.#questions = new Questions({
-      timetable,
+    this.#queryHandler = new QueryHandler({
+      timers,
       random,
       maxQueued: maxQueuedMessages,
       swim: this.swim,
       tags: () => this.#tags,
-      member: (name) => this.#book.get(name),
+      member: (name) => this.#registry.get(name),
       onKeyRequest: deps.onKeyRequest,
     });
-    this.#book.joined(this.swim.table.self);
+    this.#registry.joined(this.swim.table.self);
   }
 
   members(): Member[] {
-    return this.#book.all();
+    return this.#registry.all();
   }
 
   member(name: string): Member | undefined {
-    return this.#book.get(name);
+    return this.#registry.get(name);
   }
 
   get tags(): Tags {
@@ -133,7 +133,7 @@ export class Serf {
 
   /** Advances the time and runs the timers that are due. */
   advance(nowMs: number): void {
-    this.#timetable.advance(nowMs);
+    this.#timers.advance(nowMs);
   }
 
   /** Returns the I/O requests since the last call. */
@@ -143,7 +143,7 @@ export class Serf {
 
   /** When `advance` must be called next; undefined: not before something comes in. */
   nextMs(): number | undefined {
-    return this.#timetable.nextMs();
+    return this.#timers.nextMs();
   }
 
   setTags(tags: Tags): void {
@@ -153,7 +153,7 @@ export class Serf {
   }
 
   /** Returns why a joining pool must be rejected, or undefined if all of its live members are admitted. */
-  refuses({ nodes }: Exchange): string | undefined {
+  refuses({ nodes }: PushPullState): string | undefined {
     for (const node of nodes) {
       if (node.Name === this.swim.table.self.name || node.State > 1) continue;
       const refusal = this.#deps.refuses(node.Name, decodeTags(Buffer.from(node.Meta ?? [])));
@@ -168,30 +168,30 @@ export class Serf {
     const time = this.#clock.time;
     this.#clock.witness(time);
     const intent = { LTime: time, Node: this.swim.table.self.name };
-    this.#book.joinIntent(intent);
+    this.#registry.joinIntent(intent);
     this.#intents.add(encodeSerf('join', intent));
   }
 
-  /** Broadcasts this member's leave intent. `onTold` is called when it has been sent often enough. */
-  announceLeave(onTold: () => void): void {
+  /** Broadcasts this member's leave intent. `onBroadcast` is called when it has been sent often enough. */
+  announceLeave(onBroadcast: () => void): void {
     this.#leaving = true;
-    this.#sendLeave({ name: this.swim.table.self.name, prune: false, onTold });
+    this.#sendLeave({ name: this.swim.table.self.name, prune: false, onBroadcast });
   }
 
   /** A failed member counts as left. */
-  forceLeave(name: string, options: { readonly prune: boolean; readonly onTold: () => void }): void {
+  forceLeave(name: string, options: { readonly prune: boolean; readonly onBroadcast: () => void }): void {
     this.#sendLeave({ name, ...options });
   }
 
-  #sendLeave({ name, prune, onTold }: { name: string; prune: boolean; onTold: () => void }): void {
+  #sendLeave({ name, prune, onBroadcast }: { name: string; prune: boolean; onBroadcast: () => void }): void {
     const intent = { LTime: this.#clock.next(), Node: name, Prune: prune };
-    this.#book.leaveIntent(intent);
-    this.#intents.add(encodeSerf('leave', intent), { onSent: onTold });
+    this.#registry.leaveIntent(intent);
+    this.#intents.add(encodeSerf('leave', intent), { onSent: onBroadcast });
   }
 
   /** @returns a function that waits for no more answers */
   query(options: QueryOptions): () => void {
-    return this.#questions.ask(options);
+    return this.#queryHandler.ask(options);
   }
 
   sendEvent(event: Omit<UserEvent, 'time'>): void {
@@ -202,12 +202,12 @@ export class Serf {
     return {
       refuses: (name, meta) => this.#deps.refuses(name, decodeTags(meta)),
       onTrial: (meta) => this.#deps.onTrial(decodeTags(meta)),
-      joined: (peer: Peer) => this.#book.joined(peer),
-      updated: (peer: Peer) => this.#book.updated(peer),
-      gone: (peer: Peer) => this.#book.gone(peer),
+      joined: (peer: Peer) => this.#registry.joined(peer),
+      updated: (peer: Peer) => this.#registry.updated(peer),
+      gone: (peer: Peer) => this.#registry.gone(peer),
       received: (message, from) => this.#received(message, from),
       takeBroadcasts: (budget) => this.#takeBroadcasts(budget),
-      queued: () => this.#intents.length + this.#questions.queue.length + this.#events.queue.length,
+      queued: () => this.#intents.length + this.#queryHandler.queue.length + this.#events.queue.length,
       localState: () => this.#localState(),
       mergeState: (state) => this.#mergeState(state),
       ackPayload: () => this.#coordinates.payload(),
@@ -215,10 +215,10 @@ export class Serf {
     };
   }
 
-  #takeBroadcasts(budget: Budget): Buffer[] {
+  #takeBroadcasts(budget: BroadcastBudget): Buffer[] {
     const out: Buffer[] = [];
     let room = budget.bytes;
-    for (const queue of [this.#intents, this.#questions.queue, this.#events.queue]) {
+    for (const queue of [this.#intents, this.#queryHandler.queue, this.#events.queue]) {
       if (queue.length === 0 || out.length >= budget.messages) continue;
       const taken = queue.take({ ...budget, bytes: room, messages: budget.messages - out.length });
       for (const message of taken) room -= message.length + budget.overhead;
@@ -242,19 +242,19 @@ export class Serf {
         this.#onLeave(message);
         break;
       case serfType.join:
-        if (this.#book.joinIntent(decodeSerf('join', message))) this.#intents.add(message);
+        if (this.#registry.joinIntent(decodeSerf('join', message))) this.#intents.add(message);
         break;
       case serfType.userEvent:
         this.#events.receive(message);
         break;
       case serfType.query:
-        this.#questions.onQuery(message);
+        this.#queryHandler.onQuery(message);
         break;
       case serfType.queryResponse:
-        this.#questions.onResponse(decodeSerf('queryResponse', message));
+        this.#queryHandler.onResponse(decodeSerf('queryResponse', message));
         break;
       case serfType.relay:
-        this.#questions.onRelay(message, from);
+        this.#queryHandler.onRelay(message, from);
         break;
       default:
         throw new PacketError('type', `message of Serf's type ${message[0]}`);
@@ -265,23 +265,24 @@ export class Serf {
     const intent = decodeSerf('leave', message);
     if (intent.Node === this.swim.table.self.name && !this.#leaving) {
       // Refute a leave intent about this member.
-      if (!this.#clock.believes(intent.LTime) || intent.LTime <= this.#book.statusTime(intent.Node)) return;
+      if (!this.#clock.isPlausible(intent.LTime) || intent.LTime <= this.#registry.statusTime(intent.Node))
+        return;
       this.#clock.witness(intent.LTime);
       this.announceJoin();
       return;
     }
-    if (this.#book.leaveIntent(intent)) this.#intents.add(message);
+    if (this.#registry.leaveIntent(intent)) this.#intents.add(message);
   }
 
   #localState(): Buffer {
-    const { times, left } = this.#book.state();
+    const { times, left } = this.#registry.state();
     return encodeSerf('pushPull', {
       LTime: this.#clock.time,
       StatusLTimes: times,
       LeftMembers: left,
       EventLTime: this.#events.clock.time,
       Events: null,
-      QueryLTime: this.#questions.clock.time,
+      QueryLTime: this.#queryHandler.clock.time,
     });
   }
 
@@ -294,14 +295,14 @@ export class Serf {
     const remote = decodeSerf('pushPull', state);
     if (remote.LTime > 0) this.#clock.witness(remote.LTime - 1);
     this.#events.mergeClock(remote.EventLTime, isFirst);
-    this.#questions.mergeClock(remote.QueryLTime, isFirst);
+    this.#queryHandler.mergeClock(remote.QueryLTime, isFirst);
     const left = new Set(remote.LeftMembers);
     const times = Object.entries(remote.StatusLTimes ?? {});
     for (const [name, time] of times) {
       if (left.has(name)) this.#onLeave(encodeSerf('leave', { LTime: time + 1, Node: name, Prune: false }));
     }
     for (const [name, time] of times) {
-      if (!left.has(name)) this.#book.joinIntent({ LTime: time, Node: name });
+      if (!left.has(name)) this.#registry.joinIntent({ LTime: time, Node: name });
     }
     for (const group of remote.Events ?? []) if (group && !isFirst) this.#events.merge(group);
   }

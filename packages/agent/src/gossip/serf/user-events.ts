@@ -4,8 +4,8 @@
 import { createHash } from 'node:crypto';
 import { PacketError } from '../codec/packet-error.ts';
 import { BroadcastQueue } from '../swim/broadcast-queue.ts';
+import { DuplicateFilter } from './duplicate-filter.ts';
 import { LamportClock } from './lamport-clock.ts';
-import { Seen } from './seen.ts';
 import { decodeSerf, encodeSerf, type SerfState } from './serf-messages.ts';
 
 /** Maximum size in bytes of a Serf user event's encoded name and payload. Larger events are rejected. */
@@ -26,7 +26,7 @@ type Group = NonNullable<NonNullable<SerfState['Events']>[number]>;
 export class UserEvents {
   readonly clock = new LamportClock();
   readonly queue: BroadcastQueue;
-  readonly #seen = new Seen(this.clock);
+  readonly #seen = new DuplicateFilter(this.clock);
   readonly #onEvent: (event: UserEvent) => void;
 
   constructor(maxQueued: number, onEvent: (event: UserEvent) => void) {

@@ -17,7 +17,7 @@ export interface BroadcastOptions {
 }
 
 /** Limits on the broadcasts that are piggybacked on one packet. */
-export interface Budget {
+export interface BroadcastBudget {
   /** Free space in the packet, in bytes. */
   readonly bytes: number;
   /** that each message takes beyond its own length */
@@ -57,7 +57,7 @@ export class BroadcastQueue {
   }
 
   /** Messages that fit into one packet. They count as sent. */
-  take(budget: Budget): Buffer[] {
+  take(budget: BroadcastBudget): Buffer[] {
     const taken: { broadcast: Broadcast; tier: number }[] = [];
     const out: Buffer[] = [];
     let room = budget.bytes;

@@ -6,7 +6,7 @@
 const worstHealth = 7;
 
 /** Lifeguard's local health score, which lengthens probe intervals while this member is degraded. */
-export class Health {
+export class LocalHealth {
   #score = 0;
 
   /** 0 means healthy. */

@@ -3,13 +3,13 @@
 // suspect, which overrides alive.
 
 import type { Logger, Random } from '#base';
-import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';
-import { type Accusation, type Alive, encodeMessage, type NodeState } from '../codec/messages.ts';
+import { type Address, ipBytes, ipFromBytes, sameAddress } from '../codec/address.ts';
+import { type Alive, encodeMessage, type NodeState, type SuspectMessage } from '../codec/messages.ts';
 import type { BroadcastQueue } from './broadcast-queue.ts';
-import type { Health } from './health.ts';
-import { isHere, type Peer, type PeerState, stateNumbers } from './peer.ts';
+import type { LocalHealth } from './health.ts';
+import { isAliveOrSuspect, type Peer, type PeerState, stateNumbers } from './peer.ts';
 import { Suspicion } from './suspicion.ts';
-import type { Timetable } from './timetable.ts';
+import type { TimerQueue } from './timer-queue.ts';
 import { type SwimTiming, suspicionMinMs } from './timing.ts';
 
 /** Maximum number of gossip members that are tracked. Further ones are ignored with a warning. */
@@ -46,10 +46,10 @@ export interface SelfDescription {
 }
 
 export interface PeerTableDependencies {
-  readonly timetable: Timetable;
+  readonly timers: TimerQueue;
   readonly random: Random;
   readonly broadcasts: BroadcastQueue;
-  readonly health: Health;
+  readonly health: LocalHealth;
   readonly listener: PeerListener;
   readonly log: Logger;
 }
@@ -67,7 +67,7 @@ export class PeerTable {
   constructor(self: SelfDescription, timing: SwimTiming, deps: PeerTableDependencies) {
     this.#timing = timing;
     this.#deps = deps;
-    this.self = { ...self, state: 'alive', changedMs: deps.timetable.nowMs, suspicion: undefined };
+    this.self = { ...self, state: 'alive', changedMs: deps.timers.nowMs, suspicion: undefined };
     this.#byName.set(self.name, this.self);
     this.#order.push(this.self);
   }
@@ -99,9 +99,11 @@ export class PeerTable {
 
   /** Forgets who is gone for long, and shuffles. Called after each round of probes. */
   renew(): void {
-    const { timetable, random } = this.#deps;
-    const oldest = timetable.nowMs - this.#timing.gossipToTheDeadMs;
-    const kept = this.#order.filter((peer) => isHere(peer) || peer.changedMs > oldest || peer === this.self);
+    const { timers, random } = this.#deps;
+    const oldest = timers.nowMs - this.#timing.gossipToTheDeadMs;
+    const kept = this.#order.filter(
+      (peer) => isAliveOrSuspect(peer) || peer.changedMs > oldest || peer === this.self,
+    );
     if (kept.length < this.size) {
       const names = new Set(kept.map((peer) => peer.name));
       for (const { name } of this.#order) if (!names.has(name)) this.#byName.delete(name);
@@ -134,12 +136,12 @@ export class PeerTable {
     }
     if (isTooLoud) return;
     const address = {
-      host: ipText(news.Addr ?? new Uint8Array()),
+      host: ipFromBytes(news.Addr ?? new Uint8Array()),
       port: news.Port || this.self.address.port,
     };
     const moved = known !== undefined && !sameAddress(known.address, address);
     // Who is gone may come back elsewhere: a machine that was replaced, a container that was started anew.
-    if (moved && isHere(known)) {
+    if (moved && isAliveOrSuspect(known)) {
       const addresses = { known: known.address.host, claimed: address.host };
       this.#deps.log.warn('two members have the same name', { member: name, ...addresses });
       return;
@@ -175,7 +177,7 @@ export class PeerTable {
     if (!same) this.#object(news.Incarnation);
   }
 
-  suspect(news: Accusation): void {
+  suspect(news: SuspectMessage): void {
     const peer = this.#accused(news);
     if (!peer) return;
     if (peer.suspicion) {
@@ -193,9 +195,9 @@ export class PeerTable {
     peer.suspicion = this.#suspicionOf(peer, news.From);
   }
 
-  dead(news: Accusation): void {
+  dead(news: SuspectMessage): void {
     const peer = this.#accused(news);
-    if (!peer || !isHere(peer)) return;
+    if (!peer || !isAliveOrSuspect(peer)) return;
     if (peer === this.self && !this.#leaving) {
       this.#object(news.Incarnation);
       return;
@@ -235,7 +237,7 @@ export class PeerTable {
   }
 
   #dismissStrangers(): void {
-    for (const peer of this.#order.filter((other) => other !== this.self && isHere(other))) {
+    for (const peer of this.#order.filter((other) => other !== this.self && isAliveOrSuspect(other))) {
       const refusal = this.#deps.listener.refuses(peer.name, peer.meta);
       if (refusal === undefined) continue;
       this.#deps.log.warn('member no longer admitted', { member: peer.name, reason: refusal });
@@ -245,7 +247,7 @@ export class PeerTable {
 
   /** The others see for themselves that it does not belong here. */
   #dismiss(peer: Peer): void {
-    if (!isHere(peer)) return;
+    if (!isAliveOrSuspect(peer)) return;
     this.#enter(peer, 'left');
     this.#deps.listener.gone(peer);
   }
@@ -256,18 +258,18 @@ export class PeerTable {
     this.#deps.broadcasts.add(encodeMessage('alive', news), { about: this.self.name });
   }
 
-  /** @param onTold the others were told, as far as possible */
-  leave(onTold: () => void): void {
+  /** @param onBroadcast the others were told, as far as possible */
+  leave(onBroadcast: () => void): void {
     this.#leaving = true;
     const { name, incarnation } = this.self;
     this.#enter(this.self, 'left');
     const goodbye = encodeMessage('dead', { Node: name, From: name, Incarnation: incarnation });
-    this.#deps.broadcasts.add(goodbye, { about: name, onSent: onTold });
+    this.#deps.broadcasts.add(goodbye, { about: name, onSent: onBroadcast });
     this.#deps.listener.gone(this.self);
   }
 
   /** The member an accusation is about, when it is news. */
-  #accused({ Node: name, Incarnation: incarnation }: Accusation): Peer | undefined {
+  #accused({ Node: name, Incarnation: incarnation }: SuspectMessage): Peer | undefined {
     const peer = this.#byName.get(name);
     if (!peer || incarnation < peer.incarnation) return undefined;
     return incarnation > Math.max(maxAccusedIncarnation, peer.incarnation) ? undefined : peer;
@@ -281,7 +283,7 @@ export class PeerTable {
     this.announce();
   }
 
-  #spread(kind: 'suspect' | 'dead', news: Accusation): void {
+  #spread(kind: 'suspect' | 'dead', news: SuspectMessage): void {
     this.#deps.broadcasts.add(encodeMessage(kind, news), { about: news.Node });
   }
 
@@ -290,7 +292,7 @@ export class PeerTable {
     peer.suspicion = undefined;
     if (peer.state === state) return;
     peer.state = state;
-    peer.changedMs = this.#deps.timetable.nowMs;
+    peer.changedMs = this.#deps.timers.nowMs;
   }
 
   #insert(name: string, address: Address): Peer | undefined {
@@ -305,7 +307,7 @@ export class PeerTable {
       versions: Buffer.alloc(6),
       incarnation: 0,
       state: 'dead',
-      changedMs: this.#deps.timetable.nowMs,
+      changedMs: this.#deps.timers.nowMs,
       suspicion: undefined,
     };
     this.#byName.set(name, peer);
@@ -318,7 +320,7 @@ export class PeerTable {
     const wanted = this.#timing.suspicionMult - 2;
     const confirmations = this.size - 2 < wanted ? 0 : wanted;
     const maxMs = minMs * this.#timing.suspicionMaxMult;
-    return new Suspicion({ minMs, maxMs, confirmations, accuser }, this.#deps.timetable, () => {
+    return new Suspicion({ minMs, maxMs, confirmations, accuser }, this.#deps.timers, () => {
       this.#deps.log.info('member did not refute suspicion and is marked dead', { member: peer.name });
       this.dead({ Node: peer.name, Incarnation: peer.incarnation, From: this.self.name });
     });

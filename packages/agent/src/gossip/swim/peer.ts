@@ -33,7 +33,7 @@ export interface Peer {
 }
 
 /** Whether a peer is alive or suspect, as opposed to dead or left. */
-export function isHere(peer: Peer): boolean {
+export function isAliveOrSuspect(peer: Peer): boolean {
   return peer.state === 'alive' || peer.state === 'suspect';
 }
 

@@ -2,12 +2,12 @@
 // Probes members in turn: directly, then indirectly through others and over TCP, before suspecting them.
 
 import type { Logger } from '#base';
-import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';
+import { type Address, ipBytes, ipFromBytes, sameAddress } from '../codec/address.ts';
 import { type Ack, encodeMessage, type IndirectPing, type Ping } from '../codec/messages.ts';
-import type { Health } from './health.ts';
-import { isHere, type Peer, protocolMax } from './peer.ts';
+import type { LocalHealth } from './health.ts';
+import { isAliveOrSuspect, type Peer, protocolMax } from './peer.ts';
 import type { PeerTable } from './peer-table.ts';
-import type { Alarm, Timetable } from './timetable.ts';
+import type { QueuedTimer, TimerQueue } from './timer-queue.ts';
 import type { SwimTiming } from './timing.ts';
 
 /** Maximum number of pending indirect probes made on behalf of other members. Further requests are ignored. */
@@ -17,9 +17,9 @@ const answersStreams = 3;
 const sendsNacks = 4;
 
 export interface ProberDependencies {
-  readonly timetable: Timetable;
+  readonly timers: TimerQueue;
   readonly table: PeerTable;
-  readonly health: Health;
+  readonly health: LocalHealth;
   readonly log: Logger;
   /** Sends the messages in one packet, with news if there is room. */
   readonly send: (to: Address, ...messages: readonly Buffer[]) => void;
@@ -37,7 +37,7 @@ interface Probe {
   readonly peer: Peer;
   readonly incarnation: number;
   readonly startMs: number;
-  readonly alarms: Alarm[];
+  readonly alarms: QueuedTimer[];
   expectedNacks: number;
   nacks: number;
   streamAnswered: boolean;
@@ -63,18 +63,18 @@ export class Prober {
   wake(staggerMs: number): void {
     if (this.#running) return;
     this.#running = true;
-    this.#deps.timetable.after(staggerMs, () => this.#round());
+    this.#deps.timers.after(staggerMs, () => this.#round());
   }
 
   #round(): void {
-    const { table, timetable, health } = this.#deps;
+    const { table, timers, health } = this.#deps;
     const target = this.#next();
     if (table.size <= 1 || table.leaving) {
       this.#running = false;
       return;
     }
     const intervalMs = health.stretch(this.#timing.probeIntervalMs);
-    timetable.after(intervalMs, () => this.#round());
+    timers.after(intervalMs, () => this.#round());
     if (target) this.#probe(target, intervalMs);
   }
 
@@ -86,18 +86,18 @@ export class Prober {
         table.renew();
       }
       const peer = table.order[this.#position++];
-      if (peer && peer !== table.self && isHere(peer)) return peer;
+      if (peer && peer !== table.self && isAliveOrSuspect(peer)) return peer;
     }
     return undefined;
   }
 
   #probe(peer: Peer, intervalMs: number): void {
-    const { timetable, table, send } = this.#deps;
+    const { timers, table, send } = this.#deps;
     const seqNo = this.#nextSeqNo();
     const probe: Probe = {
       peer,
       incarnation: peer.incarnation,
-      startMs: timetable.nowMs,
+      startMs: timers.nowMs,
       alarms: [],
       expectedNacks: 0,
       nacks: 0,
@@ -105,8 +105,8 @@ export class Prober {
     };
     this.#probes.set(seqNo, probe);
     probe.alarms.push(
-      timetable.after(this.#timing.probeTimeoutMs, () => this.#askOthers(seqNo, intervalMs)),
-      timetable.after(intervalMs, () => this.#failed(seqNo)),
+      timers.after(this.#timing.probeTimeoutMs, () => this.#askOthers(seqNo, intervalMs)),
+      timers.after(intervalMs, () => this.#failed(seqNo)),
     );
     const ping = encodeMessage('ping', { SeqNo: seqNo, Node: peer.name, ...this.#source() });
     if (peer.state === 'alive') send(peer.address, ping);
@@ -164,9 +164,9 @@ export class Prober {
     if (probe) {
       this.#probes.delete(seqNo);
       for (const alarm of probe.alarms) alarm.cancel();
-      const { health, timetable, onAnswer } = this.#deps;
+      const { health, timers, onAnswer } = this.#deps;
       health.add(-1);
-      onAnswer(probe.peer, { rttMs: timetable.nowMs - probe.startMs, payload });
+      onAnswer(probe.peer, { rttMs: timers.nowMs - probe.startMs, payload });
     }
     this.#relays.get(seqNo)?.();
   }
@@ -191,12 +191,12 @@ export class Prober {
   /** Probes on behalf of another member. Only known members are probed, so that packets cannot be redirected. */
   onIndirectPing(from: Address, request: IndirectPing): void {
     if (this.#relays.size >= maxRelays) return;
-    const { table, send, timetable } = this.#deps;
+    const { table, send, timers } = this.#deps;
     const requester = this.#replyAddress(from, request);
     const peer = table.get(request.Node);
     if (!peer || peer === table.self) return;
     const seqNo = this.#nextSeqNo();
-    const timeout = timetable.after(this.#timing.probeTimeoutMs, () => {
+    const timeout = timers.after(this.#timing.probeTimeoutMs, () => {
       this.#relays.delete(seqNo);
       if (request.Nack) send(requester, encodeMessage('nack', { SeqNo: request.SeqNo }));
     });
@@ -211,7 +211,7 @@ export class Prober {
   /** A member may name the address it wants the answer at, if that is its own. */
   #replyAddress(from: Address, { SourceAddr, SourcePort, SourceNode }: Partial<Ping>): Address {
     if (!SourceAddr || !SourcePort || !SourceNode) return from;
-    const named = { host: ipText(SourceAddr), port: SourcePort };
+    const named = { host: ipFromBytes(SourceAddr), port: SourcePort };
     const known = this.#deps.table.get(SourceNode);
     return known && sameAddress(known.address, named) ? named : from;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The suspicion timer, within which a suspected member must refute. Each independent confirmation shortens it.
 
-import type { Alarm, Timetable } from './timetable.ts';
+import type { QueuedTimer, TimerQueue } from './timer-queue.ts';
 
 export interface SuspicionOptions {
   readonly minMs: number;
@@ -14,19 +14,19 @@ export interface SuspicionOptions {
 /** The timer after which a suspected member is declared dead. Confirmations by other members shorten it. */
 export class Suspicion {
   readonly #options: SuspicionOptions;
-  readonly #timetable: Timetable;
+  readonly #timers: TimerQueue;
   readonly #onExpired: () => void;
   readonly #accusers: Set<string>;
   readonly #startMs: number;
-  #alarm: Alarm;
+  #alarm: QueuedTimer;
 
-  constructor(options: SuspicionOptions, timetable: Timetable, onExpired: () => void) {
+  constructor(options: SuspicionOptions, timers: TimerQueue, onExpired: () => void) {
     this.#options = options;
-    this.#timetable = timetable;
+    this.#timers = timers;
     this.#onExpired = onExpired;
     this.#accusers = new Set([options.accuser]);
-    this.#startMs = timetable.nowMs;
-    this.#alarm = timetable.after(options.confirmations > 0 ? options.maxMs : options.minMs, onExpired);
+    this.#startMs = timers.nowMs;
+    this.#alarm = timers.after(options.confirmations > 0 ? options.maxMs : options.minMs, onExpired);
   }
 
   /** True when this is a new accuser whose word still counts. */
@@ -38,7 +38,7 @@ export class Suspicion {
     const share = Math.log(confirmed + 1) / Math.log(confirmations + 1);
     const totalMs = Math.max(minMs, Math.floor(maxMs - (maxMs - minMs) * share));
     this.#alarm.cancel();
-    this.#alarm = this.#timetable.after(this.#startMs + totalMs - this.#timetable.nowMs, this.#onExpired);
+    this.#alarm = this.#timers.after(this.#startMs + totalMs - this.#timers.nowMs, this.#onExpired);
     return true;
   }
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BroadcastQueue } from './broadcast-queue.ts';
 import { Suspicion } from './suspicion.ts';
-import { Timetable } from './timetable.ts';
+import { TimerQueue } from './timer-queue.ts';
 import {
   localAreaTiming,
   pushPullDelayMs,
@@ -17,7 +17,7 @@ const budget = { bytes: 100, overhead: 2, limit: 2, messages: 10 };
 const texts = (messages: readonly Buffer[]): string[] => messages.map((message) => message.toString());
 
 test('what is due runs in order, what was cancelled does not, and time never goes back', () => {
-  const timetable = new Timetable();
+  const timers = new TimerQueue();
   const ran: string[] = [];
   for (const [name, delayMs] of [
     ['c', 30],
@@ -25,16 +25,16 @@ test('what is due runs in order, what was cancelled does not, and time never goe
     ['b', 20],
     ['a2', 10],
   ] as const) {
-    timetable.after(delayMs, () => ran.push(`${name}@${timetable.nowMs}`));
+    timers.after(delayMs, () => ran.push(`${name}@${timers.nowMs}`));
   }
-  timetable.after(15, () => ran.push('never')).cancel();
-  timetable.after(10, () => timetable.after(5, () => ran.push('from inside')));
-  assert.equal(timetable.nextMs(), 10);
-  timetable.advance(25);
+  timers.after(15, () => ran.push('never')).cancel();
+  timers.after(10, () => timers.after(5, () => ran.push('from inside')));
+  assert.equal(timers.nextMs(), 10);
+  timers.advance(25);
   assert.deepEqual(ran, ['a@10', 'a2@10', 'from inside', 'b@20']);
-  timetable.advance(5);
-  assert.equal(timetable.nowMs, 25);
-  assert.equal(timetable.nextMs(), 30);
+  timers.advance(5);
+  assert.equal(timers.nowMs, 25);
+  assert.equal(timers.nextMs(), 30);
 });
 
 test('news that was sent least goes first, and is dropped when it was sent often enough', () => {
@@ -70,21 +70,21 @@ test('limit: a full queue drops what was sent most', () => {
 });
 
 test('each new accuser shortens a suspicion, the same one does not', () => {
-  const timetable = new Timetable();
+  const timers = new TimerQueue();
   let expiredMs = 0;
   const options = { minMs: 1000, maxMs: 10_000, confirmations: 3, accuser: 'a' };
-  const suspicion = new Suspicion(options, timetable, () => {
-    expiredMs = timetable.nowMs;
+  const suspicion = new Suspicion(options, timers, () => {
+    expiredMs = timers.nowMs;
   });
   assert.equal(suspicion.confirm('a'), false);
   assert.equal(suspicion.confirm('b'), true);
   assert.equal(suspicion.confirm('b'), false);
-  timetable.advance(5000);
+  timers.advance(5000);
   assert.equal(expiredMs, 0);
   assert.equal(suspicion.confirm('c'), true);
   assert.equal(suspicion.confirm('d'), true);
   assert.equal(suspicion.confirm('e'), false);
-  timetable.advance(5001);
+  timers.advance(5001);
   assert.equal(expiredMs, 5000);
 });
 

@@ -7,20 +7,20 @@ import type { Address } from '../codec/address.ts';
 import { type Message, messageType, withType } from '../codec/messages.ts';
 import { compoundHeaderBytes, compoundPartBytes, packMessages, readPacket } from '../codec/packet.ts';
 import type { PacketError } from '../codec/packet-error.ts';
-import { decodeExchange, type Exchange, encodeExchange } from '../codec/push-pull.ts';
-import { BroadcastQueue, type Budget } from './broadcast-queue.ts';
-import { Health } from './health.ts';
-import { isHere, type Peer } from './peer.ts';
+import { decodeExchange, encodeExchange, type PushPullState } from '../codec/push-pull.ts';
+import { type BroadcastBudget, BroadcastQueue } from './broadcast-queue.ts';
+import { LocalHealth } from './health.ts';
+import { isAliveOrSuspect, type Peer } from './peer.ts';
 import { type PeerListener, PeerTable, type SelfDescription } from './peer-table.ts';
 import { Prober } from './prober.ts';
-import type { Timetable } from './timetable.ts';
+import type { TimerQueue } from './timer-queue.ts';
 import { pushPullDelayMs, retransmitLimit, type SwimTiming } from './timing.ts';
 
 /**
  * Maximum number of queued membership broadcasts, with at most one per member. Beyond it, those sent most often are
  * dropped.
  */
-const maxQueuedNews = 16_384;
+const maxQueuedBroadcasts = 16_384;
 /** Maximum number of broadcasts piggybacked on one gossip packet. The rest waits for later packets. */
 const maxPiggybacked = 64;
 /** A user message has a type byte of its own. */
@@ -45,7 +45,7 @@ export interface SwimDelegate extends PeerListener {
   /** a message of the layer above */
   received(message: Buffer, from: Address): void;
   /** its news for a packet */
-  takeBroadcasts(budget: Budget): Buffer[];
+  takeBroadcasts(budget: BroadcastBudget): Buffer[];
   queued(): number;
   localState(): Buffer;
   /** what the layer above said there */
@@ -65,7 +65,7 @@ export interface SwimDependencies {
   readonly random: Random;
   readonly log: Logger;
   readonly delegate: SwimDelegate;
-  readonly timetable: Timetable;
+  readonly timers: TimerQueue;
   readonly onFault: (error: PacketError) => void;
 }
 
@@ -74,9 +74,9 @@ export class Swim {
   readonly table: PeerTable;
   readonly #options: SwimOptions;
   readonly #deps: SwimDependencies;
-  readonly #timetable: Timetable;
-  readonly #news = new BroadcastQueue(maxQueuedNews);
-  readonly #health = new Health();
+  readonly #timers: TimerQueue;
+  readonly #news = new BroadcastQueue(maxQueuedBroadcasts);
+  readonly #health = new LocalHealth();
   readonly #prober: Prober;
   #outputs: SwimOutput[] = [];
   #gossiping = false;
@@ -85,10 +85,10 @@ export class Swim {
   constructor(options: SwimOptions, deps: SwimDependencies) {
     this.#options = options;
     this.#deps = deps;
-    this.#timetable = deps.timetable;
-    const { random, log, delegate, timetable } = deps;
+    this.#timers = deps.timers;
+    const { random, log, delegate, timers } = deps;
     this.table = new PeerTable(options.self, options.timing, {
-      timetable,
+      timers,
       random,
       broadcasts: this.#news,
       health: this.#health,
@@ -96,7 +96,7 @@ export class Swim {
       log,
     });
     this.#prober = new Prober(options.timing, {
-      timetable,
+      timers,
       table: this.table,
       health: this.#health,
       log,
@@ -142,11 +142,11 @@ export class Swim {
   }
 
   /** @param body of an exchange, without type @throws PacketError, which says why this pool is not for us */
-  readExchange(body: Buffer): Exchange {
+  readExchange(body: Buffer): PushPullState {
     return decodeExchange(body);
   }
 
-  merge(exchange: Exchange): void {
+  merge(exchange: PushPullState): void {
     this.table.merge(exchange.nodes);
     this.#deps.delegate.mergeState(exchange.userState);
   }
@@ -216,21 +216,21 @@ export class Swim {
     if (!this.table.leaving) this.#prober.wake(random.int(timing.probeIntervalMs));
     if (!this.#gossiping && this.#news.length + this.#deps.delegate.queued() > 0) {
       this.#gossiping = true;
-      this.#timetable.after(timing.gossipIntervalMs, () => this.#gossip());
+      this.#timers.after(timing.gossipIntervalMs, () => this.#gossip());
     }
     if (!this.#exchanging && !this.table.leaving) {
       this.#exchanging = true;
       const delayMs = pushPullDelayMs(timing, this.table.size);
-      this.#timetable.after(delayMs / 2 + random.int(delayMs), () => this.#exchange());
+      this.#timers.after(delayMs / 2 + random.int(delayMs), () => this.#exchange());
     }
   }
 
   #gossip(): void {
     this.#gossiping = false;
     const { timing } = this.#options;
-    const oldest = this.#timetable.nowMs - timing.gossipToTheDeadMs;
+    const oldest = this.#timers.nowMs - timing.gossipToTheDeadMs;
     const hears = (peer: Peer): boolean =>
-      isHere(peer) || (peer.state === 'dead' && peer.changedMs >= oldest);
+      isAliveOrSuspect(peer) || (peer.state === 'dead' && peer.changedMs >= oldest);
     for (const peer of this.table.pick(timing.gossipNodes, hears)) this.send(peer.address);
   }
 

@@ -3,7 +3,7 @@
 
 import type { Random } from '#base';
 import { messageType } from '../codec/messages.ts';
-import { unpack } from '../codec/packet.ts';
+import { decompressMessage } from '../codec/packet.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import { labelHeader, nonceOf, open, seal, sealOverheadBytes, withoutLabel } from '../keyring/seal.ts';
@@ -84,7 +84,9 @@ export class Envelope {
     const extra = Buffer.concat([message.subarray(0, streamHeaderBytes), this.#label]);
     const sealed = message.subarray(streamHeaderBytes);
     const plain = this.#fresh(sealed, open(sealed, extra, this.#deps.keyring()));
-    return plain[0] === messageType.compress ? unpack(plain.subarray(1), maxStreamUnpackedBytes) : plain;
+    return plain[0] === messageType.compress
+      ? decompressMessage(plain.subarray(1), maxStreamUnpackedBytes)
+      : plain;
   }
 
   #fresh(sealed: Buffer, plain: Buffer): Buffer {

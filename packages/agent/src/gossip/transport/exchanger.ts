@@ -6,7 +6,7 @@ import { AppError, type Logger } from '#base';
 import type { Address } from '../codec/address.ts';
 import { decodeMessage, encodeMessage, messageType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
-import { type Exchange, encodeExchange } from '../codec/push-pull.ts';
+import { encodeExchange, type PushPullState } from '../codec/push-pull.ts';
 import type { Serf } from '../serf/serf.ts';
 import type { Envelope } from './envelope.ts';
 import type { GossipSockets } from './sockets.ts';
@@ -47,7 +47,7 @@ export class Exchanger {
   }
 
   /** What the other one knows. @throws AppError `conflict` when its pool is to be joined and does not fit in */
-  async #hear(to: Address, told: Buffer, join: boolean): Promise<Exchange> {
+  async #hear(to: Address, told: Buffer, join: boolean): Promise<PushPullState> {
     const reply = await this.#ask(to, told, this.#deps.timeoutMs);
     if (reply[0] === messageType.error) {
       const { body } = decodeMessage(reply);

@@ -4,7 +4,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, isIPv4, isIPv6, type Server, type Socket } from 'node:net';
 import { AppError, type Clock, type Logger } from '#base';
-import { type Address, normalIp } from '../codec/address.ts';
+import { type Address, canonicalIp } from '../codec/address.ts';
 
 /**
  * Maximum number of attempts to find a gossip port that is free for both TCP and UDP when the port is 0. After that,
@@ -109,7 +109,7 @@ export class GossipSockets {
         return;
       }
       this.#track(socket, inboundTimeoutMs);
-      this.#handlers.onConnection(socket, { host: normalIp(remoteAddress), port: remotePort });
+      this.#handlers.onConnection(socket, { host: canonicalIp(remoteAddress), port: remotePort });
     });
     server.maxConnections = maxConnections;
     this.#tcp = server;
@@ -137,7 +137,7 @@ export class GossipSockets {
         socket.off('error', refuse);
         socket.on('error', (error) => this.#log.warn('gossip socket', { error }));
         socket.on('message', (packet, from) =>
-          this.#handlers.onPacket(packet, { host: normalIp(from.address), port: from.port }),
+          this.#handlers.onPacket(packet, { host: canonicalIp(from.address), port: from.port }),
         );
         resolve(socket);
       });

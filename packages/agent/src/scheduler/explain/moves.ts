@@ -7,7 +7,7 @@ import { findTaskGroup } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
 import { newFleet } from '../fleet/fleet.ts';
 import { Placer } from '../placer.ts';
-import { nextPlace, type Room } from './room.ts';
+import { type CapacityReport, explainNextPlacement } from './capacity.ts';
 
 /** The allocations and nodes of a simulated drain. */
 export interface MoveRequest {
@@ -24,13 +24,13 @@ export interface Move {
   /** undefined: no node takes it */
   readonly to: Node | undefined;
   /** why none does */
-  readonly room: Room | undefined;
+  readonly room: CapacityReport | undefined;
 }
 
 /**
  * Simulates where allocations would be placed if they left their nodes. Each uses the capacity that earlier ones left.
  */
-export function* findMoves({ state, deps, allocs, leaving }: MoveRequest): SlicedWork<readonly Move[]> {
+export function* simulateMoves({ state, deps, allocs, leaving }: MoveRequest): SlicedWork<readonly Move[]> {
   const view = without(state, leaving);
   const fleet = newFleet();
   let placed: [row: number, alloc: Allocation][] = [];
@@ -48,7 +48,7 @@ export function* findMoves({ state, deps, allocs, leaving }: MoveRequest): Slice
     });
     for (const [row, alloc] of placed) placer.proposal.place(row, alloc);
     for (const alloc of ofJob) placer.proposal.stop(alloc);
-    const full = new Map<string, Room>();
+    const full = new Map<string, CapacityReport>();
     for (const alloc of ofJob) moves.push(moveOf(alloc, { placer, state: view, jobAllocs, full }));
     // With those of the jobs before it.
     placed = [...placer.proposal.placed()];
@@ -64,7 +64,7 @@ function moveOf(
     readonly state: StateView;
     readonly jobAllocs: readonly Allocation[];
     /** groups for which there is no room, and why */
-    readonly full: Map<string, Room>;
+    readonly full: Map<string, CapacityReport>;
   },
 ): Move {
   const { placer, state, full } = world;
@@ -75,7 +75,7 @@ function moveOf(
   if (known) return { alloc, to: undefined, room: known };
   const outcome = placer.place({ job, group, name, row: {} });
   if (outcome.kind === 'placed') return { alloc, to: state.node(outcome.alloc.NodeID), room: undefined };
-  const room = nextPlace({ job, group, name }, world);
+  const room = explainNextPlacement({ job, group, name }, world);
   full.set(group.Name, room);
   return { alloc, to: undefined, room };
 }

@@ -35,14 +35,14 @@ export interface Obstacle {
 }
 
 /** How much of one resource an allocation needs, and how much a node has free. */
-export interface Amount {
+export interface ResourceAmount {
   readonly text: string;
   readonly needed: number;
   readonly free: number;
 }
 
 /** Identifies an allocation to be placed: its job, group and name. */
-export interface GroupOf {
+export interface PlacementTarget {
   readonly job: Job;
   readonly group: TaskGroup;
   /** of the allocation that is wanted */
@@ -54,7 +54,7 @@ const missingDrivers = 'missing drivers';
 /** Finds all reasons why each node cannot take another allocation of a group. */
 export class ObstacleFinder {
   readonly #placer: Placer;
-  readonly #of: GroupOf;
+  readonly #of: PlacementTarget;
   readonly #fit: GroupFit;
   readonly #counts: JobCounts;
   readonly #shared: readonly NodeCheck[];
@@ -63,7 +63,10 @@ export class ObstacleFinder {
   readonly #byClass = new Map<number, readonly Obstacle[]>();
 
   /** Sees what the placer has placed so far. */
-  constructor(of: GroupOf, { placer, jobAllocs }: { placer: Placer; jobAllocs: readonly Allocation[] }) {
+  constructor(
+    of: PlacementTarget,
+    { placer, jobAllocs }: { placer: Placer; jobAllocs: readonly Allocation[] },
+  ) {
     this.#placer = placer;
     this.#of = of;
     this.#fit = placer.fitFor(of.job, of.group);
@@ -119,7 +122,7 @@ export class ObstacleFinder {
   }
 
   /** What an allocation takes in MHz, MiB or cores, and what the node has free. */
-  amounts(row: number): readonly Amount[] {
+  amounts(row: number): readonly ResourceAmount[] {
     const { fleet, proposal } = this.#placer;
     const { cores, total } = this.#fit.ask;
     const free = (all: Float64Array, used: Float64Array): number =>

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { make, NodeDevice, NodeDeviceResource, RequestedDevice, Resources } from '@serai/api';
 import { mockJob, mockNode, mockNodeResources, mockTask, mockTaskGroup, SchedulerHarness } from '#testing';
 import { allocsFit } from '../node-plan.ts';
-import { deviceAsks, giveDevices } from './devices.ts';
+import { assignDevices, deviceAsks } from './devices.ts';
 
 const kind = (Vendor: string, Name: string, ids: readonly string[], memory: number): NodeDeviceResource =>
   make(NodeDeviceResource, {
@@ -36,7 +36,7 @@ const group = (...asked: readonly Asked[]) =>
     ],
   });
 const given = (asked: Asked | readonly Asked[], held: readonly string[] = []): string | undefined => {
-  const devices = giveDevices(node, deviceAsks(group(...[asked].flat())), new Set(held));
+  const devices = assignDevices(node, deviceAsks(group(...[asked].flat())), new Set(held));
   return (
     devices &&
     [...devices.values()]

@@ -20,7 +20,7 @@ export interface DeviceAsk {
 }
 
 /** The devices assigned to a group, by task name. */
-export type GivenDevices = ReadonlyMap<string, readonly AllocatedDeviceResource[]>;
+export type AssignedDevices = ReadonlyMap<string, readonly AllocatedDeviceResource[]>;
 
 /** Returns the device requests of all tasks in a group. */
 export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
@@ -33,11 +33,11 @@ export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
  * Assigns a node's free devices to a group's requests, or returns undefined if too few are free. `held` has the keys
  * from `heldDevices`.
  */
-export function giveDevices(
+export function assignDevices(
   node: Node,
   asks: readonly DeviceAsk[],
   held: ReadonlySet<string>,
-): GivenDevices | undefined {
+): AssignedDevices | undefined {
   const taken = new Set(held);
   const given = new Map<string, AllocatedDeviceResource[]>();
   for (const { task, device } of asks) {

@@ -4,7 +4,7 @@
 import type { Constraint, Job, Node, TaskGroup, VolumeRequest } from '@serai/api';
 import { deniedPrivilegeRequest, isDriverUsable, privilegeRequests } from '#model';
 import { constraintChecks, type NodeCheck } from './constraint.ts';
-import { deviceAsks, giveDevices } from './devices.ts';
+import { assignDevices, deviceAsks } from './devices.ts';
 import { missingHostNetwork, missingNetwork } from './network.ts';
 import type { TargetContext } from './target.ts';
 
@@ -87,7 +87,7 @@ export function hasHostVolume(node: Node, source: string, request: VolumeRequest
 
 /** Whether a node has the devices that a group requests, regardless of whether they are in use. */
 export function hasDevices(node: Node, group: TaskGroup): boolean {
-  return giveDevices(node, deviceAsks(group), new Set()) !== undefined;
+  return assignDevices(node, deviceAsks(group), new Set()) !== undefined;
 }
 
 function deviceChecks(group: TaskGroup): readonly NodeCheck[] {

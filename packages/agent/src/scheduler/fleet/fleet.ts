@@ -68,7 +68,7 @@ interface OnNode {
 }
 
 /** Assigns a number to each distinct string, so that numeric columns can refer to strings. */
-export class Labels {
+export class LabelIndex {
   readonly names: string[] = [];
   readonly #ids = new Map<string, number>();
   idOf(name: string): number {
@@ -87,9 +87,9 @@ export class Fleet {
   readonly rows: (FleetRow | undefined)[] = [];
   /** by row, as the operator named it */
   readonly nodeClass: string[] = [];
-  classes = new Labels();
-  datacenters = new Labels();
-  pools = new Labels();
+  classes = new LabelIndex();
+  datacenters = new LabelIndex();
+  pools = new LabelIndex();
   readonly #rowOf = new Map<string, number>();
   readonly #free: number[] = [];
   readonly #source: Source = { state: undefined };
@@ -145,9 +145,9 @@ export class Fleet {
     this.#free.length = 0;
     this.#rowOf.clear();
     this.ready.fill(0);
-    this.classes = new Labels();
-    this.datacenters = new Labels();
-    this.pools = new Labels();
+    this.classes = new LabelIndex();
+    this.datacenters = new LabelIndex();
+    this.pools = new LabelIndex();
     this.#index = -1;
   }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fitScore, freePart } from './fit-score.ts';
+import { fitScore, freeFraction } from './fit-score.ts';
 
 const near = (actual: number, expected: number): void =>
   assert.ok(Math.abs(actual - expected) < 1e-3, `${actual} is not ${expected}`);
@@ -37,7 +37,7 @@ test('scores stay within their bounds', () => {
 });
 
 test('a node without any of it counts as full', () => {
-  assert.equal(freePart(0, 0), 0);
-  assert.equal(freePart(1000, 4000), 0.75);
-  assert.equal(freePart(4000, 4000), 0);
+  assert.equal(freeFraction(0, 0), 0);
+  assert.equal(freeFraction(1000, 4000), 0.75);
+  assert.equal(freeFraction(4000, 4000), 0);
 });

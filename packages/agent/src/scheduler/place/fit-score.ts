@@ -18,6 +18,6 @@ export function fitScore(algorithm: Algorithm, freeCpu: number, freeMemory: numb
 }
 
 /** Returns the free fraction of a resource. A node that has none of the resource counts as full. */
-export function freePart(used: number, total: number): number {
+export function freeFraction(used: number, total: number): number {
   return total > 0 ? 1 - used / total : 0;
 }

@@ -3,7 +3,7 @@
 
 import type { AllocatedPortMapping, AllocatedResources, NetworkResource, Node, Port } from '@serai/api';
 import { allocatedResourcesTotal, devicesInUse } from '#model';
-import { type GivenDevices, giveDevices } from '../feasible/devices.ts';
+import { type AssignedDevices, assignDevices } from '../feasible/devices.ts';
 import { hostNetworkOf } from '../feasible/network.ts';
 import { targetReader } from '../feasible/target.ts';
 import { addressesOf } from '../fleet/fleet.ts';
@@ -19,7 +19,7 @@ export function coreMhzOf(node: Node): number {
   return cores > 0 ? cpu.CpuShares / cores : 0;
 }
 
-const noDevices: GivenDevices = new Map();
+const noDevices: AssignedDevices = new Map();
 
 /** Checks whether one more allocation of a group fits on a node, and assigns its cores, devices and ports. */
 export class GroupFit {
@@ -66,11 +66,11 @@ export class GroupFit {
   }
 
   /** undefined: what the group asks for is not free there. */
-  devicesOn(row: number): GivenDevices | undefined {
+  devicesOn(row: number): AssignedDevices | undefined {
     const { devices } = this.ask;
     if (devices.length === 0) return noDevices;
     const node = this.#proposal.fleet.rows[row];
-    return node && giveDevices(node.node, devices, devicesInUse(this.#proposal.allocsOf(row)));
+    return node && assignDevices(node.node, devices, devicesInUse(this.#proposal.allocsOf(row)));
   }
 
   #portsExhausted(row: number): string | undefined {
@@ -153,7 +153,7 @@ export class GroupFit {
   }
 }
 
-function withDevices(resources: AllocatedResources, devices: GivenDevices): AllocatedResources {
+function withDevices(resources: AllocatedResources, devices: AssignedDevices): AllocatedResources {
   if (devices.size === 0) return resources;
   const tasks = { ...resources.Tasks };
   for (const [name, given] of devices) {

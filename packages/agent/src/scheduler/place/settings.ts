@@ -6,14 +6,14 @@ import type { StateView } from '../contract.ts';
 import type { Algorithm } from './fit-score.ts';
 
 /** The scheduler settings that apply to one job. */
-export interface Settings {
+export interface SchedulerSettings {
   readonly algorithm: Algorithm;
   readonly memoryOversubscription: boolean;
   readonly preemption: boolean;
 }
 
 /** Returns the scheduler settings for a job: those of its node pool, falling back to the region's. */
-export function settingsFor(state: StateView, job: Job): Settings {
+export function settingsFor(state: StateView, job: Job): SchedulerSettings {
   const region = state.schedulerConfig();
   const pool = state.nodePool(job.NodePool)?.SchedulerConfiguration;
   const algorithm = pool?.SchedulerAlgorithm || region.SchedulerAlgorithm;

@@ -6,7 +6,7 @@ import type { Random } from '#base';
 import { constraintChecks, type NodeCheck } from '../feasible/constraint.ts';
 
 /** A dynamic host volume that needs a node. */
-export interface VolumeWish {
+export interface VolumePlacementRequest {
   readonly volume: HostVolume;
   readonly region: string;
   /** Returns a node's volumes, including those that it does not advertise yet. */
@@ -19,10 +19,10 @@ export interface VolumeWish {
  */
 export function chooseVolumeNode(
   nodes: Iterable<Node>,
-  wish: VolumeWish,
+  request: VolumePlacementRequest,
   random: Random,
 ): { readonly node: Node } | { readonly refused: ReadonlyMap<string, number> } {
-  const checks = [...nodeChecks(wish), ...constraintChecks(wish.volume.Constraints ?? [], wish)];
+  const checks = [...nodeChecks(request), ...constraintChecks(request.volume.Constraints ?? [], request)];
   const refused = new Map<string, number>();
   let best: { readonly node: Node; readonly count: number; readonly tie: number } | undefined;
   for (const node of nodes) {
@@ -31,14 +31,14 @@ export function chooseVolumeNode(
       refused.set(reason, (refused.get(reason) ?? 0) + 1);
       continue;
     }
-    const count = wish.volumesOf(node.ID).length;
+    const count = request.volumesOf(node.ID).length;
     const tie = random.float();
     if (!best || count < best.count || (count === best.count && tie < best.tie)) best = { node, count, tie };
   }
   return best ? { node: best.node } : { refused };
 }
 
-function nodeChecks({ volume, volumesOf }: VolumeWish): readonly NodeCheck[] {
+function nodeChecks({ volume, volumesOf }: VolumePlacementRequest): readonly NodeCheck[] {
   const { ID, Name, NodeID, NodePool, PluginID } = volume;
   const check = (refuse: NodeCheck['refuse']): NodeCheck => ({ unique: true, refuse });
   const attribute = `plugins.host_volume.${PluginID}.version`;

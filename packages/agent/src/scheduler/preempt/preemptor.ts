@@ -4,7 +4,7 @@
 import type { Allocation, Job, Node } from '@serai/api';
 import { allocResourcesTotal, findTaskGroup, isServerTerminal } from '#model';
 import type { GroupFit } from '../place/fit.ts';
-import { type Algorithm, fitScore, freePart } from '../place/fit-score.ts';
+import { type Algorithm, fitScore, freeFraction } from '../place/fit-score.ts';
 import type { Proposal, ProposalListener } from '../place/proposal.ts';
 import { chooseEvictions, type Evictable } from './eviction-set.ts';
 import type { EvictionTally } from './eviction-tally.ts';
@@ -173,8 +173,8 @@ export class Preemptor implements ProposalListener {
     }
     return fitScore(
       algorithm,
-      freePart(cpu, fleet.cpuTotal[row] ?? 0),
-      freePart(memory, fleet.memoryTotal[row] ?? 0),
+      freeFraction(cpu, fleet.cpuTotal[row] ?? 0),
+      freeFraction(memory, fleet.memoryTotal[row] ?? 0),
     );
   }
 

@@ -9,7 +9,7 @@ import { missingProperty } from '../feasible/distinct.ts';
 import type { NodeFilter } from '../feasible/eligibility.ts';
 import type { Candidates } from '../place/candidates.ts';
 import type { GroupFit } from '../place/fit.ts';
-import { type Algorithm, fitScore, freePart } from '../place/fit-score.ts';
+import { type Algorithm, fitScore, freeFraction } from '../place/fit-score.ts';
 import type { Proposal, ProposalListener } from '../place/proposal.ts';
 import { affinityScorer } from './affinity.ts';
 import { JobCounts, type PropertyValues } from './job-counts.ts';
@@ -297,8 +297,8 @@ export class Ranking implements ProposalListener {
   #score(row: number): void {
     const { proposal, fit, algorithm } = this.#options;
     const { fleet } = proposal;
-    const cpu = freePart((proposal.cpuUsed[row] ?? 0) + fit.cpuOn(row), fleet.cpuTotal[row] ?? 0);
-    const memory = freePart((proposal.memoryUsed[row] ?? 0) + fit.memory, fleet.memoryTotal[row] ?? 0);
+    const cpu = freeFraction((proposal.cpuUsed[row] ?? 0) + fit.cpuOn(row), fleet.cpuTotal[row] ?? 0);
+    const memory = freeFraction((proposal.memoryUsed[row] ?? 0) + fit.memory, fleet.memoryTotal[row] ?? 0);
     const last = this.#lastFit;
     if (cpu !== last.cpu || memory !== last.memory)
       this.#lastFit = { cpu, memory, score: fitScore(algorithm, cpu, memory) };

@@ -5,7 +5,7 @@ import type { Allocation } from '@serai/api';
 import { allocIndex } from '#model';
 
 /** An allocation to reconsider at `atNs`, in Unix nanoseconds. */
-export interface Delayed {
+export interface DelayedAlloc {
   readonly alloc: Allocation;
   readonly atNs: number;
 }

@@ -3,14 +3,14 @@
 
 import type { Allocation, Deployment, Job } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';
-import type { Collector } from './reconciler.ts';
+import type { ReconcileCollector } from './reconciler.ts';
 import { type DesiredCounts, lostStop, stopReason } from './result.ts';
 import { sortByTaint, type TaintedNodes } from './taint.ts';
 
 /** Stops canaries that nobody promoted: of an older deployment, or of this one when it failed. Returns the others. */
 export function stopOldCanaries(
   allocs: readonly Allocation[],
-  collected: Collector,
+  collected: ReconcileCollector,
   counts: DesiredCounts,
 ): Allocation[] {
   if (allocs.length === 0) return [];
@@ -37,7 +37,7 @@ export function stopOldCanaries(
  */
 export function currentCanaries(
   allocs: readonly Allocation[],
-  options: { readonly collected: Collector; readonly tainted: TaintedNodes; readonly nowNs: number },
+  options: { readonly collected: ReconcileCollector; readonly tainted: TaintedNodes; readonly nowNs: number },
 ): { canaries: Allocation[]; rest: Allocation[] } {
   const { collected, tainted, nowNs } = options;
   if (allocs.length === 0) return { canaries: [], rest: [] };

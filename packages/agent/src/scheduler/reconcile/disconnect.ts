@@ -44,7 +44,7 @@ function reconcileChoice(text: string | undefined): DisconnectRules['reconcile']
 }
 
 /** Returns the disconnect policy of an allocation's group. */
-export function rulesOf(alloc: Allocation): DisconnectRules {
+export function disconnectRulesOf(alloc: Allocation): DisconnectRules {
   return disconnectRules(findTaskGroup(alloc.Job, alloc.TaskGroup));
 }
 
@@ -64,7 +64,7 @@ function lastMarkedNs(alloc: Allocation, statuses: readonly string[]): number | 
 
 /** Whether an allocation has been disconnected for longer than its group allows. */
 export function isExpired(alloc: Allocation, nowNs: number): boolean {
-  const { lostAfterNs } = rulesOf(alloc);
+  const { lostAfterNs } = disconnectRulesOf(alloc);
   const since = lastMarkedNs(alloc, [clientStatus.unknown]);
   return lostAfterNs !== undefined && since !== undefined && nowNs - since >= lostAfterNs;
 }
@@ -74,7 +74,7 @@ export function isExpired(alloc: Allocation, nowNs: number): boolean {
  * group sets no such time.
  */
 export function stopsOnClientAtNs(alloc: Allocation, nowNs: number): number | undefined {
-  const { stopAfterNs } = rulesOf(alloc);
+  const { stopAfterNs } = disconnectRulesOf(alloc);
   if (stopAfterNs === undefined) return undefined;
   const since = lastMarkedNs(alloc, [clientStatus.lost, clientStatus.unknown]) ?? nowNs;
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);

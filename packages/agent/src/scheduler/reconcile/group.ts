@@ -6,7 +6,7 @@ import type { Allocation, DeploymentState, Job, TaskGroup } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';
 import { withClientStatus } from '../alloc-rows.ts';
 import { delayedRescheduling, trigger } from '../evaluations.ts';
-import { byIndex, type Delayed, without } from './alloc-lists.ts';
+import { byIndex, type DelayedAlloc, without } from './alloc-lists.ts';
 import { AllocNames } from './alloc-names.ts';
 import {
   currentCanaries,
@@ -16,8 +16,8 @@ import {
   stopOldCanaries,
 } from './canaries.ts';
 import { hasUpdateStrategy, newDeploymentState } from './deployment-progress.ts';
-import { disconnectRules, rulesOf, stillOnClient, stopsOnClientAtNs } from './disconnect.ts';
-import type { Collector, ReconcileInput } from './reconciler.ts';
+import { disconnectRules, disconnectRulesOf, stillOnClient, stopsOnClientAtNs } from './disconnect.ts';
+import type { ReconcileCollector, ReconcileInput } from './reconciler.ts';
 import { reconnect } from './reconnect.ts';
 import { rescheduleVerdict } from './reschedule.ts';
 import { DesiredCounts, lostStop, type Placement, stopReason } from './result.ts';
@@ -32,7 +32,7 @@ export interface GroupInput {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly allocs: readonly Allocation[];
-  readonly collected: Collector;
+  readonly collected: ReconcileCollector;
 }
 
 /** Reconciles one task group. Returns true if nothing is left to do and its deployment is healthy. */
@@ -53,7 +53,7 @@ class GroupReconciler {
   #migrate: Allocation[] = [];
   #lost: Allocation[] = [];
   /** lost, but their client may run them for a while: replaced later */
-  #lostLater: Delayed[] = [];
+  #lostLater: DelayedAlloc[] = [];
   #disconnecting: Allocation[] = [];
   /** out of reach, and the group wants no replacement meanwhile */
   #absent: Allocation[] = [];
@@ -61,7 +61,7 @@ class GroupReconciler {
   /** canaries that failed, until the policy has them placed again: no others are placed for them */
   #failedCanaries: Allocation[] = [];
   #rescheduleNow: Allocation[] = [];
-  #rescheduleLater: Delayed[] = [];
+  #rescheduleLater: DelayedAlloc[] = [];
   #destructive: Allocation[] = [];
 
   constructor(from: GroupInput) {
@@ -128,7 +128,9 @@ class GroupReconciler {
     this.#migrate = sets.migrate;
     this.#lost = sets.lost;
     this.#disconnecting = sets.disconnecting;
-    this.#absent = sets.ignore.filter((a) => a.ClientStatus === clientStatus.unknown && !rulesOf(a).replace);
+    this.#absent = sets.ignore.filter(
+      (a) => a.ClientStatus === clientStatus.unknown && !disconnectRulesOf(a).replace,
+    );
     this.#counts.ignore += sets.ignore.length;
     if (sets.reconnecting.length === 0) return;
     const all = without(allocs, sets.lost);
@@ -212,7 +214,7 @@ class GroupReconciler {
   /** A group with stop_after_client_disconnect: the client stops it by itself, the replacement waits for that. */
   #delayLost(): void {
     const { collected, input } = this.#from;
-    const later = this.#lost.flatMap((alloc): Delayed[] => {
+    const later = this.#lost.flatMap((alloc): DelayedAlloc[] => {
       const atNs = stopsOnClientAtNs(alloc, input.nowNs);
       return atNs !== undefined && atNs > input.nowNs ? [{ alloc, atNs }] : [];
     });

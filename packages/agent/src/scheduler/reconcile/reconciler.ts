@@ -7,7 +7,7 @@ import { clientStatus, findTaskGroup, isTerminal } from '#model';
 import { followUpEvaluation } from '../evaluations.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
 import { reconcileGroup } from './group.ts';
-import { DesiredCounts, type Placement, type Reconciled, type Stop, stopReason } from './result.ts';
+import { DesiredCounts, type Placement, type ReconcileResult, type Stop, stopReason } from './result.ts';
 import { sortByTaint, type TaintedNodes } from './taint.ts';
 
 /** Follow-ups that fall due this close together (nanoseconds) share one evaluation. */
@@ -35,9 +35,9 @@ export interface ReconcileInput {
 }
 
 /** Computes the placements, stops and updates that bring a service or batch job to its desired state. */
-export function reconcile(input: ReconcileInput): Reconciled {
+export function reconcile(input: ReconcileInput): ReconcileResult {
   const progress = new DeploymentProgress(input.deployment, input.job);
-  const collected = new Collector(input, progress);
+  const collected = new ReconcileCollector(input, progress);
   const groups = allocsByGroup(input);
   if (!input.job || input.job.Stop) {
     for (const [name, allocs] of groups) collected.stopGroup(name, allocs);
@@ -67,7 +67,7 @@ function allocsByGroup(input: ReconcileInput): Map<string, Allocation[]> {
 }
 
 /** Accumulates the reconciliation results of all of a job's groups. */
-export class Collector {
+export class ReconcileCollector {
   readonly progress: DeploymentProgress;
   readonly #input: ReconcileInput;
   readonly #place: Placement[] = [];
@@ -148,7 +148,7 @@ export class Collector {
     return idOf;
   }
 
-  result(): Reconciled {
+  result(): ReconcileResult {
     const stopped = new Set(this.#stop.map((stop) => stop.alloc.ID));
     return {
       place: this.#place,

@@ -4,7 +4,7 @@
 import type { Allocation, Job } from '@serai/api';
 import { clientStatus, isServerTerminal, isTerminal } from '#model';
 import { nsOfIso, withClientStatus } from '../alloc-rows.ts';
-import { rulesOf } from './disconnect.ts';
+import { disconnectRulesOf } from './disconnect.ts';
 import { type Stop, stopReason } from './result.ts';
 
 /** The allocations to stop and to keep after a client reconnects. */
@@ -66,7 +66,7 @@ function isWanted(original: Allocation, job: Job): boolean {
 function isPreferred(replacement: Allocation, original: Allocation): boolean {
   const newer = (replacement.Job?.Version ?? 0) - (original.Job?.Version ?? 0);
   if (newer !== 0) return newer > 0;
-  switch (rulesOf(original).reconcile) {
+  switch (disconnectRulesOf(original).reconcile) {
     case 'keep_original':
       return false;
     case 'keep_replacement':

@@ -37,7 +37,7 @@ export interface Stop {
 }
 
 /** The placements, stops, updates and deployment changes that reconciliation requires. */
-export interface Reconciled {
+export interface ReconcileResult {
   readonly place: readonly Placement[];
   readonly stop: readonly Stop[];
   /** rows of the new job version on the same node */

@@ -4,7 +4,7 @@
 import type { Allocation, Node } from '@serai/api';
 import { clientStatus, isServerTerminal, isTerminal } from '#model';
 import type { StateView } from '../contract.ts';
-import { isAwaitingReconnect, isExpired, rulesOf } from './disconnect.ts';
+import { disconnectRulesOf, isAwaitingReconnect, isExpired } from './disconnect.ts';
 
 /** Nodes that are gone (null), down, disconnected or draining, by id. Others are missing. */
 export type TaintedNodes = ReadonlyMap<string, Node | null>;
@@ -58,7 +58,7 @@ export function sortByTaint(allocs: Iterable<Allocation>, tainted: TaintedNodes,
 
 export function taintKind(alloc: Allocation, tainted: TaintedNodes, nowNs: number): TaintKind {
   const node = tainted.get(alloc.NodeID);
-  const mayReturn = rulesOf(alloc).lostAfterNs !== undefined;
+  const mayReturn = disconnectRulesOf(alloc).lostAfterNs !== undefined;
   const returning = mayReturn && isAwaitingReconnect(alloc);
   if (returning) {
     const kind = returningKind(alloc, node, nowNs);
@@ -73,7 +73,7 @@ export function taintKind(alloc: Allocation, tainted: TaintedNodes, nowNs: numbe
   if (node === undefined) return 'untainted';
   if (node === null) return 'lost';
   if (node.Status !== 'down') return 'untainted';
-  const keeps = mayReturn && !rulesOf(alloc).replace && alloc.ClientStatus === clientStatus.running;
+  const keeps = mayReturn && !disconnectRulesOf(alloc).replace && alloc.ClientStatus === clientStatus.running;
   return keeps ? 'disconnecting' : 'lost';
 }
 

@@ -8,7 +8,7 @@ import { missingProperty } from '../feasible/distinct.ts';
 import type { NodeFilter } from '../feasible/eligibility.ts';
 import { groupChecks } from '../feasible/group-checks.ts';
 import type { GroupFit } from '../place/fit.ts';
-import { type Algorithm, fitScore, freePart } from '../place/fit-score.ts';
+import { type Algorithm, fitScore, freeFraction } from '../place/fit-score.ts';
 import type { Placer } from '../placer.ts';
 import type { Eviction, Preemptor } from '../preempt/preemptor.ts';
 import { JobCounts } from '../rank/job-counts.ts';
@@ -121,8 +121,8 @@ export class NodePlacer {
   }): AllocMetric {
     const { fit, row, node, eviction } = of;
     const { proposal, fleet } = this.#options.placer;
-    const cpu = freePart((proposal.cpuUsed[row] ?? 0) + fit.cpuOn(row), fleet.cpuTotal[row] ?? 0);
-    const memory = freePart((proposal.memoryUsed[row] ?? 0) + fit.memory, fleet.memoryTotal[row] ?? 0);
+    const cpu = freeFraction((proposal.cpuUsed[row] ?? 0) + fit.cpuOn(row), fleet.cpuTotal[row] ?? 0);
+    const memory = freeFraction((proposal.memoryUsed[row] ?? 0) + fit.memory, fleet.memoryTotal[row] ?? 0);
     const score = fitScore(this.#options.algorithm, cpu, memory);
     return this.#newCounts().metric({
       scores: [

@@ -8,11 +8,11 @@ import { preemptedAllocation, stoppedAllocation } from '../alloc-rows.ts';
 import {
   type AttemptInput,
   type AttemptRun,
-  Failures,
-  placementsPerBreath,
+  PlacementFailures,
+  placementsPerYield,
   updatedInPlace,
 } from '../attempt.ts';
-import { type Breather, breather } from '../contract.ts';
+import { type YieldPoint, yieldPoint } from '../contract.ts';
 import { evalStatus } from '../evaluations.ts';
 import { allPools } from '../place/candidates.ts';
 import { settingsFor } from '../place/settings.ts';
@@ -33,7 +33,7 @@ class SystemAttempt {
   readonly #job: Job | undefined;
   readonly #allocs: readonly Allocation[];
   readonly #builder = new PlanBuilder();
-  readonly #failures = new Failures();
+  readonly #failures = new PlacementFailures();
   readonly #queued = new Map<string, number>();
   readonly #counts = new Map<string, DesiredCounts>();
   readonly #placer: Placer;
@@ -170,7 +170,7 @@ class SystemAttempt {
     return !node || this.#placer.refuse(node, job, group) !== undefined;
   }
 
-  *#placeAll(placements: readonly SystemPlacement[]): Generator<Breather, void, unknown> {
+  *#placeAll(placements: readonly SystemPlacement[]): Generator<YieldPoint, void, unknown> {
     const { state, deps, evaluation } = this.#input;
     const job = this.#job;
     if (!job || placements.length === 0) return;
@@ -182,11 +182,11 @@ class SystemAttempt {
       algorithm: settingsFor(state, job).algorithm,
       jobAllocs: this.#allocs,
     });
-    let sinceBreath = 0;
+    let sinceYield = 0;
     for (const placement of placements) {
       const node = state.node(placement.nodeId);
       if (node) this.#place(placer, placement, node);
-      if (++sinceBreath % placementsPerBreath === 0) yield breather;
+      if (++sinceYield % placementsPerYield === 0) yield yieldPoint;
     }
   }
 

@@ -4,7 +4,7 @@
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
 import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged } from '#model';
-import { acceptPlan, type Outcome, processEval, type StateView } from '#scheduler';
+import { acceptPlan, type EvalOutcome, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
 import { withServerFields } from '../admission/requests.ts';
@@ -79,7 +79,7 @@ async function plan(
 }
 
 /** What would be evicted, as lists show allocations. */
-function withPreempted(outcome: Outcome): PlanAnnotations | null {
+function withPreempted(outcome: EvalOutcome): PlanAnnotations | null {
   if (!outcome.annotations) return null;
   const evicted = [...(outcome.plans.at(-1)?.nodePreemptions.values() ?? [])].flat();
   return {

@@ -5,7 +5,7 @@
 import { type Evaluation, formatDuration, type SchedulerWorkers, zeroTime } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
 import { isTerminalEval } from '#model';
-import { type Fleet, newFleet, type Outcome, processEval } from '#scheduler';
+import { type EvalOutcome, type Fleet, newFleet, processEval } from '#scheduler';
 import { upsertEvals } from '#state';
 import { type Delivery, failedQueue } from '../evals/eval-broker.ts';
 import { isQuickEval } from '../evals/lanes/eval-size.ts';
@@ -123,7 +123,7 @@ export class Worker {
 
   async #schedule(evaluation: Evaluation, signal: AbortSignal): Promise<Evaluation | undefined> {
     const { store, clock, writes } = this.#context;
-    const plan = (): Promise<Outcome> => this.#plan(evaluation, signal);
+    const plan = (): Promise<EvalOutcome> => this.#plan(evaluation, signal);
     const outcome = await (isQuickEval(store.snapshot(), evaluation) ? plan() : this.#order.take(plan));
     const nowNs = clock.nowNs();
     const stored = [outcome.evaluation, ...outcome.created].map((e) => ({ ...e, ModifyTime: nowNs }));
@@ -134,7 +134,7 @@ export class Worker {
     return outcome.reblocked ? outcome.evaluation : undefined;
   }
 
-  #plan(evaluation: Evaluation, signal: AbortSignal): Promise<Outcome> {
+  #plan(evaluation: Evaluation, signal: AbortSignal): Promise<EvalOutcome> {
     const { store, random, clock } = this.#context;
     signal.throwIfAborted();
     this.#workload = 'Scheduling';

@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { breather, newFleet, type Outcome, type Schedule, schedule } from '#scheduler';
+import { type EvalOutcome, newFleet, type SchedulerRun, schedule, yieldPoint } from '#scheduler';
 import { mockEvalOf, repetitions, SchedulerHarness } from '#testing';
 import { assertDistinct, assertFits } from './invariants.ts';
 import { jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
 
 interface Worker {
-  readonly steps: Schedule;
-  step: ReturnType<Schedule['next']>;
+  readonly steps: SchedulerRun;
+  step: ReturnType<SchedulerRun['next']>;
 }
 
 /** Lets one of the workers hand in its plan, until all are done. */
@@ -19,13 +19,14 @@ function interleave(
   harness: SchedulerHarness,
   workers: readonly Worker[],
   choose: (bound: number) => number,
-): Outcome[] {
+): EvalOutcome[] {
   for (;;) {
     const busy = workers.filter((worker) => !worker.step.done);
     const worker = busy[choose(busy.length)];
     if (!worker) return workers.flatMap((item) => (item.step.done ? [item.step.value] : []));
     const { value } = worker.step;
-    if (worker.step.done || value === breather || !('nodeUpdate' in value)) worker.step = worker.steps.next();
+    if (worker.step.done || value === yieldPoint || !('nodeUpdate' in value))
+      worker.step = worker.steps.next();
     else worker.step = worker.steps.next({ result: harness.commit(value), state: harness });
   }
 }

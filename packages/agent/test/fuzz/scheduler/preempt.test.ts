@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { Allocation, Job, Node } from '@serai/api';
 import fc from 'fast-check';
 import type { Plan } from '#model';
-import { evaluateNodePlan, type Outcome } from '#scheduler';
+import { type EvalOutcome, evaluateNodePlan } from '#scheduler';
 import { mockSysbatchJob, mockSystemJob, repetitions, SchedulerHarness } from '#testing';
 import { assertFits } from './invariants.ts';
 import { jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
@@ -112,7 +112,7 @@ function assertNeeded(on: {
   }
 }
 
-function evaluate(harness: SchedulerHarness, id: string): Outcome | undefined {
+function evaluate(harness: SchedulerHarness, id: string): EvalOutcome | undefined {
   const stored = harness.job('default', id);
   if (!stored) return undefined;
   const before = new Map(harness.allocs.map((alloc) => [alloc.ID, alloc]));

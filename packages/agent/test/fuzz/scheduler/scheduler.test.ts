@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { computeNodeClass } from '#model';
-import type { Outcome } from '#scheduler';
+import type { EvalOutcome } from '#scheduler';
 import { repetitions, SchedulerHarness } from '#testing';
 import { assertDistinct, assertFits, assertNames, assertPlan } from './invariants.ts';
 import { type Happening, happening, type JobSpec, jobOf, jobSpec, nodeOf, nodeSpec } from './worlds.ts';
@@ -13,7 +13,7 @@ const cluster = fc.array(nodeSpec, { minLength: 1, maxLength: 10, size: 'max' })
 const history = fc.array(happening, { minLength: 3, maxLength: 40, size: 'max' });
 const threeJobs = fc.tuple(jobSpec, jobSpec, jobSpec);
 
-function evaluate(harness: SchedulerHarness, id: string): Outcome | undefined {
+function evaluate(harness: SchedulerHarness, id: string): EvalOutcome | undefined {
   const job = harness.job('default', id);
   if (!job) return undefined;
   const before = new Map(harness.allocs.map((alloc) => [alloc.ID, alloc]));

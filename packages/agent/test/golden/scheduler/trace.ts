@@ -3,13 +3,13 @@
 
 import type { Allocation, AllocMetric, Evaluation } from '@serai/api';
 import type { Plan } from '#model';
-import type { Outcome } from '#scheduler';
+import type { EvalOutcome } from '#scheduler';
 import type { SchedulerHarness } from '#testing';
 
 type Before = (id: string) => Allocation | undefined;
 
 /** `before` answers with the rows as they were when the evaluation began. */
-export function traceOutcome(outcome: Outcome, harness: SchedulerHarness, before: Before): string[] {
+export function traceOutcome(outcome: EvalOutcome, harness: SchedulerHarness, before: Before): string[] {
   const lines = [headline(outcome.evaluation, outcome)];
   for (const plan of outcome.plans)
     lines.push(...tracePlan(plan, harness, before).map((line) => `  ${line}`));
@@ -19,7 +19,7 @@ export function traceOutcome(outcome: Outcome, harness: SchedulerHarness, before
   return lines;
 }
 
-function headline(evaluation: Evaluation, outcome: Outcome): string {
+function headline(evaluation: Evaluation, outcome: EvalOutcome): string {
   const queued = Object.entries(evaluation.QueuedAllocations ?? {})
     .filter(([, count]) => count > 0)
     .map(([group, count]) => ` queued ${group}=${count}`);

@@ -3,7 +3,7 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { findTaskGroup, type Plan } from '#model';
-import { csiRule, refuseVolumes } from '#scheduler';
+import { csiRule, hostVolumeError } from '#scheduler';
 import type { StateReader } from '#state';
 
 type Changes = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
@@ -33,7 +33,7 @@ export function volumesAreFree(
     if (!of || !group?.Volumes) continue;
     const user = { job: of, group, name: alloc.Name };
     const refuseCsi = csiRule(state, user, { placed: [], isGone });
-    if ((refuseCsi?.(node, others) ?? refuseVolumes(state, user, { node, others })) !== undefined)
+    if ((refuseCsi?.(node, others) ?? hostVolumeError(state, user, { node, others })) !== undefined)
       return false;
     others.push({ ...alloc, Job: of });
   }

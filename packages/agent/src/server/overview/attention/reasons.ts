@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { runToCompletion } from '#base';
-import { findRoom, newFleet } from '#scheduler';
+import { explainCapacity, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { changeText, whyText } from '../placement/words.ts';
@@ -60,7 +60,7 @@ export class Reasons {
     if (!group) return { why: `group ${name} no longer exists`, next: '' };
     const { clock, random } = this.#context;
     const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
-    const room = runToCompletion(findRoom({ state, deps, job, group, most: 0 }));
+    const room = runToCompletion(explainCapacity({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     const [way] = room.ways;
     return {

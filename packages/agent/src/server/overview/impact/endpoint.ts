@@ -10,7 +10,7 @@ import {
 } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
 import { isSystemLike, isTerminal } from '#model';
-import { findMoves, type Move } from '#scheduler';
+import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { Guard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
@@ -42,7 +42,7 @@ export function impactEndpoint(context: CoreContext): Endpoint {
     const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
     const moving = seen.filter((alloc) => needsPlace(question, alloc));
     const { leaving } = question;
-    const moves = await runCooperatively(findMoves({ state, deps, allocs: moving, leaving }));
+    const moves = await runCooperatively(simulateMoves({ state, deps, allocs: moving, leaving }));
     const moveOf = new Map(moves.map((move) => [move.alloc.ID, move]));
     const Impact: Impact = {
       Allocations: seen.map((alloc) =>

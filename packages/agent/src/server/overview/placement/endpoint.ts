@@ -3,7 +3,7 @@
 
 import { type GroupPlacement, Job_Placement } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import { findRoom } from '#scheduler';
+import { explainCapacity } from '#scheduler';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { metaAt, namespaceOf } from '../../core/query.ts';
@@ -30,7 +30,7 @@ export function placementEndpoint(context: CoreContext): Endpoint {
     const Groups: GroupPlacement[] = [];
     const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
     for (const group of groups) {
-      const room = await runCooperatively(findRoom({ state, deps, job, group, most: args.More }));
+      const room = await runCooperatively(explainCapacity({ state, deps, job, group, most: args.More }));
       Groups.push(groupPlacement({ job, group, state }, room, { showsNodes }));
     }
     return { Groups, ...metaAt(state.index) };

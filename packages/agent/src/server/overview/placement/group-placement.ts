@@ -3,7 +3,7 @@
 
 import type { GroupPlacement, Job, TaskGroup } from '@serai/api';
 import { isSystemLike, isTerminal } from '#model';
-import type { Room } from '#scheduler';
+import type { CapacityReport } from '#scheduler';
 import type { StateReader } from '#state';
 import { changeText, maxChanges, whyText } from './words.ts';
 
@@ -13,7 +13,7 @@ const maxObstacles = 50;
 /** Converts the scheduler's capacity analysis of a task group to its API form. */
 export function groupPlacement(
   { job, group, state }: { readonly job: Job; readonly group: TaskGroup; readonly state: StateReader },
-  room: Room,
+  room: CapacityReport,
   { showsNodes }: { readonly showsNodes: boolean },
 ): GroupPlacement {
   const placed = state

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Messages that explain a placement failure and suggest fixes.
 
-import type { Room, Shortage, Way } from '#scheduler';
+import type { CapacityReport, PlacementRemedy, Shortage } from '#scheduler';
 
 /** Maximum number of constraints named in a placement explanation. */
 const maxRules = 3;
@@ -34,7 +34,7 @@ function amountText(name: string, amount: number): string {
 const nodesText = (count: number): string => `${count} ${count === 1 ? 'node' : 'nodes'}`;
 
 /** Explains why another allocation of a group can't be placed, or returns '' if it can. */
-export function whyText(room: Room): string {
+export function whyText(room: CapacityReport): string {
   if (room.quota.length > 0) return `the namespace quota is exhausted: ${room.quota.join(', ')}`;
   if (room.nodes === 0) return 'there are no nodes yet';
   if (room.free > 0) return '';
@@ -58,7 +58,7 @@ function shortageText({ name, needed, most }: Shortage): string {
   return `needs ${amountText(name, needed)}, but no node has more than ${sizeText(name, most)} free`;
 }
 
-function obstacleText(kind: Way['kind'], text: string, count: number): string {
+function obstacleText(kind: PlacementRemedy['kind'], text: string, count: number): string {
   const nodes = nodesText(count);
   const [is, has] = count === 1 ? ['is', 'has'] : ['are', 'have'];
   switch (kind) {
@@ -76,7 +76,7 @@ function obstacleText(kind: Way['kind'], text: string, count: number): string {
 }
 
 /** Describes a change that would let a group be placed. `named` is whether the caller may see node names. */
-export function changeText(way: Way, named: boolean): string {
+export function changeText(way: PlacementRemedy, named: boolean): string {
   const { kind, text, nodes, node, needed = 0, free = 0 } = way;
   const it = named && nodes === 1 ? `on ${node.Name}` : `on ${nodesText(nodes)}`;
   switch (kind) {

@@ -3,7 +3,7 @@
 
 import type { Member, MemberChange, MemberStatus } from '../membership.ts';
 import type { Peer } from '../swim/peer.ts';
-import type { Timetable } from '../swim/timetable.ts';
+import type { TimerQueue } from '../swim/timer-queue.ts';
 import type { LamportClock } from './lamport-clock.ts';
 import type { JoinIntent, LeaveIntent } from './serf-messages.ts';
 import { decodeTags } from './tags.ts';
@@ -17,7 +17,7 @@ const intentTtlMs = 5 * 60_000;
 const maxIntents = 4096;
 const reapIntervalMs = 15_000;
 
-export interface BookOptions {
+export interface MemberRegistryOptions {
   readonly self: string;
   /** how long a failed member is remembered, in milliseconds */
   readonly keepFailedMs: number;
@@ -42,9 +42,9 @@ interface Intent {
 }
 
 /** Serf's list of members: applies join and leave intents, and reaps failed and departed members. */
-export class MemberBook {
-  readonly #options: BookOptions;
-  readonly #timetable: Timetable;
+export class MemberRegistry {
+  readonly #options: MemberRegistryOptions;
+  readonly #timers: TimerQueue;
   readonly #clock: LamportClock;
   readonly #onChange: (change: MemberChange) => void;
   readonly #entries = new Map<string, Entry>();
@@ -52,11 +52,11 @@ export class MemberBook {
   #reaping = false;
 
   constructor(
-    options: BookOptions,
-    deps: { timetable: Timetable; clock: LamportClock; onChange: (change: MemberChange) => void },
+    options: MemberRegistryOptions,
+    deps: { timers: TimerQueue; clock: LamportClock; onChange: (change: MemberChange) => void },
   ) {
     this.#options = options;
-    this.#timetable = deps.timetable;
+    this.#timers = deps.timers;
     this.#clock = deps.clock;
     this.#onChange = deps.onChange;
   }
@@ -106,7 +106,7 @@ export class MemberBook {
 
   /** Applies a join intent. Returns true if it is new and should be rebroadcast. */
   joinIntent({ LTime: time, Node: name }: JoinIntent): boolean {
-    if (!this.#clock.believes(time)) return false;
+    if (!this.#clock.isPlausible(time)) return false;
     this.#clock.witness(time);
     const entry = this.#entries.get(name);
     if (!entry) return this.#keepIntent(name, { kind: 'join', time });
@@ -118,7 +118,7 @@ export class MemberBook {
 
   /** Applies a leave intent. Returns true if it is new and should be rebroadcast. */
   leaveIntent({ LTime: time, Node: name, Prune: prune }: LeaveIntent): boolean {
-    if (!this.#clock.believes(time)) return false;
+    if (!this.#clock.isPlausible(time)) return false;
     this.#clock.witness(time);
     const entry = this.#entries.get(name);
     if (!entry) return this.#keepIntent(name, { kind: 'leave', time });
@@ -145,7 +145,7 @@ export class MemberBook {
 
   #end(entry: Entry, status: 'left' | 'failed'): void {
     entry.member = { ...entry.member, status };
-    entry.goneMs = this.#timetable.nowMs;
+    entry.goneMs = this.#timers.nowMs;
     this.#onChange({ kind: status === 'left' ? 'leave' : 'failed', member: entry.member });
     this.#reapLater();
   }
@@ -158,7 +158,7 @@ export class MemberBook {
   #reapLater(): void {
     if (this.#reaping) return;
     this.#reaping = true;
-    this.#timetable.after(reapIntervalMs, () => {
+    this.#timers.after(reapIntervalMs, () => {
       this.#reaping = false;
       this.#reap();
     });
@@ -166,7 +166,7 @@ export class MemberBook {
 
   #reap(): void {
     const { keepFailedMs, keepLeftMs } = this.#options;
-    const now = this.#timetable.nowMs;
+    const now = this.#timers.nowMs;
     let waiting = false;
     for (const entry of [...this.#entries.values()]) {
       const { status } = entry.member;
@@ -179,7 +179,7 @@ export class MemberBook {
   }
 
   #keepIntent(name: string, intent: { kind: Intent['kind']; time: number }): boolean {
-    const now = this.#timetable.nowMs;
+    const now = this.#timers.nowMs;
     const known = this.#intents.get(name);
     if (known && now - known.atMs <= intentTtlMs && intent.time <= known.time) return false;
     this.#intents.delete(name);
@@ -196,7 +196,7 @@ export class MemberBook {
   #takeIntent(name: string): Intent | undefined {
     const intent = this.#intents.get(name);
     this.#intents.delete(name);
-    return intent && this.#timetable.nowMs - intent.atMs <= intentTtlMs ? intent : undefined;
+    return intent && this.#timers.nowMs - intent.atMs <= intentTtlMs ? intent : undefined;
   }
 }
 

@@ -2,7 +2,7 @@
 // A timer queue without a clock: the caller supplies the time.
 
 /** A cancelable timer in a `TimerQueue`. */
-export interface Alarm {
+export interface QueuedTimer {
   cancel(): void;
 }
 
@@ -13,7 +13,7 @@ interface Entry {
 }
 
 /** A queue of timers that fire when the caller advances the time. */
-export class Timetable {
+export class TimerQueue {
   /** Binary heap, earliest first. */
   readonly #heap: Entry[] = [];
   #order = 0;
@@ -23,7 +23,7 @@ export class Timetable {
     return this.#nowMs;
   }
 
-  after(delayMs: number, run: () => void): Alarm {
+  after(delayMs: number, run: () => void): QueuedTimer {
     const entry: Entry = { atMs: this.#nowMs + Math.max(0, delayMs), order: this.#order++, run };
     this.#push(entry);
     return {

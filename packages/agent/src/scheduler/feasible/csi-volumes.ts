@@ -16,7 +16,7 @@ import {
   maxCsiVolumes,
 } from '#model';
 import type { StateView } from '../contract.ts';
-import type { VolumeUser } from './volume-use.ts';
+import type { VolumeUser } from './host-volumes.ts';
 
 type CsiState = Pick<StateView, 'csiVolume' | 'csiClaims' | 'hasCsiController' | 'alloc'>;
 
@@ -39,17 +39,20 @@ export function csiRule(
   const requests = csiRequests(user.group, user.name);
   if (requests.length === 0) return undefined;
   const { Namespace: namespace } = user.job;
-  const wishes = requests.map((wish) => {
-    const row = state.csiVolume?.(namespace, wish.volumeId);
+  const resolved = requests.map((csiRequest) => {
+    const row = state.csiVolume?.(namespace, csiRequest.volumeId);
     // the same on every node, so it is worked out once
     const refusal = row
-      ? (csiClaimError(row.Volume, csiClaimModeOf(wish.request), usesOf(state, { user, wish, plan })) ??
-        missingController(state, row))
-      : `missing CSI Volume ${wish.volumeId}`;
+      ? (csiClaimError(
+          row.Volume,
+          csiClaimModeOf(csiRequest.request),
+          usesOf(state, { user, csiRequest, plan }),
+        ) ?? missingController(state, row))
+      : `missing CSI Volume ${csiRequest.volumeId}`;
     return { row, refusal };
   });
   return (node, others) => {
-    for (const { row, refusal } of wishes) {
+    for (const { row, refusal } of resolved) {
       const reason =
         refusal ?? (row && (csiNodeError(row.Volume, node) ?? refuseFull(state, { node, others, row })));
       if (reason !== undefined) return reason;
@@ -61,9 +64,13 @@ export function csiRule(
 /** Everybody who has the volume, or gets it in this plan. */
 function usesOf(
   state: CsiState,
-  { user, wish, plan }: { readonly user: VolumeUser; readonly wish: CsiRequest; readonly plan: CsiPlan },
+  {
+    user,
+    csiRequest,
+    plan,
+  }: { readonly user: VolumeUser; readonly csiRequest: CsiRequest; readonly plan: CsiPlan },
 ): readonly CsiClaimMode[] {
-  const claims = (state.csiClaims?.(user.job.Namespace, wish.volumeId) ?? []).filter(({ AllocID }) => {
+  const claims = (state.csiClaims?.(user.job.Namespace, csiRequest.volumeId) ?? []).filter(({ AllocID }) => {
     const holder = state.alloc?.(AllocID);
     return holder && !isTerminal(holder) && !plan.isGone(holder);
   });
@@ -71,7 +78,7 @@ function usesOf(
   const planned = plan.placed
     .filter(({ ID, JobID }) => JobID === user.job.ID && !known.has(ID))
     .flatMap((alloc) => csiRequests(findTaskGroup(alloc.Job ?? user.job, alloc.TaskGroup), alloc.Name))
-    .filter(({ volumeId }) => volumeId === wish.volumeId)
+    .filter(({ volumeId }) => volumeId === csiRequest.volumeId)
     .map(({ request }) => csiClaimModeOf(request));
   return [...claims, ...planned];
 }

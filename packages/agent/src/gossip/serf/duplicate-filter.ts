@@ -12,7 +12,7 @@ const rememberedTimes = 512;
 const maxPerTime = 64;
 
 /** Detects duplicate Serf events and queries by Lamport time and key, so that each is handled and rebroadcast once. */
-export class Seen {
+export class DuplicateFilter {
   readonly #clock: LamportClock;
   readonly #slots = new Map<number, { time: number; keys: Set<string> }>();
   #oldest = 0;
@@ -23,12 +23,12 @@ export class Seen {
 
   /** Nothing before this time is news any more. */
   ignoreBefore(time: number): void {
-    if (this.#clock.believes(time)) this.#oldest = Math.max(this.#oldest, time);
+    if (this.#clock.isPlausible(time)) this.#oldest = Math.max(this.#oldest, time);
   }
 
   /** True the first time. */
   isNew(time: number, key: string): boolean {
-    if (!this.#clock.believes(time) || time < this.#oldest) return false;
+    if (!this.#clock.isPlausible(time) || time < this.#oldest) return false;
     this.#clock.witness(time);
     if (time + rememberedTimes < this.#clock.time) return false;
     const slot = this.#slots.get(time % rememberedTimes);

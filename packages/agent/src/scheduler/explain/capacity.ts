@@ -7,13 +7,13 @@ import type { SlicedWork } from '#base';
 import { allocIndex, allocName, isSystemLike, isTerminal } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
 import { Placer } from '../placer.ts';
-import { type Amount, type GroupOf, type Obstacle, ObstacleFinder } from './obstacles.ts';
+import { type Obstacle, ObstacleFinder, type PlacementTarget, type ResourceAmount } from './obstacles.ts';
 
 /** Simulated placements between two yields to the event loop. */
 const perSlice = 50;
 
 /** The group whose remaining capacity is to be explained. */
-export interface RoomRequest {
+export interface CapacityRequest {
   readonly state: StateView;
   readonly deps: SchedulerDeps;
   readonly job: Job;
@@ -39,14 +39,14 @@ export interface Shortage {
 }
 
 /** A single change that would let an allocation fit on some nodes. */
-export interface Way extends Obstacle {
+export interface PlacementRemedy extends Obstacle {
   readonly nodes: number;
   /** the one that is nearest to it */
   readonly node: Node;
 }
 
 /** How many more allocations of a group fit in the cluster, and what blocks the next one. */
-export interface Room {
+export interface CapacityReport {
   readonly nodes: number;
   /** Nodes that would be feasible if they had free capacity. */
   readonly suitable: number;
@@ -59,11 +59,11 @@ export interface Room {
   readonly quota: readonly string[];
   readonly obstacles: readonly ObstacleCount[];
   readonly shortages: readonly Shortage[];
-  readonly ways: readonly Way[];
+  readonly ways: readonly PlacementRemedy[];
 }
 
 /** Computes how many more allocations of a group fit by simulating placements, in slices. */
-export function* findRoom(request: RoomRequest): SlicedWork<Room> {
+export function* explainCapacity(request: CapacityRequest): SlicedWork<CapacityReport> {
   const { state, deps, job, group, most } = request;
   const jobAllocs = state.allocsByJob(job.Namespace, job.ID);
   const placer = new Placer({
@@ -85,15 +85,15 @@ export function* findRoom(request: RoomRequest): SlicedWork<Room> {
     byDatacenter[datacenter] = (byDatacenter[datacenter] ?? 0) + 1;
     if (room % perSlice === 0) yield;
   }
-  const next = nextPlace({ job, group, name: names.next().value }, { placer, state, jobAllocs });
+  const next = explainNextPlacement({ job, group, name: names.next().value }, { placer, state, jobAllocs });
   return { ...next, room: isSystemLike(job.Type) ? next.free : room, byDatacenter };
 }
 
 /** Explains what prevents one more allocation of a group, given everything that the placer has placed. */
-export function nextPlace(
-  of: GroupOf,
+export function explainNextPlacement(
+  of: PlacementTarget,
   world: { readonly placer: Placer; readonly state: StateView; readonly jobAllocs: readonly Allocation[] },
-): Room {
+): CapacityReport {
   const { placer } = world;
   const quota = placer.quota?.lacks(of.job, placer.fitFor(of.job, of.group).ask.total) ?? [];
   const summary = summarize(placer, new ObstacleFinder(of, world), isSystemLike(of.job.Type));
@@ -117,7 +117,7 @@ interface Tally {
   best: { readonly node: Node; readonly of: Obstacle } | undefined;
 }
 
-type Summary = Omit<Room, 'room' | 'byDatacenter' | 'quota'>;
+type Summary = Omit<CapacityReport, 'room' | 'byDatacenter' | 'quota'>;
 
 function summarize(placer: Placer, finder: ObstacleFinder, oncePerNode: boolean): Summary {
   const tallies = new Map<string, Tally>();
@@ -149,7 +149,7 @@ function summarize(placer: Placer, finder: ObstacleFinder, oncePerNode: boolean)
   };
 }
 
-function addMost(most: Map<string, Shortage>, amounts: readonly Amount[], node: Node): void {
+function addMost(most: Map<string, Shortage>, amounts: readonly ResourceAmount[], node: Node): void {
   for (const { text: name, needed, free } of amounts) {
     const known = most.get(name);
     if (!known || free > known.most) most.set(name, { name, needed, most: free, node });
@@ -173,7 +173,7 @@ function count(
 const largeCut = 0.5;
 
 /** Ranks a remedy by how disruptive it is: smaller resources, then job rules, node status, and another datacenter. */
-function size({ kind, needed = 0, free = 0 }: Way): number {
+function size({ kind, needed = 0, free = 0 }: PlacementRemedy): number {
   switch (kind) {
     case 'resource':
       return needed > 0 && free >= needed * largeCut ? 1 - free / needed : 6;
@@ -189,6 +189,6 @@ function size({ kind, needed = 0, free = 0 }: Way): number {
   }
 }
 
-function bySize(a: Way, b: Way): number {
+function bySize(a: PlacementRemedy, b: PlacementRemedy): number {
   return size(a) - size(b) || b.nodes - a.nodes;
 }

@@ -10,7 +10,7 @@ import {
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import { mockAlloc, mockJob, mockNode, mockTaskGroup } from '#testing';
-import { needsVolumeRules, refuseStrangeVolumes, refuseVolumes, type VolumeState } from './volume-use.ts';
+import { hostVolumeError, needsVolumeRules, stickyVolumeError, type VolumeState } from './host-volumes.ts';
 
 const node = (id: string, volumeId = ''): Node =>
   mockNode({ ID: id, HostVolumes: { data: { Name: 'data', Path: '/x', ReadOnly: false, ID: volumeId } } });
@@ -41,7 +41,7 @@ const stateOf = (
 test('a volume for one writer has one; readers may come', () => {
   const single = stateOf(['single-node-single-writer']);
   const at = (state: VolumeState, request: object, others: readonly Allocation[]): string | undefined =>
-    refuseVolumes(state, userOf(request), { node: node('n', 'v1'), others });
+    hostVolumeError(state, userOf(request), { node: node('n', 'v1'), others });
   const writer = userOf({}).alloc;
   const reader = userOf({ ReadOnly: true }).alloc;
   assert.equal(at(single, {}, [reader]), undefined);
@@ -58,8 +58,8 @@ test('a dynamic volume is only for jobs of its namespace', () => {
   const user = userOf({ ReadOnly: true });
   const foreign = { ...user, job: { ...user.job, Namespace: 'other' } };
   const on = (volumeId: string) => ({ node: node('n', volumeId), others: [] });
-  assert.equal(refuseVolumes(stateOf([]), foreign, on('v1')), 'volume data belongs to another namespace');
-  assert.equal(refuseVolumes(stateOf([]), foreign, on('')), undefined, 'a static volume has no namespace');
+  assert.equal(hostVolumeError(stateOf([]), foreign, on('v1')), 'volume data belongs to another namespace');
+  assert.equal(hostVolumeError(stateOf([]), foreign, on('')), undefined, 'a static volume has no namespace');
 });
 
 test('a sticky group goes back to the volume that it had', () => {
@@ -67,7 +67,7 @@ test('a sticky group goes back to the volume that it had', () => {
   const claim = { AllocID: 'old', VolumeID: 'v1', VolumeName: 'data', TaskGroupName: user.group.Name };
   const ended = { ...user.alloc, ClientStatus: 'failed' };
   const at = (state: VolumeState, on: Node, more: { placed?: Allocation[]; stops?: boolean } = {}) =>
-    refuseStrangeVolumes(state, user, {
+    stickyVolumeError(state, user, {
       node: on,
       placed: more.placed ?? [],
       isGone: () => more.stops ?? false,

@@ -2,18 +2,25 @@
 // Sends Serf queries and responds to those of others. Responses go only to known members.
 
 import { encodeMsgpack, type Random } from '#base';
-import { type Address, ipBytes, ipText, sameAddress } from '../codec/address.ts';
+import { type Address, ipBytes, ipFromBytes, sameAddress } from '../codec/address.ts';
 import { messageType, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import { bytes, count, integer, map, struct, text } from '../codec/shape.ts';
 import type { Member } from '../membership.ts';
 import { BroadcastQueue } from '../swim/broadcast-queue.ts';
 import type { Swim } from '../swim/swim.ts';
-import type { Timetable } from '../swim/timetable.ts';
+import type { TimerQueue } from '../swim/timer-queue.ts';
+import { DuplicateFilter } from './duplicate-filter.ts';
 import { LamportClock } from './lamport-clock.ts';
-import { ackFlag, isAsked, maxQueryBytes, noBroadcastFlag, Queries, type QueryOptions } from './queries.ts';
+import {
+  ackFlag,
+  matchesQueryFilters,
+  maxQueryBytes,
+  noBroadcastFlag,
+  OpenQueries,
+  type QueryOptions,
+} from './queries.ts';
 import { readRelay } from './relay.ts';
-import { Seen } from './seen.ts';
 import {
   decodeSerf,
   encodeSerf,
@@ -60,8 +67,8 @@ const memberShape = struct('Member', {
   DelegateCur: count,
 });
 
-export interface QuestionsDependencies {
-  readonly timetable: Timetable;
+export interface QueryHandlerDependencies {
+  readonly timers: TimerQueue;
   readonly random: Random;
   readonly maxQueued: number;
   readonly swim: Swim;
@@ -71,17 +78,17 @@ export interface QuestionsDependencies {
 }
 
 /** Sends Serf queries, and deduplicates, rebroadcasts and responds to incoming ones. */
-export class Questions {
+export class QueryHandler {
   readonly clock = new LamportClock();
   readonly queue: BroadcastQueue;
-  readonly #deps: QuestionsDependencies;
-  readonly #queries: Queries;
-  readonly #seen = new Seen(this.clock);
+  readonly #deps: QueryHandlerDependencies;
+  readonly #queries: OpenQueries;
+  readonly #seen = new DuplicateFilter(this.clock);
 
-  constructor(deps: QuestionsDependencies) {
+  constructor(deps: QueryHandlerDependencies) {
     this.#deps = deps;
     this.queue = new BroadcastQueue(deps.maxQueued);
-    this.#queries = new Queries({ clock: this.clock, timetable: deps.timetable, random: deps.random });
+    this.#queries = new OpenQueries({ clock: this.clock, timers: deps.timers, random: deps.random });
   }
 
   /** Asks all members, this one too. @returns a function that waits for no more answers */
@@ -96,7 +103,7 @@ export class Questions {
     if (!this.#seen.isNew(query.LTime, String(query.ID))) return;
     if ((query.Flags & noBroadcastFlag) === 0) this.queue.add(message);
     const { name } = this.#deps.swim.table.self;
-    if (!isAsked(query.Filters ?? [], { name, tags: this.#deps.tags() })) return;
+    if (!matchesQueryFilters(query.Filters ?? [], { name, tags: this.#deps.tags() })) return;
     if ((query.Flags & ackFlag) !== 0) this.#respond(query, { flags: ackFlag, payload: null });
     this.#answer(query);
   }
@@ -147,7 +154,7 @@ export class Questions {
       this.onResponse(response);
       return;
     }
-    const to = { host: ipText(query.Addr ?? new Uint8Array()), port: query.Port };
+    const to = { host: ipFromBytes(query.Addr ?? new Uint8Array()), port: query.Port };
     if (this.#isMember(to)) swim.send(to, withType(messageType.user, encodeSerf('queryResponse', response)));
   }
 

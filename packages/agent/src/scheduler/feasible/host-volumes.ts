@@ -55,7 +55,7 @@ export function needsVolumeRules(state: VolumeState, { group, name }: VolumeUser
  * Returns why an allocation can't use a node's host volumes, or undefined if it can. `others` are the node's other
  * allocations.
  */
-export function refuseVolumes(
+export function hostVolumeError(
   state: VolumeState,
   user: VolumeUser,
   { node, others }: { readonly node: Node; readonly others: readonly Allocation[] },
@@ -92,7 +92,7 @@ function writerMode(alloc: Allocation, volume: string): string | undefined {
  * first. `placed` are the group's allocations in this plan so far, and `isGone` reports whether the plan stops an
  * allocation.
  */
-export function refuseStrangeVolumes(
+export function stickyVolumeError(
   state: VolumeState,
   { job, group, name: allocName }: VolumeUser,
   plan: {

@@ -97,7 +97,7 @@ export interface EvalOutcome {
  * Marker that a long evaluation yields periodically, so that its runner can yield to the event loop. It needs no
  * response.
  */
-export const yieldPoint = Symbol('breather');
+export const yieldPoint = Symbol('yieldPoint');
 export type YieldPoint = typeof yieldPoint;
 
 /**

@@ -6,7 +6,7 @@ import type { Address } from '../../src/gossip/codec/address.ts';
 import type { Member, MemberChange } from '../../src/gossip/membership.ts';
 import { Serf } from '../../src/gossip/serf/serf.ts';
 import type { SwimOutput } from '../../src/gossip/swim/swim.ts';
-import { Timetable } from '../../src/gossip/swim/timer-queue.ts';
+import { TimerQueue } from '../../src/gossip/swim/timer-queue.ts';
 import { localAreaTiming, type SwimTiming } from '../../src/gossip/swim/timing.ts';
 
 /** What encryption adds to each packet, in bytes. */
@@ -42,7 +42,7 @@ export class GossipPool {
   reaches: Reaches = () => true;
   /** UDP alone is blocked between these */
   datagrams: Reaches = () => true;
-  readonly #time = new Timetable();
+  readonly #time = new TimerQueue();
   readonly #random: Random;
   readonly #timing: SwimTiming;
   readonly #byAddress = new Map<string, PoolMember>();

@@ -165,7 +165,7 @@ test('a query is answered by all, an earlier intent to leave changes nothing', (
   assert.ok(first && second);
   assert.equal(whoAnswers(pool, first).size, 40);
   // Somebody says that the second one leaves: it objects.
-  pool.act(first, (serf) => serf.forceLeave(second.name, { prune: false, onTold: () => {} }));
+  pool.act(first, (serf) => serf.forceLeave(second.name, { prune: false, onBroadcast: () => {} }));
   pool.run(30_000);
   assert.ok(allSee(pool, second.name, 'alive'));
 });

@@ -62,7 +62,7 @@ test('the file is for its owner only, has the key in use first, and damaged ones
   assert.ok((await KeyringFile.load(path))?.ring.sameAs(file.ring));
   for (const [text, refusal] of [
     ['[]', /no keys present/],
-    ['{}', /no JSON list/],
+    ['{}', /not a JSON list/],
     ['["x"]', /gossip key/],
     ['[', /no JSON/],
   ] as const) {

@@ -12,7 +12,7 @@ import type { SwimTiming } from './timing.ts';
 
 /** Maximum number of pending indirect probes made on behalf of other members. Further requests are ignored. */
 const maxRelays = 1024;
-/** Protocol versions from which a member answers over TCP, and says when it got no answer. */
+/** Minimum protocol versions at which a member accepts TCP pings and sends negative acknowledgments. */
 const answersStreams = 3;
 const sendsNacks = 4;
 

@@ -27,8 +27,8 @@ export interface MenuPlace {
 export interface PageEntry {
   /** Path pattern below /ui/. See `findPage`. */
   readonly path: string;
+  readonly title: string;
   /** Loads the page's chunk. */
-  /** A chunk of its own. */
   readonly load: () => Promise<PageModule>;
   readonly menu?: MenuPlace;
 }

@@ -3,24 +3,26 @@
 
 import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 
+/** Cancellation, timeout and failover options of one RPC. */
 export interface CallOptions {
   /** Aborting gives up: the call rejects with code `canceled` and the handler's own signal aborts. */
   readonly signal?: AbortSignal;
   /** Default: none, the call waits for the answer or for the end of the connection. */
   readonly timeoutMs?: number;
   /**
-   * The call may happen twice: another server is asked when one has not answered after so many milliseconds, or is silent.
-   * Reads leave a silent server without it. Counts where there are several to ask.
+    * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many
+    * milliseconds or is unresponsive. Reads fail over from an unresponsive server anyway.
    */
   readonly patienceMs?: number;
-  /** Told of each right that the call needed and its caller had, in the words of policies. A server elsewhere is silent. */
+  /** Receives each permission that the call used, in policy terms. Only a server in this process reports them. */
   readonly onPermission?: (right: string) => void;
 }
 
+/** Makes RPCs, whether they are served in this process or by a remote agent. */
 export interface RpcCaller {
   /** Rejects with an AppError only. */
   call<M extends RpcMethod>(method: M, args: RequestOf<M>, options?: CallOptions): Promise<ReplyOf<M>>;
-  /** Opens a stream; rejects when the method is unknown or nobody can be reached. Later failures come as frames. */
+  /** Opens a stream. Rejects if the method is unknown or no server is reachable. Later failures arrive as frames. */
   stream(
     method: StreamMethod,
     args: Record<string, unknown>,

@@ -5,25 +5,27 @@ import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 import type { PeerIdentity } from '#pki';
 import type { CallOptions, RpcStream } from './caller.ts';
 
+/** What an RPC handler knows about its call: the origin, the peer's identity and a cancellation signal. */
 export interface RpcContext {
   /** How the call came in: over a socket, from inside this process, or from a server over our own connection. */
   readonly origin: 'network' | 'local' | 'reverse';
   /** IP address of the other end; "" for local calls. */
   readonly remoteAddress: string;
-  /** Who the other end has proven to be; missing on plain and local connections. */
+  /** The identity in the peer's verified certificate. Absent on plaintext and local connections. */
   readonly peer?: PeerIdentity;
-  /** On the join channel: the same bytes at both ends of this TLS connection, and on no other (RFC 5705). */
+  /** On the join channel, returns the TLS channel binding, which is unique to this connection (RFC 5705). */
   readonly binding?: () => Uint8Array;
   /** Aborted when the caller gave up, its connection broke or the server stops. */
   readonly signal: AbortSignal;
   /** Node that was bound to this connection; missing where there is none to bind. */
   readonly boundNode?: () => string | undefined;
-  /** Whoever calls wants to know which rights were needed: see CallOptions. */
+  /** Receives the permissions that the call used. See CallOptions. */
   readonly onPermission?: CallOptions['onPermission'];
-  /** Says that this node is at the other end, so that it can be called back. The first node of a connection wins. */
+  /** Associates the connection with a node for reverse RPCs. The first node bound to a connection wins. */
   bindNode(nodeId: string): void;
 }
 
+/** The function that serves one RPC method. */
 export type Handler<M extends RpcMethod> = (
   args: RequestOf<M>,
   context: RpcContext,

@@ -4,6 +4,7 @@
 import { AppError, type Clock } from '#base';
 import type { CallOptions } from './caller.ts';
 
+/** An abort signal that fires on a call's timeout or cancellation. `done` must be called to release it. */
 export interface Deadline {
   readonly signal: AbortSignal;
   /** Rejects with the AppError when the signal fires first. */
@@ -14,10 +15,11 @@ export interface Deadline {
   done(options?: { abort: boolean }): void;
 }
 
+/** Creates a Deadline from a call's signal and timeout. `what` names the call in errors. */
 export function deadline(clock: Clock, options: CallOptions | undefined, what: string): Deadline {
   const own = new AbortController();
   const outer = options?.signal;
-  // Listeners of signals cost more than many an answer.
+  // A plain set, because abort listeners cost more than many calls do.
   const racing = new Set<(reason: AppError) => void>();
   const abort = (reason: AppError): void => {
     if (own.signal.aborted) return;
@@ -61,6 +63,7 @@ export function deadline(clock: Clock, options: CallOptions | undefined, what: s
   };
 }
 
+/** Creates the error for a call that its caller canceled. */
 export function canceled(what: string, cause: unknown): AppError {
   return new AppError('canceled', `${what}: canceled by the caller`, { cause });
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Constants of the RPC protocol, and limits on how much memory a peer can consume.
 
+/** Size and depth limits on the RPC messages that a peer may send. */
 export interface MessageLimits {
   /**
    * Maximum size in bytes of one RPC request, reply or stream frame. Larger ones are rejected. A job can take a few

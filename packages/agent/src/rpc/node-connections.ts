@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which connection leads to which node. A server never dials a client: it calls back over the connection on which the
-// node has spoken.
+// Maps nodes to their connections. A server never dials a client: it makes reverse RPCs over the connection that the
+// client opened.
 
 import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
@@ -11,6 +11,7 @@ interface Path {
   readonly established: string;
 }
 
+/** A server's registry of connected nodes, through which it makes RPCs to clients. */
 export class NodeConnections {
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -22,7 +23,7 @@ export class NodeConnections {
     this.#log = dependencies.log;
   }
 
-  /** Calls to the node go through this caller from now on. Returns the function that takes it back. */
+  /** Routes calls to a node through this caller. Returns a function that unbinds it. */
   bind(nodeId: string, caller: RpcCaller): () => void {
     const path: Path = { caller, established: this.#clock.nowIso() };
     this.#paths.set(nodeId, [...(this.#paths.get(nodeId) ?? []), path]);

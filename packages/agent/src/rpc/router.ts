@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which handler serves which method. Filled while the agent starts, read afterwards.
+// Maps RPC method names to handlers. It is filled at startup and only read afterward.
 
 import type { RpcMethod, StreamMethod } from '@serai/api';
 import type { RpcStream } from './caller.ts';
 import type { Handler, RpcContext, StreamHandler } from './context.ts';
 
+/** An RPC method with its handler. */
 export interface Route {
   readonly method: RpcMethod;
   readonly handler: (args: unknown, context: RpcContext) => unknown;
 }
+/** A streaming RPC method with its handler. */
 export interface StreamRoute {
   readonly method: StreamMethod;
   readonly handler: (args: unknown, stream: RpcStream, context: RpcContext) => Promise<void>;
 }
 
+/** The table of RPC methods that an agent serves. */
 export class Router {
   readonly #routes = new Map<string, Route>();
   readonly #streams = new Map<string, StreamRoute>();
@@ -44,7 +47,7 @@ export class Router {
     return [...this.#routes.keys(), ...this.#streams.keys()].sort();
   }
 
-  /** What Go's net/rpc answers for a name that `find` does not know. */
+  /** Returns the error message of Go's net/rpc for an unknown method. */
   explainUnknown(name: string): string {
     const dot = name.lastIndexOf('.');
     if (dot < 0) return `rpc: service/method request ill-formed: ${name}`;
@@ -60,6 +63,7 @@ export class Router {
   }
 }
 
+/** Returns Nomad's error message for an unknown streaming RPC method. */
 export function explainUnknownStream(name: string): string {
   return `Unknown rpc method: ${JSON.stringify(name)}`;
 }

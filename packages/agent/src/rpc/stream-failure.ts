@@ -8,7 +8,7 @@ import type { RpcContext } from './context.ts';
 import type { StreamRoute } from './router.ts';
 import { codeForStatus, withoutRequestId, withRequestId } from './wire-error.ts';
 
-/** Runs the handler; its failure goes out as the method's error frame; then the stream closes. */
+/** Runs a streaming RPC's handler, sends a failure as the method's error frame, and closes the stream. */
 export async function runStreamHandler(
   route: StreamRoute,
   call: { readonly args: unknown; readonly stream: RpcStream; readonly context: RpcContext },
@@ -27,6 +27,7 @@ export async function runStreamHandler(
   }
 }
 
+/** Encodes an error as the error frame of a streaming RPC method. */
 export function failureFrame(method: StreamMethod, error: AppError): unknown {
   if (method.failure === 'wrapper') {
     return { Error: { Message: withRequestId(error), Code: error.status }, Payload: null };
@@ -42,7 +43,7 @@ export function failureFrame(method: StreamMethod, error: AppError): unknown {
   };
 }
 
-/** The error that a frame carries, if it carries one. */
+/** Returns the error that a streaming RPC frame carries, if any. */
 export function frameError(frame: unknown): AppError | undefined {
   const wrapper = frame as Partial<StreamErrWrapper> & { ErrorMsg?: string; ErrorCode?: number };
   if (wrapper.Error) return asError(wrapper.Error.Message, wrapper.Error.Code);
@@ -56,7 +57,7 @@ function asError(message: string, code: number | null): AppError {
   return new AppError(codeForStatus(status), known.message, { status, context: known.context });
 }
 
-/** The payloads of StreamErrWrapper frames; throws the AppError of an error frame. */
+/** Yields the payloads of a stream of StreamErrWrapper frames, and throws the AppError of an error frame. */
 export async function* payloads(stream: RpcStream): AsyncGenerator<Uint8Array> {
   for await (const frame of stream.frames()) {
     const error = frameError(frame);

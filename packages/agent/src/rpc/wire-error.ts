@@ -47,6 +47,7 @@ const reasonTexts = {
   'csi-plugin-failed': /^CSI plugin/,
 } as const;
 
+/** A kind of RPC failure that `hasReason` can recognize. */
 export type ErrorReason = keyof typeof reasonTexts;
 
 /** Whether the error has one of the reasons. Works alike for errors from a peer and from a server in this process. */
@@ -67,11 +68,12 @@ const codeOfText: readonly (readonly [RegExp, ErrorCode])[] = [
   [/(Permission denied|ACL token not found|ACL token expired)$/, 'denied'],
 ];
 
+/** Maps an HTTP status to the corresponding error code. */
 export function codeForStatus(status: number): ErrorCode {
   return codeOfStatus[status] ?? 'internal';
 }
 
-/** Before the text of a refusal: under which id its reason is kept. Who knows nothing of it looks at the end only. */
+/** The prefix of a denial that carries its request ID. Agents that do not know it match only the end of the text. */
 const refusalPrefix = /^request ([0-9a-f]{1,64}): /;
 
 /** Returns an error's message for another agent, prefixed with its request ID if it has one. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One stream for the output of a job, whatever node its tasks run or ran on, also of allocations that come later.
+// Streams the merged logs of all of a job's tasks, on any node, including allocations that start later.
 
 import {
   type AllocListStub,
@@ -20,6 +20,7 @@ const maxSources = 200;
 
 type LogsCall = Call<typeof routes.overview.logs>;
 
+/** Handles a request for a job's merged logs, and responds with a stream of JSON lines. */
 export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): Promise<Outcome> {
   const { type = '', follow } = call.query;
   if (!['', 'stdout', 'stderr'].includes(type))
@@ -45,7 +46,7 @@ export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): P
   const watch = async (): Promise<void> => {
     for (let index = first; follow && !signal.aborted; ) index = Math.max(1, await look(index));
   };
-  // Without it what is open goes on.
+  // If watching fails, the open log streams continue.
   void watch().catch(() => {
     more = false;
   });

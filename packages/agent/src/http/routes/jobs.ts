@@ -323,7 +323,7 @@ async function register(call: RegisterCall, pathId: string | undefined): Promise
   return await withKeyProblems(reply, call.body, { Index: reply.Index });
 }
 
-/** Whoever wrote the job learns which of its keys nobody reads. */
+/** Adds warnings about unknown keys in the submitted job to a response. */
 async function withKeyProblems(reply: object, body: object, meta?: Meta): Promise<Outcome> {
   return { kind: 'json', value: reply, meta, warnings: await keyProblemsOf(body) };
 }

@@ -108,8 +108,8 @@ function checkId(bodyId: string, pathId: string): void {
 }
 
 /**
- * The node's secret never leaves; `Drain` is what older tools read. Nomad's command line takes its token to the address of the
- * node, so who came over TLS is told none that answers in clear text: it asks the servers then.
+  * Removes a node's secret and adds the legacy `Drain` field. Nomad's CLI sends its token to a node's address, so a TLS
+  * caller gets no plaintext address and goes through the servers instead.
  */
 function publicNode(node: Node, secure: boolean): Node & { readonly Drain: boolean } {
   const HTTPAddr = secure && !node.TLSEnabled ? '' : node.HTTPAddr;

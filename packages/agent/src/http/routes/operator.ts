@@ -53,7 +53,7 @@ export const operatorHandlers: HandlersOf<typeof routes.operator> = {
   transferLeadership: async (call) => {
     const { id: ID = '', address: Address = '' } = call.query;
     if ((ID === '') === (Address === ''))
-      throw new AppError('invalid', 'must specify either id or address of the server that shall lead');
+      throw new AppError('invalid', 'must specify either the id or the address of the new leader');
     const args = { ...call.write(), ID, Address };
     const reply = await call.services.rpc.call(Operator_TransferLeadershipToPeer, args, call);
     return json(reply, { Index: reply.Index });
@@ -137,7 +137,7 @@ interface UploadCall {
   bodyStream(): AsyncIterable<Uint8Array>;
 }
 
-/** Sends the body on in pieces. Returns the one frame that a server answers with. */
+/** Streams the request body to a server in chunks, and returns its single response frame. */
 async function uploaded(
   call: UploadCall,
   method: StreamMethod,
@@ -161,7 +161,7 @@ async function uploaded(
       if (failure) throw failure;
       return frame;
     }
-    throw new AppError('unavailable', 'the server has gone while it was sent');
+    throw new AppError('unavailable', 'the server disconnected during the upload');
   } finally {
     stream.close();
   }

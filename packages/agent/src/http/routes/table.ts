@@ -37,6 +37,7 @@ import { serviceHandlers } from './services.ts';
 import { variableHandlers } from './variables.ts';
 import { volumeHandlers } from './volumes.ts';
 
+/** The Nomad-compatible HTTP API: all its routes and its dialect. */
 export const nomadApi: HttpApi = {
   dialect: nomadDialect,
   routes: [

@@ -10,6 +10,7 @@ export const closeCodes = { normal: 1000, goingAway: 1001, policy: 1008, interna
 /** Maximum size in bytes of the reason in a WebSocket close frame. Longer reasons are truncated. */
 const maxReasonBytes = 123;
 
+/** An open WebSocket with ordered text messages, backpressure in both directions and keepalive pings. */
 export class WebSocketSession {
   readonly #socket: WebSocket;
   readonly #clock: Clock;
@@ -65,7 +66,7 @@ export class WebSocketSession {
     }
   }
 
-  /** Resolves when there is room for more. @throws AppError when the other side is gone or takes nothing. */
+  /** Sends a text message, waiting for buffer space. @throws AppError if the peer disconnects or stops reading */
   async send(text: Uint8Array | string): Promise<void> {
     if (this.#socket.readyState !== this.#socket.OPEN) throw gone();
     const sent = new Promise<void>((resolve, reject) => {
@@ -83,7 +84,7 @@ export class WebSocketSession {
     }
   }
 
-  /** Says goodbye; whoever does not answer is cut off. Resolves when the connection is gone. */
+  /** Closes gracefully, or forcibly if the peer does not respond. Resolves when the connection is closed. */
   async close(code: number, reason = ''): Promise<void> {
     if (this.#closed) return;
     const closed = new Promise<void>((resolve) => this.#socket.once('close', () => resolve()));

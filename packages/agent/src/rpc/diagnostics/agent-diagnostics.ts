@@ -7,24 +7,27 @@ import { AppError, type Clock, type LogLevel } from '#base';
 import type { RpcStream } from '../caller.ts';
 import { monitorFrames } from './monitor-frames.ts';
 
+/** The minimum level and format of a streamed agent log. */
 export interface MonitorOptions {
   readonly level: LogLevel;
   readonly json: boolean;
 }
 
+/** A captured profile of the agent process. */
 export interface ProfileAnswer {
   readonly contentType: string;
   readonly text: string;
 }
 
+/** Provides an agent's diagnostics: its log stream, profiles and host data. */
 export interface AgentInsight {
-  /** enable_debug, or ACLs that decide who may: profiles may be taken and the host looked at */
+  /** Whether profiles and host data are available: `enable_debug` is set, or ACLs control access. */
   readonly debug: boolean;
   /** Log lines with their newline, from now on, until the signal aborts. */
   monitor(options: MonitorOptions, signal: AbortSignal): AsyncIterable<string>;
-  /** A look into the running program; `kind` as Go names it. */
+  /** Captures a profile of the running process. `kind` is Go's pprof name. */
   profile(kind: string, seconds: number, signal: AbortSignal): Promise<ProfileAnswer>;
-  /** The machine: secrets are redacted. */
+  /** Returns information about the host, with secrets redacted. */
   host(): Promise<HostData>;
 }
 
@@ -64,6 +67,7 @@ export async function serveMonitor(
   }
 }
 
+/** Serves Agent.Profile. @throws AppError `denied` if debugging is disabled */
 export async function serveProfile(
   request: RequestOf<typeof Agent_Profile>,
   agent: { readonly insight: AgentInsight; readonly agentId: string; readonly signal: AbortSignal },
@@ -78,6 +82,7 @@ export async function serveProfile(
   };
 }
 
+/** Serves Agent.Host. @throws AppError `denied` if debugging is disabled */
 export async function serveHost(insight: AgentInsight, agentId: string): Promise<ReplyOf<typeof Agent_Host>> {
   if (!insight.debug) throw denied();
   return { AgentID: agentId, HostData: await insight.host() };

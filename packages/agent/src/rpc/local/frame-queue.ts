@@ -6,6 +6,7 @@ import { AppError } from '#base';
 /** Frames held before `push` makes the sender wait. A frame is at most 64 KiB by convention. */
 export const frameQueueSize = 16;
 
+/** A bounded queue of frames for one direction of an in-process RPC stream. */
 export class FrameQueue {
   #frames: unknown[] = [];
   #ended = false;
@@ -57,6 +58,7 @@ export class FrameQueue {
   }
 }
 
+/** Creates the error for sending on an RPC stream that the peer has closed. */
 export function streamClosed(): AppError {
   return new AppError('canceled', 'stream closed by the other side');
 }

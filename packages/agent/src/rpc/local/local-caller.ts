@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls inside one process: same handlers, same errors, no codec and no socket.
+// In-process RPCs: the same handlers and errors, without encoding or a socket.
 
 import { make, type ReplyOf, type RequestOf, type RpcMethod, type StreamMethod } from '@serai/api';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
@@ -12,7 +12,7 @@ import { runStreamHandler } from '../stream-failure.ts';
 import { localStream } from './local-stream.ts';
 
 export interface LocalCallerOptions {
-  /** Where calls back to the node go that speaks through this caller: the router of the client in this process. */
+  /** The caller for reverse RPCs to the client in this process. */
   readonly reverse?: RpcCaller;
 }
 
@@ -24,6 +24,7 @@ export interface LocalCallerDependencies {
   readonly nodes?: NodeConnections;
 }
 
+/** An RpcCaller that invokes a router's handlers in this process. */
 export class LocalCaller implements RpcCaller {
   readonly #reverse: RpcCaller | undefined;
   readonly #dependencies: LocalCallerDependencies;
@@ -41,7 +42,7 @@ export class LocalCaller implements RpcCaller {
     const { router, clock } = this.#dependencies;
     const route = router.find(method.name);
     if (!route) throw new AppError('unsupported', router.explainUnknown(method.name));
-    // Most calls are over at once: they get by with the caller's signal, and nobody listens to it.
+    // Fast path: non-blocking reads finish at once, so they use the caller's signal without a deadline.
     if (options?.signal?.aborted === false && options.timeoutMs === undefined && isPlainRead(method, args)) {
       try {
         const reply = await route.handler(args, this.#context(options.signal, options));
@@ -81,7 +82,7 @@ export class LocalCaller implements RpcCaller {
     return caller;
   }
 
-  /** Ends the open streams and takes back the binding of the node. */
+  /** Ends the open streams and unbinds the node. */
   async stop(): Promise<void> {
     this.#unbind?.();
     this.#unbind = undefined;

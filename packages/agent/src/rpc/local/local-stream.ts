@@ -4,6 +4,7 @@
 import type { RpcStream } from '../caller.ts';
 import { FrameQueue } from './frame-queue.ts';
 
+/** The two ends of an in-process RPC stream. */
 export interface StreamEnds {
   readonly caller: RpcStream;
   readonly callee: RpcStream;
@@ -11,6 +12,7 @@ export interface StreamEnds {
   readonly callerGone: AbortSignal;
 }
 
+/** Creates an in-process RPC stream. */
 export function localStream(): StreamEnds {
   const toCallee = new FrameQueue();
   const toCaller = new FrameQueue();
@@ -38,7 +40,7 @@ export function localStream(): StreamEnds {
   };
 }
 
-/** Whoever has read to the end of a call, or stopped reading, is done with it. */
+/** Closes the stream when its reader finishes or stops. */
 async function* closingAfter(frames: AsyncIterable<unknown>, close: () => void): AsyncGenerator<unknown> {
   try {
     yield* frames;

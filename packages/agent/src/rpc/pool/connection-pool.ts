@@ -17,6 +17,7 @@ import { YamuxSession } from '../yamux/session.ts';
 import type { YamuxStream } from '../yamux/stream.ts';
 import type { Dial } from './dial.ts';
 
+/** Idle limits and protocol settings of an RPC connection pool. */
 export interface ConnectionPoolOptions {
   /**
    * Maximum number of idle streams kept per RPC connection. Further ones are closed. Nomad's clients keep 2, and its
@@ -29,7 +30,9 @@ export interface ConnectionPoolOptions {
   readonly yamux?: Partial<YamuxLimits>;
 }
 
+/** The connection pool settings of a client agent. */
 export const clientPool: ConnectionPoolOptions = { maxIdleStreams: 2, maxIdleMs: 300_000 };
+/** The connection pool settings of a server. */
 export const serverPool: ConnectionPoolOptions = { maxIdleStreams: 64, maxIdleMs: 120_000 };
 
 export interface ConnectionPoolDependencies {
@@ -37,17 +40,17 @@ export interface ConnectionPoolDependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly dial: Dial;
-  /** What a server may call over our connections; without it nothing. */
+  /** The methods that a server may call in reverse over these connections. Default: none. */
   readonly reverse?: Router;
-  /** A connection that still works takes no new calls: who is to be called back has to say so on another one. */
+  /** Called when a connection is retired, so that the node can register again for reverse RPCs on a new one. */
   readonly onRetired?: () => void;
 }
 
-/** A call that another server can take waits so long for a connection, in milliseconds. */
+/** Milliseconds that a call waits for a connection if it can fail over to another server. */
 const connectPatienceMs = 1_500;
 /** How often idle connections are looked for. */
 const reapIntervalMs = 1_000;
-/** A connection that is to be replaced still takes calls of the server this long, so that none falls between the two. */
+/** Milliseconds for which a retired connection still accepts reverse RPCs, so that none is lost in the handover. */
 const handOverMs = 2_000;
 /** Maximum number of concurrent reverse RPCs from one server over a client's connection. Further ones are rejected. */
 const maxReverseCalls = 1_024;
@@ -58,6 +61,7 @@ interface Pooled {
   idleSinceMs: number;
 }
 
+/** Keeps one multiplexed RPC connection per server address, dialing on demand and closing idle ones. */
 export class ConnectionPool {
   readonly #options: ConnectionPoolOptions;
   readonly #limits: MessageLimits;
@@ -116,7 +120,7 @@ export class ConnectionPool {
     return [...this.#connections.keys()];
   }
 
-  /** Later calls dial anew; calls that run may end on their old connections. */
+  /** Retires all connections, so that later calls dial again. Running calls finish on the old ones. */
   renew(): void {
     for (const [address, pooled] of [...this.#connections]) this.#retire(address, pooled);
   }
@@ -151,7 +155,7 @@ export class ConnectionPool {
     }
   }
 
-  /** Who can ask somebody else does not wait for long; the connection may be there for a later call. */
+  /** Waits for a connection, only briefly if the call can fail over. Dialing continues for later calls. */
   async #connected(
     address: string,
     { connection }: Pooled,

@@ -21,9 +21,10 @@ export function parseAddress(address: string): { host: string; port: number } {
   if (host !== undefined && port > 0 && port < 65_536) return { host, port };
   // A bare IPv6 address has colons but no port.
   if (isIPv6(address)) return { host: address, port: defaultRpcPort };
-  throw new AppError('invalid', `"${address}" is no server address: write host:port`);
+  throw new AppError('invalid', `"${address}" is not a server address: use host:port`);
 }
 
+/** Returns a dialer that opens plaintext TCP connections with a timeout. */
 export function tcpDial(clock: Clock, timeoutMs = dialTimeoutMs): Dial {
   return async (address, signal) => {
     const { host, port } = parseAddress(address);

@@ -11,6 +11,7 @@ import { CallNumbers, MuxConnection } from '../wire/mux-connection.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import { dialTimeoutMs, tcpDial } from './dial.ts';
 
+/** The server to join, and how to verify its identity. */
 export interface JoinDialOptions {
   /** `host:port` */
   readonly address: string;
@@ -28,7 +29,7 @@ export interface JoinDialDependencies {
 /** An RPC connection for joining, to a server whose identity was verified. It stays open until `close`. */
 export interface JoinChannel extends RpcCaller {
   readonly server: PeerIdentity;
-  /** the same at the other end, and on no other connection */
+  /** The TLS channel binding, which is unique to this connection. */
   readonly binding: Uint8Array;
   close(): void;
 }

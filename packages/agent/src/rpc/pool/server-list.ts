@@ -9,6 +9,7 @@ import type { Random } from '#base';
  */
 export const maxServers = 1_000;
 
+/** The server addresses that a client knows, in the order in which to try them. */
 export class ServerList {
   readonly #random: Random;
   #addresses: readonly string[] = [];
@@ -23,7 +24,7 @@ export class ServerList {
     return this.#addresses;
   }
 
-  /** Takes a new set and shuffles it; the same set changes nothing. True when it was another one. */
+  /** Replaces and shuffles the addresses, unless the set is unchanged. Returns whether it changed. */
   replace(addresses: readonly string[]): boolean {
     const next = [...new Set(addresses)].slice(0, maxServers);
     const known = new Set(this.#addresses);
@@ -32,19 +33,19 @@ export class ServerList {
     return true;
   }
 
-  /** It did not answer: others go first. */
+  /** Moves a server that failed to the end. */
   failed(address: string): void {
     if (!this.#addresses.includes(address)) return;
     this.#addresses = [...this.#addresses.filter((other) => other !== address), address];
   }
 
-  /** It can be asked: it goes first. */
+  /** Moves a reachable server to the front. */
   prefer(address: string): void {
     if (this.#addresses[0] === address || !this.#addresses.includes(address)) return;
     this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)];
   }
 
-  /** New order; the first that answers leads. Without any answer the old order stays. */
+  /** Shuffles the servers and puts the first one that responds in front. If none does, the order is unchanged. */
   async rebalance(answers: (address: string) => Promise<boolean>): Promise<void> {
     const order = shuffled(this.#addresses, this.#random);
     for (const [i, address] of order.entries()) {

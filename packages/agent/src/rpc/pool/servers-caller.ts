@@ -35,9 +35,9 @@ export interface ServersCallerDependencies {
 const holdMs = 5_000;
 /** A retry waits a random part of this. */
 const pauseMs = holdMs / 16;
-/** A server that is not connected after this, in milliseconds, gets company: the next one is dialled as well. */
+/** Milliseconds after which the next server is dialed in parallel with one that has not connected yet. */
 const companyMs = 300;
-/** With none connected after this, in milliseconds, the call itself says what is wrong. */
+/** Milliseconds to wait for any connection. After it, the call proceeds and reports the failure itself. */
 const connectMs = 3_000;
 /** Maximum number of servers dialed concurrently for one RPC. Further servers are not dialed in that round. */
 const maxDialled = 3;
@@ -55,11 +55,11 @@ const rebalancesPerServer = 64;
 /** Timeout in milliseconds for a server to respond to the ping that decides whether a client may use it. */
 const pingTimeoutMs = 10_000;
 
-/** A server that was asked. */
+/** One attempt of a call on a server. */
 interface Try {
   readonly method: RpcMethod;
   readonly server: string;
-  /** the call may happen twice */
+  /** Whether the call is safe to repeat on another server. */
   readonly movable: boolean;
   readonly patienceMs: number | undefined;
 }
@@ -69,12 +69,13 @@ interface QueryFields {
   readonly MaxQueryTime?: number;
 }
 
+/** A client's RpcCaller: sends calls to one of the known servers, with retries, failover and periodic rebalancing. */
 export class ServersCaller implements RpcCaller {
   readonly servers: ServerList;
   readonly #region: string;
   readonly #dependencies: ServersCallerDependencies;
   readonly #tasks: TaskSet;
-  /** of the region, as the last heartbeat said: the more there are, the less each asks of the servers */
+  /** The region's node count from the last heartbeat. With more nodes, each probes and rebalances less often. */
   #nodes = 1;
   readonly #patience = new Patience();
 
@@ -148,8 +149,8 @@ export class ServersCaller implements RpcCaller {
   }
 
   /**
-   * Puts a server first that has a connection. Each of them may be slow to answer, all of them at once on a busy machine:
-   * whoever waited for one after the other would wait for the sum.
+    * Moves a connected server to the front. Dials are staggered and overlap, because on a busy machine all servers may be
+    * slow, and dialing them one by one would add up the delays.
    */
   async #connect(signal: AbortSignal | undefined): Promise<void> {
     const { clock, pool } = this.#dependencies;

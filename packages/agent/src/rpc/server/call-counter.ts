@@ -2,6 +2,7 @@
 // How many handlers run for one connection. They count until they return, also when their stream is gone: a peer that
 // opens and resets streams gains nothing.
 
+/** Counts and limits the RPC handlers that run concurrently for one connection. */
 export class CallCounter {
   readonly #limit: number;
   #running = 0;

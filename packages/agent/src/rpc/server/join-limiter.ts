@@ -25,6 +25,7 @@ interface Window {
   attempts: number;
 }
 
+/** Rate limits join connections and failed join attempts per IP address. */
 export class JoinLimiter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #windows = new Map<string, Window>();
@@ -33,7 +34,7 @@ export class JoinLimiter {
     this.#clock = dependencies.clock;
   }
 
-  /** A connection comes in; false: it must not. */
+  /** Counts a new connection. Returns false if it must be rejected. */
   admit(address: string): boolean {
     const window = this.#window(address);
     if (window.connections >= maxJoinConnections || window.attempts >= maxJoinFailures) return false;
@@ -41,7 +42,7 @@ export class JoinLimiter {
     return true;
   }
 
-  /** A secret or a proof is about to be checked; false: it must not be. */
+  /** Counts an attempt before its credentials are checked. Returns false if it must be rejected. */
   attempt(address: string): boolean {
     const window = this.#window(address);
     if (window.attempts >= maxJoinFailures) return false;
@@ -49,7 +50,7 @@ export class JoinLimiter {
     return true;
   }
 
-  /** The last attempt of this address was right. */
+  /** Refunds the last attempt of an address, because it succeeded. */
   succeeded(address: string): void {
     const window = this.#window(address);
     window.attempts = Math.max(0, window.attempts - 1);

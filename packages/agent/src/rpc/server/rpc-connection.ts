@@ -16,6 +16,7 @@ import { CallCounter } from './call-counter.ts';
 import type { ServeDependencies } from './serve-calls.ts';
 import { type IncomingStream, serveStream } from './serve-stream.ts';
 
+/** The timeouts and limits of one accepted RPC connection. */
 export interface RpcConnectionOptions {
   /** Time to deliver the first byte. */
   readonly handshakeTimeoutMs: number;
@@ -30,14 +31,14 @@ export interface RpcConnectionDependencies extends Omit<ServeDependencies, 'runn
   /** of a connection that is encrypted */
   readonly peer?: PeerIdentity;
   readonly tls?: {
-    /** Plain bytes may carry calls here. */
+    /** Whether plaintext RPCs are accepted. */
     readonly plainAllowed: () => boolean;
     /** Goes on with TLS on this transport, of which the selector byte has been read; undefined: TLS is off. */
     readonly start: (() => void) | undefined;
-    /** The same with TLS for a joiner; undefined: nobody joins here. */
+    /** Starts TLS for the join channel. Undefined if this agent does not accept joins. */
     readonly join: (() => void) | undefined;
   };
-  /** of a joiner's connection: what both ends of this TLS connection know, and nobody else */
+  /** On the join channel, returns the TLS channel binding. */
   readonly binding?: () => Uint8Array;
   /** IP address of the peer. */
   readonly remoteAddress: string;
@@ -54,13 +55,14 @@ const tlsRecord = 0x16;
 const httpLetters = 'GPHDOCT';
 
 const refusals: Readonly<Record<number, string>> = {
-  [tlsRecord]: 'the peer speaks TLS without the byte that announces it; HTTPS has a port of its own',
+  [tlsRecord]: 'the peer started TLS without the RPC protocol byte; HTTPS uses a different port',
   [selector.streaming]: 'too many streaming connections',
   [selector.tls]: 'tls is not enabled on this agent',
-  [selector.join]: 'this agent gives no certificates to joiners (tls.auto)',
-  [selector.raft]: 'this agent keeps its state in an engine, not in raft',
+  [selector.join]: 'this agent does not issue certificates to joining agents (tls.auto)',
+  [selector.raft]: 'this agent does not use Raft',
 };
 
+/** One accepted RPC connection. It reads the protocol selector byte and serves the calls or streams that follow. */
 export class RpcConnection {
   readonly #options: RpcConnectionOptions;
   readonly #dependencies: RpcConnectionDependencies;
@@ -102,7 +104,7 @@ export class RpcConnection {
     return this.#serving.running.running;
   }
 
-  /** After `drain`: the peer may still send calls that it began before it heard of it. */
+  /** After `drain`, whether the peer may still send calls that it started before it was notified. */
   get mayBringMore(): boolean {
     return this.#session?.peerKnows === false;
   }
@@ -134,7 +136,7 @@ export class RpcConnection {
       this.#release();
       tls.join();
     } else if (peer || !tls || tls.plainAllowed()) this.#serveAs(byte);
-    else this.#reject(explainByte(byte) ?? 'the peer speaks plain RPC, and tls.rpc is on');
+    else this.#reject(explainByte(byte) ?? 'the peer uses plain RPC, but tls.rpc is enabled');
   }
 
   #serveAs(byte: number): void {
@@ -224,6 +226,6 @@ export class RpcConnection {
 
 function explainByte(byte: number): string | undefined {
   const letter = String.fromCharCode(byte);
-  if (httpLetters.includes(letter)) return 'the peer speaks HTTP to the RPC port; HTTP has a port of its own';
+  if (httpLetters.includes(letter)) return 'the peer sent HTTP to the RPC port; HTTP uses a different port';
   return refusals[byte];
 }

@@ -13,6 +13,7 @@ import type { YamuxLimits } from '../yamux/limits.ts';
 import { RpcConnection, type RpcConnectionDependencies } from './rpc-connection.ts';
 import { TlsFront } from './tls-front.ts';
 
+/** The address, limits and timeouts of the RPC port. */
 export interface RpcListenerOptions {
   readonly host: string;
   /** 0: any free one; see `address`. */
@@ -49,10 +50,10 @@ export interface RpcListenerDependencies {
   readonly nodes?: NodeConnections;
   /** Without it the port is plain. */
   readonly tls?: TlsStore;
-  /** What machines without a certificate may call, on connections of their own; without it nobody joins here. */
+  /** The methods that agents without a certificate may call on the join channel. Absent: joins are not accepted. */
   readonly join?: {
     readonly router: Router;
-    /** false: too many of this address */
+    /** Returns false if the address has exceeded its rate limit. */
     readonly admit: (remoteAddress: string) => boolean;
   };
 }
@@ -67,7 +68,7 @@ const defaults = {
   drainMs: 250,
   region: 'global',
 };
-/** Places under the per-client limit that raw streaming connections can't take. */
+/** Connections within the per-client limit that raw streaming connections can't use. */
 const reservedConnections = 20;
 /** Stands for "no limit" of the handshake: a day. */
 const noHandshakeLimitMs = 86_400_000;
@@ -95,6 +96,7 @@ interface Origin {
  */
 const maxUnaccepted = 4096;
 
+/** The RPC port: accepts connections within limits, terminates TLS and serves a router's methods. */
 export class RpcListener {
   readonly #options: Required<RpcListenerOptions>;
   readonly #dependencies: RpcListenerDependencies;
@@ -284,7 +286,7 @@ export class RpcListener {
     );
   }
 
-  /** Until it closes it is known here, and to those who end connections with their certificate. */
+  /** Tracks a connection until it closes, so that it can be drained or closed when its certificate is revoked. */
   #track(
     transport: Duplex,
     connection: RpcConnection,

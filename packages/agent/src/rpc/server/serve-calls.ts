@@ -20,6 +20,7 @@ import { finish, send } from '../wire/send.ts';
 import { toWireText } from '../wire-error.ts';
 import type { CallCounter } from './call-counter.ts';
 
+/** What serving RPCs on a connection depends on. */
 export interface ServeDependencies {
   readonly router: Router;
   readonly clock: Clock;
@@ -29,6 +30,7 @@ export interface ServeDependencies {
   readonly running: CallCounter;
 }
 
+/** An incoming RPC stream with its message reader and call context. */
 export interface ServedStream {
   readonly stream: Duplex;
   readonly reader: ObjectReader;

@@ -10,6 +10,7 @@ import { ObjectReader } from '../wire/object-reader.ts';
 import { type ServeDependencies, serveCalls } from './serve-calls.ts';
 import { serveStreaming } from './serve-streaming.ts';
 
+/** Where an incoming RPC stream comes from. It becomes the handlers' RpcContext. */
 export interface StreamOrigin {
   readonly origin: RpcContext['origin'];
   readonly remoteAddress: string;
@@ -19,6 +20,7 @@ export interface StreamOrigin {
   readonly boundNode?: () => string | undefined;
 }
 
+/** An accepted stream that is about to be served, with its protocol, origin and limits. */
 export interface IncomingStream {
   readonly stream: Duplex;
   /** `first-byte`: read it from the stream. */

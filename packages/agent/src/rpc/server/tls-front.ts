@@ -11,6 +11,7 @@ export interface TlsFrontOptions {
   readonly handshakeTimeoutMs: number;
 }
 
+/** Performs TLS handshakes on the RPC port and checks the role and region in client certificates. */
 export class TlsFront {
   readonly store: TlsStore;
   readonly #region: string;
@@ -35,7 +36,7 @@ export class TlsFront {
   }
 
   /**
-   * For a peer that has no certificate: it sees all CAs, and nobody knows who it is.
+      * Accepts a joining agent, which has no certificate and stays unauthenticated. It is sent all CA certificates.
    * @throws AppError `denied`; the socket is closed then.
    */
   async acceptJoiner(raw: Socket): Promise<TlsAccepted> {

@@ -10,9 +10,10 @@ import { RequestHeader, ResponseHeader } from './envelope.ts';
 import { ObjectReader, type WireObject } from './object-reader.ts';
 import { send } from './send.ts';
 
-/** After such an answer the other side closes the stream. */
+/** Errors after which the peer closes the stream. */
 const fatalAnswer = /^(rpc: |msgpack decode error)/;
 
+/** The caller's side of one msgpack-RPC stream, which carries one call at a time. */
 export class CallChannel {
   readonly #stream: Duplex;
   readonly #reader: ObjectReader;
@@ -69,7 +70,10 @@ export class CallChannel {
 
   async #answer<M extends RpcMethod>(method: M, seq: number): Promise<ReplyOf<M>> {
     const header = decodeMsgpack(ResponseHeader, ...bytesOf(await this.#object()));
-    if (header.Seq !== seq) throw new AppError('internal', `answer ${header.Seq} to call ${seq}`);
+    if (header.Seq !== seq) {
+    this.close();
+    throw new AppError('internal', `answer ${header.Seq} to call ${seq}`);
+    }
     const body = await this.#object();
     if (header.Error !== '') {
       if (fatalAnswer.test(header.Error)) this.#broken = true;
@@ -92,8 +96,7 @@ export class CallChannel {
         ? (error as AppError)
         : connectionError('lost', message, { cause });
     }
-    if (error instanceof MsgpackError || !(error instanceof AppError) || error.message.startsWith('answer '))
-      this.close();
+    if (error instanceof MsgpackError || !(error instanceof AppError)) this.close();
     return AppError.from(error);
   }
 }

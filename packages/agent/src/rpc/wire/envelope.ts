@@ -3,6 +3,7 @@
 
 import { type Static, str, struct, uint } from '@serai/api';
 
+/** Header of a msgpack-RPC request. */
 export const RequestHeader = struct('Request', { Seq: uint, ServiceMethod: str });
 export interface RequestHeader extends Static<typeof RequestHeader> {}
 
@@ -10,7 +11,9 @@ export interface RequestHeader extends Static<typeof RequestHeader> {}
 export const ResponseHeader = struct('Response', { Error: str, Seq: uint, ServiceMethod: str });
 export interface ResponseHeader extends Static<typeof ResponseHeader> {}
 
+/** The first message of a streaming RPC, which names the method. */
 export const StreamingRequest = struct('StreamingRpcHeader', { Method: str });
+/** The reply to a StreamingRequest. `Error` is "" if the method was accepted. */
 export const StreamingAck = struct('StreamingRpcAck', { Error: str });
 
 /** The body of an RPC error response: an empty msgpack map. */

@@ -21,14 +21,15 @@ export interface MuxConnectionOptions {
   readonly hop: boolean;
 }
 
+/** Call options with the failover settings that a connection pool applies. */
 export interface PooledCallOptions extends CallOptions {
-  /** Somebody else can be asked: the call ends early when there is no connection, or no sign of life. */
+  /** Whether the call can fail over. It then ends early if the server can't be reached or is unresponsive. */
   readonly movable?: boolean;
   /** see `probeSlowness` */
   readonly slowness?: number;
 }
 
-/** Numbers the calls of this process: one counter over all connections, as Go's client has it. */
+/** Issues RPC sequence numbers from one counter across all connections, as Go's client does. */
 export class CallNumbers {
   #next = 1;
   next(): number {
@@ -36,6 +37,7 @@ export class CallNumbers {
   }
 }
 
+/** An RpcCaller over one yamux session, which reuses idle streams. */
 export class MuxConnection implements RpcCaller {
   readonly session: YamuxSession;
   readonly #options: MuxConnectionOptions;

@@ -10,12 +10,14 @@ import type { ByteBudget } from './byte-budget.ts';
 /** Bytes nobody asked for yet that are taken before the stream is held back. */
 const readAheadBytes = 64 * 1024;
 
+/** The bytes of one complete msgpack object read from a stream. */
 export interface WireObject {
   readonly bytes: Buffer;
   /** Position of the first byte in the stream. */
   readonly origin: number;
 }
 
+/** Splits a byte stream into msgpack objects, within size limits and with backpressure. */
 export class ObjectReader {
   readonly #stream: Duplex;
   readonly #scanner: MsgpackScanner;

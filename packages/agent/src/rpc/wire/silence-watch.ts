@@ -8,7 +8,7 @@ import type { YamuxSession } from '../yamux/session.ts';
 
 /** Interval in milliseconds between liveness probes of a server while calls that could fail over are waiting. */
 export const probeIntervalMs = 750;
-/** … and when the last one had no answer by then. */
+/** Interval in milliseconds between probes while one is unanswered. */
 const hurriedIntervalMs = 250;
 /**
  * Number of unanswered probes after which a server counts as unresponsive and its pending calls go to another server.
@@ -42,6 +42,7 @@ export function isSilence(error: AppError): boolean {
   return error.message.endsWith(silenceText);
 }
 
+/** Probes a server while calls are waiting on it, and fails those calls if it is unresponsive. */
 export class SilenceWatch {
   readonly #session: Pick<YamuxSession, 'probe'>;
   readonly #clock: Clock;

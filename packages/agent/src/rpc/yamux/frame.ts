@@ -3,8 +3,10 @@
 
 import { AppError } from '#base';
 
+/** Size in bytes of a yamux frame header. */
 export const headerBytes = 12;
 
+/** The types of yamux frames. */
 export const frameType = {
   /** length: bytes that follow */
   data: 0,
@@ -17,10 +19,13 @@ export const frameType = {
 } as const;
 export type FrameType = (typeof frameType)[keyof typeof frameType];
 
+/** The flag bits of a yamux frame header. */
 export const flag = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;
 
+/** The reason codes of a yamux go-away frame. */
 export const goAwayCode = { normal: 0, protocolError: 1, internalError: 2 } as const;
 
+/** A decoded yamux frame header. */
 export interface FrameHeader {
   readonly type: FrameType;
   readonly flags: number;
@@ -39,6 +44,7 @@ export function encodeHeader(header: FrameHeader, bodyBytes = 0): Buffer {
   return bytes;
 }
 
+/** Receives the yamux frames that a FrameParser reads. */
 export interface FrameSink {
   /** A header; for data frames the body follows through `body`, then `bodyEnd`. */
   header(header: FrameHeader): void;
@@ -47,7 +53,7 @@ export interface FrameSink {
   frameEnd(header: FrameHeader): void;
 }
 
-/** Cuts a byte stream into frames. Bodies are handed on piece by piece, never collected. */
+/** Splits a byte stream into yamux frames. Bodies are passed on in pieces, never buffered. */
 export class FrameParser {
   readonly #sink: FrameSink;
   readonly #partial = Buffer.alloc(headerBytes);

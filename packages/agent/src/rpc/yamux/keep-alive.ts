@@ -4,6 +4,7 @@
 import type { Clock, Timer } from '#base';
 import type { YamuxLimits } from './limits.ts';
 
+/** Sends keepalive pings on a yamux session and reports when one times out. */
 export class KeepAlive {
   readonly #clock: Clock;
   readonly #pingTimeoutMs: number;
@@ -41,7 +42,7 @@ export class KeepAlive {
     this.#waiting.clear();
   }
 
-  /** Now, too. Returns its id. */
+  /** Sends a ping now, and returns its ID. */
   ping(): number {
     const id = this.#nextId;
     this.#nextId = (id + 1) % 2 ** 32;

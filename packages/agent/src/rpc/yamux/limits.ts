@@ -2,6 +2,7 @@
 // Settings of a yamux session. The protocol's own values match Nomad's, and the others limit how much memory a peer can
 // consume.
 
+/** The flow control limits and timeouts of a yamux session. */
 export interface YamuxLimits {
   /**
    * Maximum number of unread bytes that a peer may send on a yamux stream, fixed by the protocol's default. Beyond it,

@@ -9,6 +9,7 @@ import { encodeHeader, type FrameHeader, headerBytes } from './frame.ts';
 /** Bodies up to this size are copied behind their header: cheaper than a second buffer. */
 const copyBytes = 4096;
 
+/** Writes yamux frames to the transport in batches, and detects a stalled transport. */
 export class Outbox {
   readonly #transport: Duplex;
   readonly #clock: Clock;

@@ -28,6 +28,7 @@ const maxStreamId = 2 ** 32 - 1;
 /** Time for a closing transport to take what was written. */
 const closeGraceMs = 1_000;
 
+/** A yamux session, which multiplexes many streams over one connection. */
 export class YamuxSession {
   readonly #limits: YamuxLimits;
   readonly #dependencies: YamuxDependencies;
@@ -47,7 +48,7 @@ export class YamuxSession {
   /** Stream the body that is being read belongs to. */
   #bodyOf: YamuxStream | undefined;
   #weLeave = false;
-  /** id of the ping that followed our word that we leave */
+  /** The ID of the ping sent after our go-away frame. Its reply confirms that the peer received the frame. */
   #farewell: number | undefined;
   #peerKnows = false;
   #peerLeaves = false;
@@ -99,7 +100,7 @@ export class YamuxSession {
     return this.#streams.size;
   }
 
-  /** Asks the peer for a sign of life. Returns how many such questions had no answer yet. */
+  /** Pings the peer. Returns the number of earlier pings that are still unanswered. */
   probe(): number {
     if (this.#ended) return 0;
     const { unanswered } = this.#keepAlive;
@@ -125,12 +126,12 @@ export class YamuxSession {
     return stream;
   }
 
-  /** The peer has heard that we leave: what it sent before that is here. */
+  /** Whether the peer has received our go-away frame, so that all streams it opened earlier have arrived. */
   get peerKnows(): boolean {
     return this.#peerKnows || this.#ended !== undefined;
   }
 
-  /** Tells the peer to open nothing new; what is open goes on, and what it opens before it has heard is taken. */
+  /** Tells the peer to open no new streams. Open streams continue, and those already in flight are accepted. */
   goAway(): void {
     if (this.#weLeave || this.#ended) return;
     this.#weLeave = true;

@@ -24,6 +24,7 @@ export interface StreamHost {
 
 type Half = 'open' | 'closed';
 
+/** One stream of a yamux session as a Node duplex, with flow control. */
 export class YamuxStream extends Duplex {
   readonly id: number;
   readonly #host: StreamHost;

@@ -11,6 +11,7 @@ import { catalogReadEndpoints } from './reads.ts';
 import { sessionEndpoints } from './sessions.ts';
 import { catalogWriteEndpoints } from './writes.ts';
 
+/** Returns all RPC endpoints of the Consul-compatible catalog. */
 export function catalogEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     ...catalogAclEndpoints(context),

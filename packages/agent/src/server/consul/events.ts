@@ -10,18 +10,19 @@ import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { rightsOf } from './permissions.ts';
 
-/** Bytes of an event's payload, in base64. */
+/** Maximum length in base64 characters of a Consul user event's payload (9 KiB). Larger ones get a 413. */
 const maxPayloadLength = 12 * 1024;
-/** Numbers in the position of a node. */
+/** The number of dimensions of a network coordinate. */
 const dimensions = 8;
 
+/** Returns the endpoints that fire and list Consul user events. */
 export function userEventEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(UserEvent_Fire, async (args) => {
       const { Event: event } = args;
       requirePermission(rightsOf(context, args), 'event:write', event.Name);
       if ((event.Payload ?? '').length > maxPayloadLength)
-        throw new AppError('limit', 'the payload of an event may have 9 KiB', { status: 413 });
+        throw new AppError('limit', 'the payload of an event may be at most 9 KiB', { status: 413 });
       const ID = context.random.uuid();
       const { index } = await context.writes.write('user event', (tx) => addUserEvent(tx, { ...event, ID }));
       return { ID, Index: index };
@@ -40,6 +41,7 @@ export function userEventEndpoints(context: CatalogContext): readonly Endpoint[]
   ];
 }
 
+/** Returns the endpoints that update and list nodes' network coordinates. */
 export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Coordinate_Update, async (args) => {

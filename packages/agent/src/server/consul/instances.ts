@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Instances of a service with their nodes and checks. Put together once for each change of the service: thousands of readers
-// that wake up at one index get the same object.
+// Joins a service's instances with their nodes and checks. The result is built once per change of the service, so that
+// thousands of blocking queries share one object.
 
 import type { CatalogCheck, CatalogInstance } from '@serai/api';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 
-/** Selections of one service that are kept beside the whole: by tag, passing alone. */
+/** Maximum number of filtered instance lists (by tag or health) cached per service. Further ones are rebuilt. */
 const maxSelections = 32;
 
 interface Kept {
@@ -13,14 +13,16 @@ interface Kept {
   readonly selections: Map<string, readonly CatalogInstance[]>;
 }
 
+/** Filters a service's instances by tags and health. */
 export interface Selection {
   readonly tags: readonly string[];
   readonly passing: boolean;
 }
 
-/** By the row that each change of the service replaces. */
+/** Keyed by the service's index row, which each change replaces. */
 const kept = new WeakMap<object, Kept>();
 
+/** Returns a catalog service's instances with their nodes and checks. The result is cached until the service changes. */
 export function instancesOf(
   state: StateReader,
   name: string,
@@ -44,7 +46,7 @@ export function instancesOf(
 
 const nothing: readonly CatalogInstance[] = Object.freeze([]);
 
-/** Those that a mesh can reach: proxies of the service, and instances that need none. */
+/** Returns a service's mesh-capable instances: its proxies and its Connect-native instances. */
 export function instancesInMesh(
   state: StateReader,
   name: string,

@@ -22,6 +22,7 @@ import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { rightsOf, visible } from './permissions.ts';
 
+/** Returns the endpoints of the Consul-compatible KV store. */
 export function kvEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [writes(context), reads(context), lists(context)];
 }

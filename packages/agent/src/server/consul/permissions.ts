@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who calls, in Consul's terms.
+// Authorizes catalog RPCs with Consul's ACLs, and filters their results.
 
 import type { Authorizer } from '#consul';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
 
-/** Of the token that a request carries. @throws AppError `denied` for one that nobody has */
+/** Resolves a catalog RPC's token to its authorizer. @throws AppError `denied` for an unknown token */
 export function rightsOf(
   { catalogAuthority }: Pick<CatalogContext, 'catalogAuthority'>,
   args: { readonly AuthToken: string },
@@ -31,15 +31,15 @@ export function reauthorized(
   });
 }
 
-/** What the caller may see; the same array when that is all. */
+/** Filters a list to the items that the caller may see. Returns the same array if that is all of them. */
 export function visible<T>(items: readonly T[], maySee: (item: T) => boolean): readonly T[] {
   return items.every(maySee) ? items : items.filter(maySee);
 }
 
-/** By who looks, and at what. Neither ever changes: other rights are another object, as are other rows. */
+/** Filtered lists by authorizer and source list. Both are immutable, so entries never go stale. */
 const seen = new WeakMap<Authorizer, WeakMap<object, readonly unknown[]>>();
 
-/** The same for a list that many readers get: who asks again gets the array of before, whose text is known. */
+/** Filters a shared list like `visible`, but caches the result per authorizer, so that its encoding can be cached too. */
 export function visibleAgain<T>(
   rights: Authorizer,
   items: readonly T[],

@@ -22,6 +22,7 @@ import { rightsOf, visible } from './permissions.ts';
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
+/** Returns the endpoints that manage and execute prepared queries. */
 export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [applies(context), lists(context), executes(context)];
 }
@@ -34,7 +35,7 @@ function applies(context: CatalogContext): Endpoint {
     if (op === 'create' && given.ID !== '')
       throw refuse('ID must be empty when creating a new prepared query');
     if (op !== 'create' && !known) throw refuse(`Cannot modify non-existent prepared query: '${given.ID}'`);
-    // One without a name answers to its ID alone: who knows that may.
+    // An unnamed query needs no permission: its ID is the secret.
     for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
       if (name !== '') requirePermission(rights, 'query:write', name);
     if (op === 'delete') {
@@ -95,7 +96,7 @@ function executes(context: CatalogContext): Endpoint {
         ...meta,
       };
     }
-    // It may be answered with more rights than its caller has: that is what its token is for.
+    // A query with its own token runs with that token's permissions instead of the caller's.
     const own = rendered.Token === '' ? args : { ...args, AuthToken: rendered.Token };
     const Result = execute(context, { snapshot, query: rendered, args: own });
     const found = Result.Nodes?.length
@@ -127,7 +128,7 @@ function execute(context: CatalogContext, { snapshot, query: of, args }: Executi
   const from = fromWhere(snapshot, args.Near === '' ? near : args.Near, args);
   const coordinates = from === '' ? [] : [...snapshot.list('nodeCoordinates')];
   const sorted = byDistance(shuffled, from, { coordinates, nodeOf: ({ Node }) => Node.Node });
-  // Who asks for what is near gets its own node first, measured or not.
+  // The source node comes first, even without coordinates.
   const own = sorted.filter(({ Node }) => Node.Node.toLowerCase() === from.toLowerCase());
   const nodes = from === '' ? sorted : [...own, ...sorted.filter((each) => !own.includes(each))];
   return {
@@ -174,7 +175,7 @@ function fromWhere(snapshot: StateSnapshot, near: string, args: Execution['args'
   return '';
 }
 
-/** Other datacenters are asked in their order until one has an instance. */
+/** Fails over to other datacenters in order until one has an instance. */
 async function elsewhere(
   context: CatalogContext,
   of: {
@@ -194,7 +195,7 @@ async function elsewhere(
       const { Result } = await servers.callRegion(region, PreparedQuery_Execute, args, signal);
       if (Result?.Nodes?.length) return { ...Result, Failovers: failovers };
     } catch (error) {
-      log.debug('a prepared query found nothing elsewhere', { region, error: AppError.from(error).message });
+      log.debug('prepared query failover failed', { region, error: AppError.from(error).message });
     }
   }
   return { ...of.empty, Failovers: failovers };

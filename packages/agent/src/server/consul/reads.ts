@@ -18,6 +18,7 @@ import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { rightsOf, visible, visibleAgain } from './permissions.ts';
 
+/** Returns the endpoints that list the catalog's nodes, services, instances and checks. */
 export function catalogReadEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [nodes(context), nodeServices(context), services(context), instances(context), checks(context)];
 }

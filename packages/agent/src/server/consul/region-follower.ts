@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps what the region knows of its nodes, servers and jobs in the catalog, too. A duty of the leader: it follows the
-// commits, so that nobody who changes a node or a service has to know of the catalog.
+// A leader duty that mirrors the region's nodes, servers and job services into the catalog. It follows commits, so that
+// the code that changes nodes and services need not know about the catalog.
 
 import type { Node, ServiceRegistration } from '@serai/api';
 import type { TaskSet } from '#base';
@@ -24,7 +24,7 @@ type Context = CoreContext & Pick<CatalogContext, 'servers' | 'stateMembers'>;
 /** Nodes and services in one write. */
 const atOnce = 200;
 
-/** Of a node: what the catalog shows. Everything else changes often. */
+/** The node fields that the catalog mirrors. Changes to others, which are frequent, are ignored. */
 const shown = [
   'Name',
   'Status',
@@ -34,6 +34,7 @@ const shown = [
   'Meta',
 ] as const satisfies (keyof Node)[];
 
+/** Mirrors the region's nodes, servers and job services into the Consul-compatible catalog while this server leads. */
 export class RegionFollower {
   readonly #context: Context;
   readonly #tasks: TaskSet;
@@ -50,7 +51,7 @@ export class RegionFollower {
     if (!this.#context.options.catalog) return;
     for (const { ID } of snapshot.nodes()) this.#nodes.add(ID);
     for (const { ID: id, NodeID: nodeId } of snapshot.services()) this.#services.set(id, { id, nodeId });
-    // What went while nobody led.
+    // Also check entries that may have been removed while there was no leader.
     for (const { Node, Own } of snapshot.list('catalogNodes'))
       if (Own && Node.ID !== '') this.#nodes.add(Node.ID);
     for (const { Node, Service, Own } of snapshot.list('catalogServices')) {
@@ -73,7 +74,7 @@ export class RegionFollower {
     if (this.#nodes.size + this.#services.size > 0) this.#tasks.run('catalog', () => this.#work());
   }
 
-  /** Servers come and go without a commit; traces of keys grow old. */
+  /** Periodically syncs the servers, which change without a commit, and deletes expired KV tombstones. */
   async tick(): Promise<void> {
     const { options, writes, clock } = this.#context;
     if (!options.catalog) return;
@@ -92,7 +93,7 @@ export class RegionFollower {
     });
   }
 
-  /** One that runs a client, too, is that node. */
+  /** Lists the servers as catalog members. One that also runs a client uses that node's ID. */
   #servers(): CatalogMember[] {
     const { options, store } = this.#context;
     const byName = new Map([...store.snapshot().nodes()].map((node) => [node.Name, node.ID]));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Who may register what: a right to services is enough for a service on a node that is there and stays as it is, so that
-// agents can take registrations with the tokens of their users.
+// Authorizes catalog registrations. `service:write` is enough for a service on an existing, unchanged node, so that
+// agents can register services with their users' tokens.
 
 import type { Catalog_Register, CatalogNode } from '@serai/api';
 import { type Authorizer, requirePermission } from '#consul';
@@ -8,7 +8,7 @@ import { equalObjects } from '#model';
 import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
 
-/** @throws AppError `denied` */
+/** Requires the node and service permissions that a catalog registration needs. @throws AppError `denied` */
 export function demandRegistration(
   state: StateReader,
   args: Args<typeof Catalog_Register>,

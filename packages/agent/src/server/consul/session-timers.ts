@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
-// Sessions with a time to live must be renewed. Only the leader counts; a new one gives everybody the whole time once more.
+// Expires sessions that are not renewed within their TTL. Only the leader runs timers, and a new one restarts them all.
 
 import { type CatalogSession, parseDuration } from '@serai/api';
 import type { Clock, Timer } from '#base';
 import type { RowChange, StateReader } from '#state';
 
-/** A session lives at least for its time, and at most so many times longer: clocks drift and renewals are late. */
+/** The multiple of its TTL after which a session expires, which allows for clock drift and late renewals. */
 export const sessionGrace = 2;
 
+/** The leader's expiration timers for Consul sessions with a TTL. */
 export class SessionTimers {
   readonly #clock: Clock;
   readonly #onExpired: (id: string) => void;

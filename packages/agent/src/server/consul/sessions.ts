@@ -10,15 +10,16 @@ import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { rightsOf, visible } from './permissions.ts';
 
-/** Shortest time to live of a session, in milliseconds. */
+/** Minimum TTL in milliseconds of a Consul session. Shorter ones are rejected. */
 export const minSessionTtlMs = 10_000;
-/** Longest time to live of a session, in milliseconds. */
+/** Maximum TTL in milliseconds of a Consul session. Longer ones are rejected. */
 export const maxSessionTtlMs = 24 * 3_600_000;
-/** Longest time for which nobody gets a lost lock, in milliseconds. */
+/** Maximum lock delay in milliseconds, during which a lost lock can't be acquired. Longer ones are rejected. */
 export const maxLockDelayMs = 60_000;
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
+/** Returns the endpoints that create, renew, destroy and list Consul sessions. */
 export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Session_Apply, async (args) => {

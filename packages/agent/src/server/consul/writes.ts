@@ -29,6 +29,7 @@ import { demandRegistration } from './registration-permissions.ts';
 
 const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
+/** Returns the endpoints for catalog registration, deregistration and transactions. */
 export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Catalog_Register, async (args) => {
@@ -81,7 +82,7 @@ function checkDeregistration(
   { Node: node, ServiceID: id, CheckID: check }: Args<typeof Catalog_Deregister>,
   rights: Authorizer,
 ): void {
-  // Who may change the node may take everything from it.
+  // `node:write` allows deregistering anything on the node.
   if (allows(rights.node(node), 'write')) return;
   const service =
     id !== ''
@@ -91,7 +92,7 @@ function checkDeregistration(
   else requirePermission(rights, 'node:write', node);
 }
 
-/** Operations in one transaction. */
+/** Maximum number of operations in one catalog transaction. Requests with more get a 413. */
 export const maxTxnOps = 128;
 
 function transactions(context: CatalogContext): Endpoint {
@@ -131,7 +132,7 @@ const readVerbs: ReadonlySet<string> = new Set([
   'check-not-exists',
 ]);
 
-/** What a caller must have for it: rights with the names of what they are about. */
+/** Returns the permissions that a transaction operation needs, each with its resource's name. */
 function neededFor(
   state: StateReader,
   { KV, Node, Service, Check }: TxnOp,

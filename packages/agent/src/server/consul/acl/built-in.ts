@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What is there without being made: policies for everything, and the token of who brings none.
+// The catalog's built-in ACL policies and its anonymous token.
 
 import type { CatalogPolicy } from '@serai/api';
 import {
@@ -11,8 +11,11 @@ import {
   secretHash,
 } from '#state';
 
+/** The ID of Consul's built-in `global-management` policy. */
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
+/** The accessor ID of Consul's anonymous token. */
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
+/** The secret of Consul's anonymous token. */
 export const anonymousSecret = 'anonymous';
 
 const everything = (level: 'read' | 'write'): string => `
@@ -29,6 +32,7 @@ query_prefix "" { policy = "${level}" }
 service_prefix "" { policy = "${level}" intentions = "${level}" }
 session_prefix "" { policy = "${level}" }`;
 
+/** Consul's built-in `global-management` policy, which grants everything. */
 export const managementPolicy: CatalogPolicy = {
   ID: managementPolicyId,
   Name: 'global-management',
@@ -49,7 +53,9 @@ const readPolicy: CatalogPolicy = {
   ModifyIndex: 1,
 };
 
+/** The Consul ACL policies that always exist: `global-management` and `builtin/global-read-only`. */
 export const builtInPolicies: readonly CatalogPolicy[] = [managementPolicy, readPolicy];
+/** Looks up a built-in Consul ACL policy by ID. */
 export const builtInPolicy = (id: string): CatalogPolicy | undefined =>
   builtInPolicies.find(({ ID }) => ID === id);
 
@@ -64,11 +70,14 @@ const anonymousToken: CatalogTokenRow = {
   ModifyIndex: 1,
 };
 
+/** Looks up a built-in or stored Consul ACL policy by ID. */
 export const policyById = (state: StateReader, id: string): CatalogPolicy | undefined =>
   builtInPolicy(id) ?? catalogGrant(state, 'policy', id);
 
+/** Looks up a built-in or stored Consul ACL policy by name. */
 export const policyByName = (state: StateReader, name: string): CatalogPolicy | undefined =>
   builtInPolicies.find(({ Name }) => Name === name) ?? catalogGrantByName(state, 'policy', name);
 
+/** Looks up a Consul ACL token by accessor ID, including the implicit anonymous token. */
 export const tokenById = (state: StateReader, id: string): CatalogTokenRow | undefined =>
   catalogToken(state, id) ?? (id === anonymousId ? anonymousToken : undefined);

@@ -31,6 +31,7 @@ const nothing = {
   Warnings: null,
 };
 
+/** Returns the CatalogACL.* endpoints, which manage Consul-compatible tokens, policies, roles and logins. */
 export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[] {
   const { catalogAuthority } = context;
   const keySets = new KeySets({ clock: context.clock });
@@ -95,7 +96,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
   ];
 }
 
-/** What an operator wrote into the reset file of this server; 0: nothing that counts. */
+/** Reads the index in this server's bootstrap reset file. Returns 0 if it is missing or invalid. */
 async function resetIndex({ catalogAuthority }: CatalogContext): Promise<number> {
   const text = await readFile(catalogAuthority.options.resetFile, 'utf8').catch(() => '');
   return /^\d{1,15}$/.test(text.trim()) ? Number(text.trim()) : 0;

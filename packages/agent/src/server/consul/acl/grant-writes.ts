@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Policies, roles, auth methods and binding rules of the catalog: made, changed, deleted.
+// Creates, updates and deletes the catalog's ACL policies, roles, auth methods and binding rules (its grants).
 
 import type { CatalogACL_Apply, ReplyOf, RequestOf } from '@serai/api';
 import {
@@ -23,9 +23,10 @@ import {
 
 type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;
 type Args = RequestOf<typeof CatalogACL_Apply>;
+/** The result of a CatalogACL.Apply write: the affected object and the index. */
 export type Applied = Partial<ReplyOf<typeof CatalogACL_Apply>> & { readonly Index: number };
 
-/** Who names an object that is not there is told so. */
+/** Returns the ID of the object to update, or a new one. @throws AppError if the ID is unknown */
 function idOf(
   context: Context,
   kind: CatalogGrantKind,
@@ -38,6 +39,7 @@ function idOf(
   return of.id;
 }
 
+/** Validates and stores the Consul ACL policy, role, auth method or binding rule in a request. */
 export async function setGrant(context: Context, args: Args): Promise<Applied> {
   const { Policy, Role, AuthMethod, BindingRule } = args;
   const state = context.store.snapshot();
@@ -82,7 +84,7 @@ export async function setGrant(context: Context, args: Args): Promise<Applied> {
   return { BindingRule: result, Index: index };
 }
 
-/** What is not there is as good as gone. */
+/** Deletes a Consul ACL policy, role, auth method or binding rule. Deleting a missing one succeeds. */
 export async function removeGrant(
   context: Context,
   { Policy, Role, AuthMethod, BindingRule }: Args,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The configuration of a JWT auth method of the catalog in the terms of the region's own auth methods, which check the proofs.
+// Converts a Consul JWT auth method to the region's own auth method type, whose code verifies the JWTs.
 
 import {
   ACLAuthMethod,
@@ -12,14 +12,14 @@ import {
 import { AppError } from '#base';
 import { wrongConfig } from '../../acl/login/auth-method-config.ts';
 
-/** Consul's names for what has another one here. */
+/** Consul's configuration keys that have a different name in Nomad. */
 const renamed: Readonly<Record<string, string>> = {
   OIDCDiscoveryCACert: 'DiscoveryCaPem',
   JWTSupportedAlgs: 'SigningAlgs',
 };
 const lists = new Set(['BoundIssuer', 'DiscoveryCaPem']);
 
-/** @throws AppError that says what is wrong, or missing */
+/** Converts a Consul JWT auth method to a Nomad one. @throws AppError if its configuration is invalid */
 export function jwtConfig(method: CatalogAuthMethod): ACLAuthMethod {
   const config: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(method.Config ?? {})) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Logging in to the catalog: the proof is checked as for the region's own auth methods, the rules say what it is worth.
+// Consul ACL login: the JWT is verified as for the region's own auth methods, and binding rules grant permissions.
 
 import {
   type CatalogGrants,
@@ -20,6 +20,7 @@ import { jwtConfig } from './jwt-config.ts';
 import { createToken, type Written } from './token-writes.ts';
 import { refuse } from './validate.ts';
 
+/** Verifies a JWT against a Consul auth method, and creates a token with what its binding rules grant. */
 export async function logIn(
   context: CatalogContext,
   given: { readonly method: string; readonly proof: string },
@@ -63,7 +64,7 @@ export async function logIn(
   return made;
 }
 
-/** What a claim says is data: it is compared and looked up, never read as an expression. undefined: no rule fits. */
+/** Applies the binding rules to a login's claims, which are never evaluated. Returns undefined if none matches. */
 function bound(
   state: StateReader,
   method: string,

@@ -25,6 +25,7 @@ import { builtInPolicies, policyById, policyByName, tokenById } from './built-in
 import { demandAcl, type RightsContext } from './require-permission.ts';
 import { hiddenSecret, readableSecret, shownToken } from './token-writes.ts';
 
+/** Returns the endpoints that read, list and explain Consul ACL objects. */
 export function catalogAclReads(context: CatalogContext & RightsContext): readonly Endpoint[] {
   return [
     endpoint(CatalogACL_Read, (args, rpc) => {
@@ -56,7 +57,7 @@ export function catalogAclReads(context: CatalogContext & RightsContext): readon
 
 const nothing = { Token: null, Policy: null, Role: null, AuthMethod: null, BindingRule: null };
 
-/** Whoever has the secret may see what it is for. */
+/** Returns the caller's own token, which needs no permission. */
 function own(context: RightsContext, secret: string): ReplyOf<typeof CatalogACL_Read>['Token'] {
   const { token } = context.catalogAuthority.resolve(secret);
   if (!token) throw new AppError('denied', 'ACL not found');
@@ -86,11 +87,11 @@ function one(
     case 'binding-rule':
       return { ...nothing, BindingRule: catalogGrant(state, 'binding-rule', id) ?? null };
     default:
-      throw new AppError('invalid', `there is no ${JSON.stringify(kind)} in access control`);
+      throw new AppError('invalid', `unknown kind of ACL object ${JSON.stringify(kind)}`);
   }
 }
 
-/** Policies and roles may have been renamed, or be gone. */
+/** Refreshes a token's links, since policies and roles may have been renamed or deleted. */
 function withNames<T extends Pick<CatalogTokenRow, 'Policies' | 'Roles'>>(state: StateReader, row: T): T {
   const links = (
     given: readonly CatalogLink[] | null | undefined,
@@ -144,14 +145,14 @@ function listed(
       return { ...empty, BindingRules: rules.filter((each) => method === '' || each.AuthMethod === method) };
     }
     default:
-      throw new AppError('invalid', `there is no ${JSON.stringify(kind)} in access control`);
+      throw new AppError('invalid', `unknown kind of ACL object ${JSON.stringify(kind)}`);
   }
 }
 
 const named: readonly string[] = namedResources;
 const whole: readonly string[] = unnamedResources;
 
-/** One's own rights, or with the right to read access control those of anybody. */
+/** Explains an access decision for the caller's token or, with `acl:read`, for any token. */
 function explain(
   context: CatalogContext & RightsContext,
   args: RequestOf<typeof CatalogACL_Explain>,
@@ -162,10 +163,10 @@ function explain(
   if (!named.includes(resource) && !whole.includes(resource))
     throw new AppError(
       'invalid',
-      `${JSON.stringify(resource)} is none of ${[...named, ...whole].join(', ')}`,
+      `${JSON.stringify(resource)} is not one of ${[...named, ...whole].join(', ')}`,
     );
   if (!['read', 'list', 'write'].includes(access))
-    throw new AppError('invalid', `${JSON.stringify(access)} is none of read, list, write`);
+    throw new AppError('invalid', `${JSON.stringify(access)} is not one of read, list, write`);
   const state = context.store.snapshot();
   if (accessor !== '') demandAcl(context, args.AuthToken, 'read');
   const row = accessor === '' ? undefined : tokenById(state, accessor);

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Access control is itself guarded by the right `acl`.
+// Checks the `acl` permission, which protects the ACL system itself.
 
 import { AppError } from '#base';
 import { type AccessLevel, requirePermission } from '#consul';
 import type { CatalogAuthority } from './token-resolver.ts';
 
+/** The part of the server context that resolves Consul tokens. */
 export interface RightsContext {
   readonly catalogAuthority: CatalogAuthority;
 }
 
-/** @returns what the caller has. @throws AppError `denied` */
+/** Requires Consul's `acl` permission, and returns the caller's level. @throws AppError `denied` */
 export function demandAcl(
   { catalogAuthority }: RightsContext,
   token: string,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a token to what it may do in the catalog: the one place where this is decided. Answers are kept until a token or a policy
-// changes, so a change counts from its commit on.
+// Resolves Consul tokens to their permissions in the catalog. Results are cached until any token or policy changes, so
+// a change takes effect with its commit.
 
 import type { CatalogPolicy, CatalogRole } from '@serai/api';
 import { AppError, type Clock, type Secret } from '#base';
@@ -28,20 +28,22 @@ import {
 import type { Authority } from '../../authz/authorizer.ts';
 import { anonymousId, anonymousSecret, managementPolicyId, policyById, tokenById } from './built-in.ts';
 
-/** Tokens whose rights are kept ready; the oldest go first. */
+/** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
 export const maxKnownCatalogCallers = 10_000;
 
+/** A server's settings for Consul-compatible ACLs. */
 export interface CatalogAclOptions {
   readonly enabled: boolean;
-  /** what nobody has a rule for is allowed, but for access control itself */
+  /** Whether actions that no rule matches are allowed, except for managing ACLs. */
   readonly allowByDefault: boolean;
   readonly datacenter: string;
-  /** secret of a token that is made at the first start */
+  /** The secret of the management token that is created at the first start. */
   readonly initialManagement: Secret | null;
-  /** file with the index by which a first token can be made once more */
+  /** The file in which an operator writes the reset index to bootstrap again. */
   readonly resetFile: string;
 }
 
+/** Returns the default catalog ACL settings: enabled if the region's ACLs are, and denying by default. */
 export const catalogAclDefaults = (of: {
   readonly acl: { readonly enabled: boolean };
   readonly datacenter: string;
@@ -53,8 +55,9 @@ export const catalogAclDefaults = (of: {
   resetFile: '',
 });
 
+/** The identity and permissions that a token resolves to in the catalog. */
 export interface CatalogCaller {
-  /** '' : nobody in particular, or somebody whom the catalog has no token for */
+  /** '' for a caller without a catalog token, such as a node or a management token of the region. */
   readonly accessorId: string;
   readonly management: boolean;
   readonly rights: readonly Rights[];
@@ -62,18 +65,18 @@ export interface CatalogCaller {
   readonly token: CatalogTokenRow | undefined;
 }
 
-/** Of a token by which a server's own agent is known: all servers have the root keys, and nobody else. */
+/** The encryption purpose of the token that identifies a server's own agent. Only servers have the root keys. */
 const agentPurpose = 'agent of a server';
 
 export interface CatalogAuthorityDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
-  /** tokens of jobs and nodes: some of them count here, too */
+  /** Resolves the region's own tokens, some of which are valid in the catalog too. */
   readonly authority: Authority;
   readonly keyring: Pick<Sealer, 'seal' | 'open'>;
 }
 
-/** What is registered at an agent was allowed there: it tells the servers. Of nodes it changes its own alone. */
+/** An agent may sync any service, since it authorized the registration itself, but may change only its own node. */
 function agentRights(node: string): Rights {
   const { name, rules } = nodeIdentity(node);
   const services = {
@@ -87,11 +90,12 @@ function agentRights(node: string): Rights {
   return { name, rules: [...rules.filter(({ on }) => on === 'node'), services] };
 }
 
-/** Characters. */
+/** Encrypted tokens are longer than this many characters. */
 const shortestSeal = 40;
 
 const mayAllButAcl: Authorizer = { ...allowAll, acl: () => 'deny' };
 
+/** Resolves tokens to their permissions in the Consul-compatible catalog, with a cache. */
 export class CatalogAuthority {
   readonly options: CatalogAclOptions;
   readonly #deps: CatalogAuthorityDependencies;
@@ -104,7 +108,7 @@ export class CatalogAuthority {
     this.#deps = dependencies;
   }
 
-  /** @throws AppError `denied` for a token that nobody has, or that has expired */
+  /** Returns a token's authorizer. @throws AppError `denied` for an unknown or expired token */
   rights(token: string): Authorizer {
     if (!this.options.enabled) return allowAll;
     const { management, authorizer } = this.resolve(token);
@@ -131,12 +135,12 @@ export class CatalogAuthority {
     return !authority.enabled || managesRegion(authority, token);
   }
 
-  /** For the agent of this server, which has no node of its own. */
+  /** Creates the token of this server's own agent, which has no node secret. */
   agentToken(node: string): string {
     return this.#deps.keyring.seal(node, agentPurpose);
   }
 
-  /** As `rights`, with who it is. */
+  /** Returns a token's identity and permissions. @throws AppError `denied` for an unknown or expired token */
   resolve(token: string): CatalogCaller {
     const { store, clock } = this.#deps;
     const state = store.snapshot();
@@ -147,7 +151,7 @@ export class CatalogAuthority {
     const known = this.#known.get(hash);
     const caller = known ?? this.#find(state, token, hash);
     if (caller.token && isCatalogTokenExpired(caller.token, clock.nowMs())) throw this.#notFound(state);
-    // Tokens of jobs and nodes are kept by their own authority.
+    // The region's own tokens are not cached here.
     if (!known && caller.token) this.#keep(hash, caller);
     return caller;
   }
@@ -187,7 +191,7 @@ export class CatalogAuthority {
     };
   }
 
-  /** Who manages the region manages its catalog; an agent may keep its own node up to date. */
+  /** Resolves a token of the region: a management token manages the catalog, and an agent may update its node. */
   #ofRegion(state: StateReader, token: string): CatalogCaller {
     const node = state.nodeBySecret(token)?.Name ?? this.#serverOf(token);
     if (node === undefined && !managesRegion(this.#deps.authority, token)) throw this.#notFound(state);
@@ -239,7 +243,7 @@ export class CatalogAuthority {
   }
 }
 
-/** Without ACLs of its own the region says so of everybody: that is no right. */
+/** Whether a token is a management token of the region. Without ACLs in the region, none is. */
 function managesRegion(authority: Authority, token: string): boolean {
   if (!authority.enabled) return false;
   try {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tokens of the catalog: made, changed, cloned, deleted.
+// Creates, updates, clones and deletes Consul ACL tokens.
 
 import { type CatalogToken, parseDuration } from '@serai/api';
 import { AppError } from '#base';
@@ -18,16 +18,18 @@ import type { CatalogContext } from '../context.ts';
 import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
 import { admitGrants, refuse, uuid } from './validate.ts';
 
-/** Shortest life of a token that ends, in milliseconds. */
+/** Minimum lifetime in milliseconds of an expiring Consul ACL token. Shorter ones are rejected. */
 export const minCatalogTokenTtlMs = 60_000;
-/** Longest life of a token that ends, in milliseconds. */
+/** Maximum lifetime in milliseconds of an expiring Consul ACL token. Longer ones are rejected. */
 export const maxCatalogTokenTtlMs = 24 * 3_600_000;
 
+/** The placeholder that Consul's API returns instead of a token's secret. */
 export const hiddenSecret = '<hidden>';
 
+/** Returns the purpose string under which a Consul token's secret is encrypted. */
 export const secretPurpose = (accessorId: string): string => `catalog token ${accessorId}`;
 
-/** As the API shows it. */
+/** Converts a stored Consul token to its API form, with the given secret or placeholder. */
 export function shownToken(
   { SecretHash: _, SealedSecret: _sealed, ...row }: CatalogTokenRow,
   secret: string,
@@ -35,6 +37,7 @@ export function shownToken(
   return { ...row, SecretID: secret };
 }
 
+/** A Consul ACL token that was just stored, with the index of the write. */
 export interface Written {
   readonly token: CatalogToken;
   readonly index: number;
@@ -42,7 +45,7 @@ export interface Written {
 
 type Context = Pick<CatalogContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
 
-/** A new one, unless there is one with this accessor. */
+/** Creates a Consul ACL token, or updates the one with this accessor ID. */
 export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<Written> {
   const state = context.store.snapshot();
   const existing = given.AccessorID === '' ? undefined : tokenById(state, given.AccessorID);
@@ -75,7 +78,7 @@ function expiryOf(time: string | undefined, ttl: string, nowMs: number): string 
   if (ttl !== '' && time !== undefined)
     throw refuse('Token Expiration TTL and Expiration Time cannot both be set');
   const lifeNs = ttl === '' ? undefined : parseDuration(ttl);
-  if (ttl !== '' && lifeNs === undefined) throw refuse(`Token Expiration TTL '${ttl}' is no duration`);
+  if (ttl !== '' && lifeNs === undefined) throw refuse(`Token Expiration TTL '${ttl}' is not a duration`);
   if (lifeNs !== undefined && lifeNs < 0) throw refuse(`Token Expiration TTL '${ttl}' should be > 0`);
   const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
   if (atMs === undefined) return undefined;
@@ -88,13 +91,14 @@ function expiryOf(time: string | undefined, ttl: string, nowMs: number): string 
   return new Date(atMs).toISOString();
 }
 
+/** The fields of a Consul ACL token to create. */
 export interface NewToken
   extends Omit<NewCatalogToken, 'SecretHash' | 'SealedSecret' | 'CreateTime' | 'Hash'> {
-  /** '' : one is made */
+  /** '' generates one. */
   readonly secret: string;
 }
 
-/** The only time that its secret is told. */
+/** Creates a Consul ACL token and returns it with its secret, which is normally not shown again. */
 export async function createToken(context: Context, { secret, ...given }: NewToken): Promise<Written> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   if (catalogTokenByHash(context.store.snapshot(), secretHash(SecretID)))
@@ -120,6 +124,7 @@ async function write(context: Context, row: NewCatalogToken, secret: string): Pr
   return { token: shownToken(result, secret === '' ? readableSecret(context, result) : secret), index };
 }
 
+/** Returns a Consul token's secret if secrets are readable, and otherwise the placeholder. */
 export function readableSecret(
   { options, keyring }: Pick<Context, 'options' | 'keyring'>,
   { AccessorID, SealedSecret }: CatalogTokenRow,
@@ -129,6 +134,7 @@ export function readableSecret(
   return keyring.open(SealedSecret, secretPurpose(AccessorID));
 }
 
+/** Creates a Consul ACL token with the same permissions and expiration as an existing one. */
 export async function cloneToken(context: Context, given: CatalogToken): Promise<Written> {
   const existing = tokenById(context.store.snapshot(), given.AccessorID);
   if (!existing) throw tokenMissing();
@@ -140,8 +146,10 @@ export async function cloneToken(context: Context, given: CatalogToken): Promise
   return await createToken(context, { ...kept, Description, Local, AccessorID: '', secret: '' });
 }
 
+/** Creates Consul's error for an unknown token accessor. */
 export const tokenMissing = (): AppError => new AppError('denied', 'token does not exist: ACL not found');
 
+/** Deletes a Consul ACL token, unless it is the anonymous token or the caller's own. */
 export async function removeToken(
   context: Context,
   accessorId: string,
@@ -153,7 +161,7 @@ export async function removeToken(
   return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
 }
 
-/** That of the configuration, where nobody has made a first one yet. */
+/** Creates the configured `initial_management` token if the catalog's ACLs are not bootstrapped yet. */
 export async function makeInitialToken(
   context: Context & Pick<CatalogContext, 'catalogAuthority' | 'log'>,
 ): Promise<void> {
@@ -161,10 +169,10 @@ export async function makeInitialToken(
   const secret = initialManagement?.reveal() ?? '';
   if (!enabled || secret === '' || catalogGrant(context.store.snapshot(), 'bootstrap', '')) return;
   const { token } = await bootstrapToken(context, secret, { resetIndex: 0, authorized: true });
-  context.log.info('first token of the catalog made', { accessor_id: token.AccessorID });
+  context.log.info('initial management token of the catalog created', { accessor_id: token.AccessorID });
 }
 
-/** @param secret '' : one is made; that of a configuration may be any text */
+/** Creates the catalog's first management token. An empty `secret` generates one; a configured one need not be a UUID. */
 export async function bootstrapToken(
   context: Context,
   secret: string,

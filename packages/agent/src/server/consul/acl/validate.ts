@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What may be stored of what a user asks for, with the refusals in Consul's words.
+// Validates Consul ACL objects before they are stored, with Consul's error messages.
 
 import {
   type CatalogAuthMethod,
@@ -18,16 +18,18 @@ import { catalogGrant, catalogGrantByName, type StateReader } from '#state';
 import { builtInPolicy, policyById, policyByName } from './built-in.ts';
 import { jwtConfig } from './jwt-config.ts';
 
+/** Creates a validation error with status 500, as Consul returns them. */
 export const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 const name = /^[A-Za-z0-9_-]{1,128}$/;
 const onlyThese = "Only alphanumeric characters, '-' and '_' are allowed";
+/** Matches a UUID in either case. */
 export const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** Policies, roles and identities of one token or role. */
+/** Maximum number of policies, roles and identities on one Consul token or role. More are rejected. */
 export const maxGrantsOfOne = 1_000;
 
-/** Links by name and by ID become both; an unknown one is refused. */
+/** Validates a token's or role's identities, and resolves its policy and role links. @throws AppError if one is unknown */
 export function admitGrants(state: StateReader, grants: CatalogGrants): CatalogGrants {
   const { Policies, Roles, ServiceIdentities, NodeIdentities } = grants;
   const count = [Policies, Roles, ServiceIdentities, NodeIdentities].reduce(
@@ -35,7 +37,7 @@ export function admitGrants(state: StateReader, grants: CatalogGrants): CatalogG
     0,
   );
   if (count > maxGrantsOfOne)
-    throw refuse(`${count} policies, roles and identities: ${maxGrantsOfOne} are taken at most`);
+    throw refuse(`${count} policies, roles and identities: at most ${maxGrantsOfOne} are allowed`);
   for (const { ServiceName } of ServiceIdentities ?? [])
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(ServiceName))
       throw refuse(
@@ -82,7 +84,7 @@ function links(
   return [...found.values()];
 }
 
-export interface Named {
+interface Named {
   readonly ID: string;
   readonly Name: string;
 }
@@ -94,7 +96,7 @@ function checkName(what: 'Policy' | 'Role', object: Named, other: Named | undefi
     throw refuse(`Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`);
 }
 
-/** @returns what in its rules matches something else than its author will have meant */
+/** Validates a Consul ACL policy, and returns its lint warnings. @throws AppError if it is invalid */
 export function checkPolicy(state: StateReader, policy: CatalogPolicy): readonly string[] {
   const builtIn = builtInPolicy(policy.ID);
   if (builtIn) {
@@ -105,10 +107,12 @@ export function checkPolicy(state: StateReader, policy: CatalogPolicy): readonly
   return parseRules(policy.Rules, policy.Name).warnings;
 }
 
+/** Validates a Consul ACL role's name. @throws AppError if it is invalid or taken */
 export function checkRole(state: StateReader, role: CatalogRole): void {
   checkName('Role', role, catalogGrantByName(state, 'role', role.Name));
 }
 
+/** Validates a Consul auth method. @throws AppError if it is invalid */
 export function checkAuthMethod(method: CatalogAuthMethod): void {
   if (method.Name === '') throw refuse('Invalid Auth Method: no Name is set');
   if (!name.test(method.Name)) throw refuse(`Invalid Auth Method: invalid Name. ${onlyThese}`);
@@ -116,12 +120,13 @@ export function checkAuthMethod(method: CatalogAuthMethod): void {
   if (!['', 'local', 'global'].includes(method.TokenLocality ?? ''))
     throw refuse("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
   if (method.MaxTokenTTL && parseDuration(method.MaxTokenTTL) === undefined)
-    throw refuse(`Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is no duration`);
+    throw refuse(`Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`);
   jwtConfig(method);
 }
 
 const bindTypes = ['service', 'node', 'role'];
 
+/** Validates a Consul binding rule. @throws AppError if it is invalid */
 export function checkBindingRule(state: StateReader, rule: CatalogBindingRule): void {
   if (rule.AuthMethod === '') throw refuse('Invalid Binding Rule: no AuthMethod is set');
   if (!catalogGrant(state, 'auth-method', rule.AuthMethod))

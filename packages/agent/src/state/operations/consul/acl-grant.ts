@@ -10,6 +10,7 @@ import type { Tx } from '../../tx.ts';
 /** Maximum total number of catalog ACL policies, roles, auth methods and binding rules. Creating more fails. */
 export const maxCatalogGrants = 50_000;
 
+/** Looks up a catalog ACL policy, role, auth method or binding rule (a grant) by ID. */
 export function catalogGrant<K extends CatalogGrantKind>(
   state: StateReader,
   kind: K,
@@ -18,6 +19,7 @@ export function catalogGrant<K extends CatalogGrantKind>(
   return state.get('catalogGrants', catalogGrantKey(kind, id))?.Value as CatalogGrants[K] | undefined;
 }
 
+/** Looks up a catalog ACL policy or role by name. */
 export function catalogGrantByName<K extends CatalogGrantKind>(
   state: StateReader,
   kind: K,
@@ -28,6 +30,7 @@ export function catalogGrantByName<K extends CatalogGrantKind>(
     | undefined;
 }
 
+/** Lists all catalog ACL objects of one kind, such as policies or roles. */
 export function catalogGrantsOf<K extends CatalogGrantKind>(state: StateReader, kind: K): CatalogGrants[K][] {
   const rows = state.list('catalogGrants', { prefix: catalogGrantKey(kind, '') });
   return [...rows].map(({ Value }) => Value as CatalogGrants[K]);
@@ -50,6 +53,7 @@ export function putCatalogGrant<K extends Exclude<CatalogGrantKind, 'bootstrap'>
   return Value;
 }
 
+/** Deletes a catalog ACL policy, role, auth method or binding rule. */
 export function deleteCatalogGrant(tx: Tx, kind: CatalogGrantKind, id: string): void {
   tx.delete('catalogGrants', catalogGrantKey(kind, id));
 }

@@ -15,9 +15,11 @@ export const maxCatalogTokens = 1_000_000;
  */
 const maxExpired = 100;
 
+/** Looks up a catalog ACL token by accessor ID. */
 export const catalogToken = (state: StateReader, accessorId: string): CatalogTokenRow | undefined =>
   state.get('catalogTokens', accessorId);
 
+/** Looks up a catalog ACL token by the hash of its secret. */
 export const catalogTokenByHash = (state: StateReader, hash: string): CatalogTokenRow | undefined =>
   hash === '' ? undefined : state.byIndex('catalogTokens', 'secret', hash)[0];
 
@@ -26,6 +28,7 @@ export const isCatalogTokenExpired = (
   nowMs: number,
 ): boolean => token.ExpirationTime !== undefined && Date.parse(token.ExpirationTime) <= nowMs;
 
+/** A catalog ACL token to store, before its indexes are assigned. */
 export type NewCatalogToken = Omit<CatalogTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
@@ -39,7 +42,7 @@ export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): 
   for (const { AccessorID } of expired.slice(0, maxExpired)) tx.delete('catalogTokens', AccessorID);
   const existing = catalogToken(tx, token.AccessorID);
   if (!existing && tx.count('catalogTokens') >= maxCatalogTokens)
-    throw new AppError('limit', `there are ${maxCatalogTokens} tokens of the catalog already: delete some`);
+    throw new AppError('limit', `there are ${maxCatalogTokens} catalog tokens already: delete some`);
   const holder = catalogTokenByHash(tx, token.SecretHash);
   if (holder && holder.AccessorID !== token.AccessorID)
     throw new AppError('invalid', 'Invalid Token: SecretID is already in use', { status: 500 });

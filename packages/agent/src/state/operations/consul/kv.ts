@@ -8,6 +8,7 @@ import type { StateReader } from '../../reader.ts';
 import type { KvTraceRow } from '../../tables/consul-rows.ts';
 import type { Tx } from '../../tx.ts';
 
+/** The fields of a KV pair that a write sets. */
 export type KvInput = Pick<KvPair, 'Key' | 'Value' | 'Flags' | 'LongFlags'>;
 
 /** Maximum number of KV keys that one operation deletes. The rest of a larger tree is deleted by further operations. */
@@ -37,6 +38,7 @@ export function checkAndSetKey(tx: Tx, input: KvInput, index: number): KvPair | 
   return (existing?.ModifyIndex ?? 0) === index ? setKey(tx, input) : undefined;
 }
 
+/** The session that acquires a KV lock, and the current time for the lock delay. */
 export interface LockInput {
   readonly session: string;
   readonly nowMs: number;
@@ -90,7 +92,7 @@ function put(
   if (existing && sameContent(existing, pair)) return existing;
   tx.put('kvPairs', pair);
   const trace = tx.get('kvTraces', Key);
-  // What it told of is told by the key itself now.
+  // The new key's own index supersedes the tombstone.
   if (trace && !trace.Tree && trace.DelayUntil === 0) tx.delete('kvTraces', Key);
   return pair;
 }
@@ -100,6 +102,7 @@ function sameContent(a: KvPair, b: KvPair): boolean {
   return a.Value === b.Value && sameFlags && a.LockIndex === b.LockIndex && a.Session === b.Session;
 }
 
+/** Deletes a KV key and leaves a tombstone. */
 export function deleteKey(tx: Tx, key: string, nowMs: number): void {
   if (!tx.get('kvPairs', key)) return;
   tx.delete('kvPairs', key);

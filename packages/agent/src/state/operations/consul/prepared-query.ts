@@ -36,6 +36,7 @@ export function putQuery(tx: Tx, query: PreparedQuery): void {
   });
 }
 
+/** Deletes a prepared query. */
 export function deleteQuery(tx: Tx, id: string): void {
   tx.delete('preparedQueries', id);
 }

@@ -7,6 +7,7 @@ import type { Tx } from '../../tx.ts';
 import { removeCheck, removeNode, removeService } from './deregister.ts';
 import { putCheck, putNode, putService } from './register.ts';
 
+/** A server or client of the region, as it is mirrored into the catalog. */
 export interface CatalogMember {
   readonly id: string;
   readonly name: string;
@@ -14,12 +15,13 @@ export interface CatalogMember {
   readonly datacenter: string;
   readonly isAlive: boolean;
   readonly meta?: Readonly<Record<string, string>> | null;
-  /** undefined: it is no server */
+  /** The RPC port of a server; undefined for a client. */
   readonly serverPort?: number | undefined;
 }
 
-/** Of Consul's API, as nodes show it: clients look at it before they use what is newer. */
+/** The Consul version in node metadata. Clients check it before they use newer features. */
 const catalogVersion = '1.16.0';
+/** The ID of the built-in check that reflects whether a node's agent is alive. */
 export const serfHealth = 'serfHealth';
 /** The catalog service name under which the servers are registered. */
 export const serverService = 'consul';
@@ -38,7 +40,7 @@ const noCheck = {
   ModifyIndex: 0,
 };
 
-/** Its name, unless another one has it: names of nodes may repeat, in the catalog they can't. */
+/** Returns a member's catalog name, with a suffix if it is taken. Node names may repeat, but catalog names can't. */
 function nameOf(tx: Tx, { id, name }: CatalogMember): string {
   const known = tx.byIndex('catalogNodes', 'id', id.toLowerCase())[0];
   if (known) return known.Node.Node;
@@ -48,6 +50,7 @@ function nameOf(tx: Tx, { id, name }: CatalogMember): string {
   return isFree ? name : `${name}-${id.slice(0, 8)}`;
 }
 
+/** Registers a server or client in the catalog with its `serfHealth` check, and a server's `consul` service. */
 export function putMember(tx: Tx, member: CatalogMember, nowMs: number): void {
   const { id, datacenter, isAlive, serverPort } = member;
   // A server that runs a client, too, has one address here: that of its tasks.
@@ -135,6 +138,7 @@ function hostOf(address: string): string {
   return address.replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
 }
 
+/** Identifies a job's service registration that is mirrored into the catalog. */
 export interface OwnService {
   readonly id: string;
   readonly nodeId: string;

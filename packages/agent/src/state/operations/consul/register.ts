@@ -10,15 +10,17 @@ import { removeNode } from './deregister.ts';
 import { touchService, touchServicesOf } from './service-index.ts';
 import { endSessionsOf } from './session.ts';
 
+/** The time and origin of a catalog write. */
 export interface CatalogStamp {
   readonly nowMs: number;
-  /** of this region, not from outside */
+  /** Whether it mirrors the region's own nodes or jobs, rather than coming from a user. */
   readonly own?: boolean;
 }
 
+/** A node with a service and checks to register in the catalog. */
 export interface CatalogRegistration {
   readonly node: CatalogNode;
-  /** the node is left as it is when it is there */
+  /** Leaves an existing node unchanged. */
   readonly skipNodeUpdate: boolean;
   readonly service: CatalogService | null;
   readonly checks: readonly CatalogCheck[];
@@ -27,6 +29,7 @@ export interface CatalogRegistration {
 const indexFields: ReadonlySet<string> = new Set(['CreateIndex', 'ModifyIndex']);
 const serfHealth = 'serfHealth';
 
+/** Registers a node, a service and checks in the catalog. */
 export function registerInCatalog(tx: Tx, registration: CatalogRegistration, stamp: CatalogStamp): void {
   const { node, skipNodeUpdate, service, checks } = registration;
   const known = tx.get('catalogNodes', catalogNodeKey(node.Node)) !== undefined;
@@ -51,8 +54,9 @@ const failure = (text: string): AppError => new AppError('invalid', text, { stat
  * overwritten or would silently diverge.
  */
 export const kept = (what: string): AppError =>
-  failure(`${what} is of this region: it follows its job or node, and is not changed here`);
+  failure(`${what} belongs to this region: it mirrors a job or node and cannot be changed through the catalog`);
 
+/** Creates or updates a catalog node. A known ID with a new name replaces the old entry. */
 export function putNode(tx: Tx, node: CatalogNode, stamp: CatalogStamp): CatalogNode {
   const renamed =
     node.ID === '' ? undefined : tx.byIndex('catalogNodes', 'id', node.ID.toLowerCase())[0]?.Node;
@@ -86,6 +90,7 @@ function checkNameIsFree(tx: Tx, node: CatalogNode, holder: CatalogNode | undefi
   );
 }
 
+/** Creates or updates a service instance on a catalog node. @throws AppError if the node is not registered */
 export function putService(
   tx: Tx,
   node: string,
@@ -110,7 +115,7 @@ export function putService(
   return row.Service;
 }
 
-/** Its checks show its name and tags. */
+/** Copies a changed service name and tags to the service's checks. */
 function followService(
   tx: Tx,
   before: CatalogService,
@@ -123,6 +128,7 @@ function followService(
     tx.put('catalogChecks', { ...check, ...shown, ModifyIndex: tx.index });
 }
 
+/** Creates or updates a catalog check. A critical status invalidates the sessions that depend on it. */
 export function putCheck(tx: Tx, check: CatalogCheck, stamp: CatalogStamp): CatalogCheck {
   const place = tx.get('catalogNodes', catalogNodeKey(check.Node));
   if (!place) throw failure('Missing node registration');

@@ -16,6 +16,7 @@ export function touchService(tx: Tx, name: string): void {
   tx.put('serviceIndexes', { Name: '', ModifyIndex: tx.index });
 }
 
+/** Advances the index of every service on a catalog node. */
 export function touchServicesOf(tx: Tx, node: string): void {
   const names = tx
     .byIndex('catalogServices', 'node', catalogNodeKey(node))

@@ -13,6 +13,6 @@ test('addresses name host and port, 4647 without one', () => {
 
 test('what is no address is refused', () => {
   for (const text of ['', ':4647', 'a:b:c', 'host:0', 'host:99999', 'host:http']) {
-    assert.throws(() => parseAddress(text), { code: 'invalid', message: /is no server address/ }, text);
+    assert.throws(() => parseAddress(text), { code: 'invalid', message: /is not a server address/ }, text);
   }
 });

@@ -5,7 +5,7 @@ import { type AgentMember, formatDuration, millisecond } from '@serai/api';
 import type { Clock, MetricsRegistry, MetricsSnapshot } from '#base';
 import type { Client } from '#client';
 import type { AgentInfo, AgentPool } from '#http';
-import type { AgentInsight, ServersCaller } from '#rpc';
+import type { AgentDiagnostics, ServersCaller } from '#rpc';
 import { RuntimeMetrics } from '#runtime';
 import { type Server, selfMember } from '#server';
 import type { AgentOptions } from './options.ts';
@@ -22,7 +22,7 @@ export interface AgentParts {
   readonly pool: AgentPool | undefined;
   readonly remoteServers: ServersCaller | undefined;
   readonly clock: Clock;
-  readonly insight: AgentInsight;
+  readonly diagnostics: AgentDiagnostics;
   readonly reload: AgentInfo['reload'];
   readonly leave: AgentInfo['leave'];
   readonly tls: AgentInfo['tls'];
@@ -37,7 +37,7 @@ export function agentInfo(parts: AgentParts): AgentInfo {
   const runtime = new RuntimeMetrics();
   runtime.start();
   return {
-    ...parts.insight,
+    ...parts.diagnostics,
     self: () => ({ config: parts.config.options.shownConfig, member: member(parts), stats: stats(parts) }),
     health: () => ({
       ...(options.server ? { server: serverHealth(parts.server) } : {}),

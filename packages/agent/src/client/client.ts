@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostStats, Node } from '@serai/api';
 import { Lifecycle, type Logger, makeDirectory, must, Semaphore, TaskSet } from '#base';
-import { noInsight, type Router } from '#rpc';
+import { noDiagnostics, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
 import type { HostVolumes } from '#volumes';
@@ -188,7 +188,7 @@ export class Client {
   register(router: Router): void {
     registerClient(router, {
       ...this.#deps,
-      insight: this.#deps.insight ?? noInsight,
+      diagnostics: this.#deps.diagnostics ?? noDiagnostics,
       disableRemoteExec: this.#options.disableRemoteExec,
       nodeId: () => this.nodeId,
       parts: () => this.#running,

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { Clock, Logger, Metrics, Random, Secret } from '#base';
 import type { DeviceSource, TaskDriver } from '#drivers';
 import type { NetworkHost, NetworkOptions } from '#network';
-import type { AgentInsight, RpcCaller } from '#rpc';
+import type { AgentDiagnostics, RpcCaller } from '#rpc';
 import type { Supervisor } from '#supervisor';
 import type { TemplateEvaluator } from '#template';
 import type { ClientVaultOptions, VaultCaller, VaultServer } from '#vault';
@@ -164,7 +164,7 @@ export interface ClientDependencies {
   /** Defaults to the real host. */
   readonly host?: HostReader;
   /** The agent's logs, profiles and host data, for the `Agent.*` endpoints. */
-  readonly insight?: AgentInsight;
+  readonly diagnostics?: AgentDiagnostics;
   /** Sends HTTP requests to other nodes, for migrating ephemeral disks from Nomad clients. */
   readonly askNode?: AskNode;
 }

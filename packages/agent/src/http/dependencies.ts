@@ -17,7 +17,7 @@ import type { Auditor } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
 import type { CatalogAgent } from '#consul';
 import type { PeerIdentity, TlsStore } from '#pki';
-import type { AgentInsight, RpcCaller } from '#rpc';
+import type { AgentDiagnostics, RpcCaller } from '#rpc';
 import type { RateOptions } from './request/rates.ts';
 
 /** The caller of an HTTP request. The RPC endpoint, not the HTTP layer, decides what it may do. */
@@ -91,7 +91,7 @@ export interface AgentPool {
 }
 
 /** Information about, and operations on, the local agent, for the HTTP routes that it serves itself. */
-export interface AgentInfo extends AgentInsight {
+export interface AgentInfo extends AgentDiagnostics {
   /** Configuration with Go's names and secrets redacted, this member, statistics in groups. */
   self(): {
     readonly config: Readonly<Record<string, unknown>>;

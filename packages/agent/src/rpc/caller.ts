@@ -13,7 +13,7 @@ export interface CallOptions {
     * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many
     * milliseconds or is unresponsive. Reads fail over from an unresponsive server anyway.
    */
-  readonly patienceMs?: number;
+  readonly failoverAfterMs?: number;
   /** Receives each permission that the call used, in policy terms. Only a server in this process reports them. */
   readonly onPermission?: (right: string) => void;
 }

@@ -31,7 +31,7 @@ export {
   connectionFailure,
   fromWireText,
   hasReason,
-  leavingText,
+  serverStoppingMessage,
   toWireText,
 } from './wire-error.ts';
 export { defaultYamuxLimits, type YamuxLimits } from './yamux/limits.ts';

@@ -21,7 +21,7 @@ const codeOfStatus: Readonly<Record<number, ErrorCode>> = {
 };
 
 /** The error with which a stopping server ends its blocking queries. They can be retried on any other server. */
-export const leavingText = 'this server is stopping';
+export const serverStoppingMessage = 'this server is stopping';
 
 /**
  * The failures that callers tell apart, each with the text that identifies it. The wire has no field for a reason, and
@@ -33,7 +33,7 @@ const reasonTexts = {
   'no-path-to-region': /No path to region/,
   'no-path-to-datacenter': /No path to datacenter/,
   'no-path-to-node': /No path to node/,
-  'server-stopping': new RegExp(leavingText),
+  'server-stopping': new RegExp(serverStoppingMessage),
   'dial-failed': /failed to get conn/,
   'connection-refused': /ECONNREFUSED/,
   'unknown-method': /rpc: can't find|Unknown rpc method/,
@@ -74,7 +74,7 @@ export function codeForStatus(status: number): ErrorCode {
 }
 
 /** The prefix of a denial that carries its request ID. Agents that do not know it match only the end of the text. */
-const refusalPrefix = /^request ([0-9a-f]{1,64}): /;
+const requestIdPrefix = /^request ([0-9a-f]{1,64}): /;
 
 /** Returns an error's message for another agent, prefixed with its request ID if it has one. */
 export function withRequestId(error: AppError): string {
@@ -87,7 +87,7 @@ export function withoutRequestId(text: string): {
   readonly message: string;
   readonly context: { requestId?: string };
 } {
-  const found = refusalPrefix.exec(text);
+  const found = requestIdPrefix.exec(text);
   if (!found?.[1]) return { message: text, context: {} };
   return { message: text.slice(found[0].length), context: { requestId: found[1] } };
 }
@@ -139,6 +139,6 @@ export function connectionFailure(error: unknown): 'dial' | 'lost' | undefined {
  * Whether a server failed to forward a call because it could not reach the target. Nothing was sent there, so another
  * server can be tried.
  */
-export function isStranded(error: AppError): boolean {
+export function isForwardingDialFailure(error: AppError): boolean {
   return connectionFailure(error) === undefined && hasReason(error, 'dial-failed');
 }

@@ -6,7 +6,7 @@ import type { Auditor, LoggedCall } from '#audit';
 import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from '#engine';
 import type { TlsStore } from '#pki';
-import type { AgentInsight, YamuxLimits } from '#rpc';
+import type { AgentDiagnostics, YamuxLimits } from '#rpc';
 import type { TableSet } from '#state';
 import type { VaultClusterOptions, VaultClustersDependencies } from '#vault';
 import type { ServerGossip } from './cluster/gossip-view.ts';
@@ -73,7 +73,7 @@ export interface ServerDependencies {
   /** Returns the agent's recent calls, newest first. */
   readonly recentCalls?: () => readonly LoggedCall[];
   /** The agent's logs and profiles. */
-  readonly insight?: AgentInsight;
+  readonly diagnostics?: AgentDiagnostics;
   /** Returns the health conditions of the host. */
   readonly machineTroubles?: () => readonly Trouble[];
   /** Connects to a Vault cluster. Defaults to HTTP. */

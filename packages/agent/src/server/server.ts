@@ -9,7 +9,7 @@ import { isShared } from '#engine';
 import {
   JoinLimiter,
   LocalCaller,
-  leavingText,
+  serverStoppingMessage,
   NodeConnections,
   Router,
   type RpcCaller,
@@ -32,7 +32,7 @@ import { noLeader } from './cluster/read-index.ts';
 import { RegionServers } from './cluster/region-servers.ts';
 import { ServerCalls } from './cluster/server-calls.ts';
 import { Unsealing } from './cluster/unsealing.ts';
-import { CatalogAuthority, catalogAclDefaults } from './consul/acl/token-resolver.ts';
+import { CatalogTokenResolver, catalogAclDefaults } from './consul/acl/token-resolver.ts';
 import { SessionTimers } from './consul/session-timers.ts';
 import type { ServerContext } from './context.ts';
 import { BlockedEvals } from './evals/blocked-evals.ts';
@@ -176,7 +176,7 @@ export class Server {
 
   /** Stops the server, first failing blocking queries. */
   async stop(): Promise<void> {
-    this.#stopping.abort(new AppError('unavailable', leavingText));
+    this.#stopping.abort(new AppError('unavailable', serverStoppingMessage));
     this.#context.events?.close();
     await this.#parts.stop();
   }
@@ -239,7 +239,7 @@ export class Server {
       locks: new VariableLocks({ clock, onLost: (lock) => this.#leader.onLockLost(lock) }),
       sessions: new SessionTimers({ clock, onExpired: (id) => this.#leader.onSessionExpired(id) }),
       authority,
-      catalogAuthority: new CatalogAuthority(catalogAcl, { store, clock, authority, keyring }),
+      catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authority, keyring }),
       holds: new Holds({ authority, clock }),
       refusals: new Refusals({ clock, random }),
       auditor: this.#deps.auditor ?? noAuditor,
@@ -262,7 +262,7 @@ export class Server {
       agentFacts: this.#deps.agentFacts,
       checkState: this.#deps.checkState,
       recentCalls: this.#deps.recentCalls,
-      insight: this.#deps.insight,
+      diagnostics: this.#deps.diagnostics,
       stopping: this.#stopping.signal,
       collectAll: () => this.#leader.collectAll(),
     };

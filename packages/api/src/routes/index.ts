@@ -26,7 +26,7 @@ export type {
   Route,
   Security,
 } from './route.ts';
-export { agentRights, needsOf } from './route.ts';
+export { agentPermissions, needsOf } from './route.ts';
 export * from './scaling.ts';
 export * from './search.ts';
 export * from './services.ts';

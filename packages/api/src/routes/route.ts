@@ -19,7 +19,7 @@ export const remove: readonly HttpMethod[] = ['DELETE'];
 export const putOnly: readonly HttpMethod[] = ['PUT'];
 
 /** The permissions that an agent checks itself, for routes that it serves without forwarding to a server. */
-export const agentRights = {
+export const agentPermissions = {
   'agent:read': 'agent:read',
   'agent:write': 'agent:write',
   'keyring:read': 'keyring:read',
@@ -33,7 +33,7 @@ export const agentRights = {
     'read-job',
   ),
 } as const satisfies Readonly<Record<string, Requirement>>;
-export type AgentRight = keyof typeof agentRights;
+export type AgentRight = keyof typeof agentPermissions;
 
 export interface Security {
   /** `anyone`: no identity needed. `user`: a token, or the anonymous identity where ACLs are off. */
@@ -123,7 +123,7 @@ export interface Route<P extends string = string, Q extends QuerySpec = QuerySpe
  * checks.
  */
 export function needsOf({ by, needs, security }: Pick<Route, 'by' | 'needs' | 'security'>): Requirement {
-  return needs ?? by?.access.capability ?? (security.here ? agentRights[security.here] : 'none');
+  return needs ?? by?.access.capability ?? (security.here ? agentPermissions[security.here] : 'none');
 }
 
 export function route<const P extends string, const Q extends QuerySpec, B = undefined, R = undefined>(

@@ -10,7 +10,7 @@ import {
   ACL_WhoAmI,
   type ACLPolicy,
   type ACLToken,
-  agentRights,
+  agentPermissions,
   make,
   type ReplyOf,
   type RequestOf,
@@ -50,7 +50,7 @@ export async function authorizeByNomad(
       ? null
       : (await ask(ACL_GetPolicies, { Names: names })).Policies;
   const acl = found?.Type === 'management' ? managementAcl : aclOf(policies);
-  if (right !== '' && missingRight(acl, agentRights[right], namespace))
+  if (right !== '' && missingRight(acl, agentPermissions[right], namespace))
     throw new AppError('denied', 'Permission denied');
   return {
     ...make(ACL_Authorize.reply, {}),

@@ -11,7 +11,7 @@ import {
   type Random,
   systemRandom,
 } from '#base';
-import type { AgentInsight } from '#rpc';
+import type { AgentDiagnostics } from '#rpc';
 import { Profiles } from '#runtime';
 import type { Server } from '#server';
 import { agentClock } from '../diagnostics/agent-clock.ts';
@@ -29,7 +29,7 @@ export interface AgentBase {
   readonly random: Random;
   readonly metrics: MetricsRegistry;
   readonly lifecycle: Lifecycle;
-  readonly insight: AgentInsight;
+  readonly diagnostics: AgentDiagnostics;
 }
 
 /**
@@ -50,7 +50,7 @@ export function agentBase(
     nowMs: () => clock.nowMs(),
     intervalMs: options.telemetry.intervalMs,
   });
-  const insight = makeInsight({
+  const diagnostics = makeInsight({
     debug: options.debug,
     hub,
     profiles: new Profiles({ clock }),
@@ -64,6 +64,6 @@ export function agentBase(
     random: systemRandom,
     metrics,
     lifecycle: new Lifecycle(log),
-    insight,
+    diagnostics,
   };
 }

@@ -226,7 +226,7 @@ async function startCatalog(
     ownToken: async () =>
       client
         ? await client.secret(new AbortController().signal)
-        : (server?.context.catalogAuthority.agentToken(base.options.name) ?? ''),
+        : (server?.context.catalogTokenResolver.agentToken(base.options.name) ?? ''),
   };
   late.catalog = await startCatalogAgent(parts, base.options.catalog);
   return late.catalog;
@@ -317,7 +317,7 @@ function localCaller({ hub, clock, lifecycle }: AgentBase, server: Server, rever
 }
 
 async function startClient(
-  { options, hub, clock, random, metrics, insight, lifecycle }: AgentBase,
+  { options, hub, clock, random, metrics, diagnostics, lifecycle }: AgentBase,
   of: {
     readonly rpc: RpcCaller;
     readonly reverse: Router;
@@ -347,7 +347,7 @@ async function startClient(
     networkHost,
     ...(consul ? { consul } : {}),
     catalogToken: () => late.catalog?.defaultToken() ?? '',
-    insight,
+    diagnostics,
     isHttps: () => tls.options.http,
     askNode: nodeAsker({ region: options.region, store: tls.store }),
     templateEvaluator,

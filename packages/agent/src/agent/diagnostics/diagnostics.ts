@@ -2,7 +2,7 @@
 // The diagnostics that this agent exposes over HTTP and RPC.
 
 import type { LogHub } from '#base';
-import type { AgentInsight } from '#rpc';
+import type { AgentDiagnostics } from '#rpc';
 import type { Profiles } from '#runtime';
 import { hostData, monitorLog } from '#runtime';
 
@@ -13,7 +13,7 @@ export function makeInsight(parts: {
   readonly hub: LogHub;
   readonly profiles: Profiles;
   readonly environment: Readonly<Record<string, string | undefined>>;
-}): AgentInsight {
+}): AgentDiagnostics {
   const { debug, hub, profiles, environment } = parts;
   return {
     debug,

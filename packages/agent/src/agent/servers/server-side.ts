@@ -31,7 +31,7 @@ import {
   startGossip,
 } from '#membership';
 import type { TlsMaterial } from '#pki';
-import type { AgentInsight, RpcCaller } from '#rpc';
+import type { AgentDiagnostics, RpcCaller } from '#rpc';
 import { MachineTroubles } from '#runtime';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
 import { PeerCarrier } from '#storage';
@@ -46,7 +46,7 @@ export interface ServerSideDependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly tls: AgentTls;
-  readonly insight: AgentInsight;
+  readonly diagnostics: AgentDiagnostics;
   readonly tlsStatus: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   readonly agentFacts: (signal: AbortSignal) => Promise<AgentFacts>;
   readonly recentCalls: () => readonly LoggedCall[];
@@ -104,7 +104,7 @@ class ServerStart {
       log,
       metrics,
       tls,
-      insight,
+      diagnostics,
       auditor,
       tlsStatus,
       agentFacts,
@@ -121,7 +121,7 @@ class ServerStart {
       await lifecycle.start('machine', machine);
       const server = new Server(options, {
         machineTroubles: () => machine.list,
-        ...{ engine, clock, random, log, metrics, insight, auditor, tlsStatus, agentFacts, recentCalls },
+        ...{ engine, clock, random, log, metrics, diagnostics, auditor, tlsStatus, agentFacts, recentCalls },
         tls: tls.store,
         checkState: this.#deps.checkState,
         stateMembers: managed ? membersOf(managed) : this.#soloMembers(),

@@ -3,7 +3,7 @@
 
 import { Agent_Host, Agent_Monitor, Agent_Profile } from '@serai/api';
 import type { Clock } from '#base';
-import { type AgentInsight, type Router, serveHost, serveMonitor, serveProfile } from '#rpc';
+import { type AgentDiagnostics, type Router, serveHost, serveMonitor, serveProfile } from '#rpc';
 import type { Timed } from './timed.ts';
 
 /** Registers a client's `Agent.*` endpoints: profiles, host data and log streaming. */
@@ -14,27 +14,27 @@ export function registerAgent(
     readonly clock: Clock;
     readonly checkNode: (nodeId: string) => void;
     readonly nodeId: () => string;
-    readonly insight: AgentInsight;
+    readonly diagnostics: AgentDiagnostics;
   },
 ): void {
-  const { timed, checkNode, nodeId, insight, clock } = deps;
+  const { timed, checkNode, nodeId, diagnostics, clock } = deps;
   router
     .handle(Agent_Profile, (args, { signal }) =>
       timed('agent.profile', () => {
         checkNode(args.NodeID);
-        return serveProfile(args, { insight, agentId: nodeId(), signal });
+        return serveProfile(args, { diagnostics, agentId: nodeId(), signal });
       }),
     )
     .handle(Agent_Host, (args) =>
       timed('agent.host', () => {
         checkNode(args.NodeID);
-        return serveHost(insight, nodeId());
+        return serveHost(diagnostics, nodeId());
       }),
     )
     .handleStream(Agent_Monitor, (args, stream, { signal }) =>
       timed('agent.monitor', () => {
         checkNode(args.NodeID);
-        return serveMonitor(args, stream, { insight, clock, signal });
+        return serveMonitor(args, stream, { diagnostics, clock, signal });
       }),
     );
 }

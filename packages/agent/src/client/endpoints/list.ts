@@ -3,7 +3,7 @@
 
 import type { HostStats } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';
-import type { AgentInsight, Router } from '#rpc';
+import type { AgentDiagnostics, Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs.ts';
@@ -25,7 +25,7 @@ export interface ServedClient {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly log: Logger;
-  readonly insight: AgentInsight;
+  readonly diagnostics: AgentDiagnostics;
   readonly disableRemoteExec: boolean;
   readonly nodeId: () => string;
   /** Available once the client has started. */
@@ -42,7 +42,7 @@ export interface ServedClient {
 
 /** Registers all of a client's RPC endpoints. */
 export function registerClient(router: Router, client: ServedClient): void {
-  const { clock, metrics, log, insight, parts, nodeId } = client;
+  const { clock, metrics, log, diagnostics, parts, nodeId } = client;
   const runner = (allocId: string): AllocRunner => parts().allocs.get(allocId);
   const timed = timer(clock, metrics);
   const own = { timed, checkNode: (id: string) => checkNode(id, nodeId()) };
@@ -54,7 +54,7 @@ export function registerClient(router: Router, client: ServedClient): void {
     collect: (allocId) => parts().allocs.collect(allocId),
     collectAll: () => parts().collector.collectAll(),
   });
-  registerAgent(router, { ...own, clock, nodeId, insight });
+  registerAgent(router, { ...own, clock, nodeId, diagnostics });
   registerClientStats(router, { ...own, stats: client.stats });
   registerHostVolumes(router, { ...own, volumes: () => parts().volumes });
   registerCsi(router, { ...own, csi: () => parts().csi });

@@ -195,7 +195,7 @@ export class Registration {
           Region: this.#options.region,
           AuthToken: await this.#proof(current),
         }),
-        { signal, timeoutMs: callTimeoutMs, patienceMs: serverTimeoutMs },
+        { signal, timeoutMs: callTimeoutMs, failoverAfterMs: serverTimeoutMs },
       );
       const first = !this.#registered;
       // A known node that had to register again was purged, so the servers have none of its state.
@@ -258,7 +258,7 @@ export class Registration {
           Region: this.#options.region,
           AuthToken: SecretID,
         }),
-        { signal, timeoutMs: heartbeatTimeoutMs, patienceMs: serverTimeoutMs },
+        { signal, timeoutMs: heartbeatTimeoutMs, failoverAfterMs: serverTimeoutMs },
       );
       if (reply.Index !== 0 && this.#lastHeartbeatMs !== undefined) {
         log.warn('servers had marked the node as down', { req_latency_ms: clock.monotonicMs() - beganMs });

@@ -176,7 +176,7 @@ export class RegistrationSync {
       await this.#deps.rpc.call(
         ServiceRegistration_Upsert,
         make(ServiceRegistration_Upsert.request, { Services: services, ...this.#write() }),
-        { signal, timeoutMs: callTimeoutMs, patienceMs: reportTimeoutMs },
+        { signal, timeoutMs: callTimeoutMs, failoverAfterMs: reportTimeoutMs },
       );
       return true;
     } catch (error) {
@@ -196,7 +196,7 @@ export class RegistrationSync {
       await this.#deps.rpc.call(
         ServiceRegistration_DeleteByID,
         make(ServiceRegistration_DeleteByID.request, { ID, ...this.#write(), Namespace: namespace }),
-        { signal, timeoutMs: callTimeoutMs, patienceMs: reportTimeoutMs },
+        { signal, timeoutMs: callTimeoutMs, failoverAfterMs: reportTimeoutMs },
       );
     } catch (error) {
       const failure = AppError.from(error);

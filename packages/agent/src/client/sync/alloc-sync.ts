@@ -130,7 +130,7 @@ export class AllocSync {
           Region: this.#options.region,
           AuthToken: this.#options.secretId,
         }),
-        { signal, timeoutMs: 30_000, patienceMs: reportTimeoutMs },
+        { signal, timeoutMs: 30_000, failoverAfterMs: reportTimeoutMs },
       );
     }
     for (const { id, text } of news) this.#acknowledged.set(id, text);

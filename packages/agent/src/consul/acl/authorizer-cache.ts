@@ -8,7 +8,7 @@ import type { RpcCaller } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileAuthorizer } from './compile-permissions.ts';
 import { anonymousId } from './require-permission.ts';
-import type { Rights } from './rule.ts';
+import type { ConsulRuleSet } from './rule.ts';
 
 /** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
 const maxAgeMs = 1_000;
@@ -97,7 +97,7 @@ export class AuthorizerCache {
     );
     if (reply.Management) return { authorizer: allowAll, explicit: allowAll };
     if (!reply.Enabled) return { authorizer: allowAll, explicit: denyAll };
-    const permissions = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly Rights[];
+    const permissions = (Array.isArray(reply.Rights) ? reply.Rights : []) as readonly ConsulRuleSet[];
     const compiled = compileAuthorizer(permissions, reply.DefaultPolicy === 'allow' ? mayAllButAcl : denyAll);
     const authorizer = { ...compiled, accessorId: reply.AccessorID };
     if (reply.DefaultPolicy !== 'allow') return { authorizer, explicit: authorizer };

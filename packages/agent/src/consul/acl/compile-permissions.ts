@@ -3,7 +3,7 @@
 // identical rules in several policies, the precedence is deny, write, list, read.
 
 import { type AccessLevel, type Authorizer, denyAll } from './authorizer.ts';
-import type { NamedResource, Resource, Rights, Rule } from './rule.ts';
+import type { NamedResource, Resource, ConsulRuleSet, Rule } from './rule.ts';
 
 /** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
 export interface Decision {
@@ -40,7 +40,7 @@ const weakest = (a: AccessLevel, b: AccessLevel): AccessLevel =>
  * matches.
  */
 export function compileAuthorizer(
-  permissions: readonly Rights[],
+  permissions: readonly ConsulRuleSet[],
   fallback: Authorizer = denyAll,
 ): CompiledAuthorizer {
   const tables = tablesOf(permissions);
@@ -83,7 +83,7 @@ export function compileAuthorizer(
   };
 }
 
-function tablesOf(permissions: readonly Rights[]): ReadonlyMap<Resource, Table> {
+function tablesOf(permissions: readonly ConsulRuleSet[]): ReadonlyMap<Resource, Table> {
   const tables = new Map<Resource, Table>();
   for (const { name: policy, rules } of permissions) {
     for (const rule of rules) {

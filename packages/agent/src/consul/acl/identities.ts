@@ -2,7 +2,7 @@
 // Service and node identities, which are predefined sets of catalog ACL rules.
 
 import type { AccessLevel } from './authorizer.ts';
-import type { NamedResource, Rights, Rule } from './rule.ts';
+import type { NamedResource, ConsulRuleSet, Rule } from './rule.ts';
 
 const rule = (
   on: NamedResource,
@@ -20,7 +20,7 @@ const rule = (
 const readsAll = (on: NamedResource): Rule => rule(on, '', { level: 'read', isPrefix: true });
 
 /** Returns the rules of a service identity, which let an instance register itself and discover others. */
-export function serviceIdentity(service: string): Rights {
+export function serviceIdentity(service: string): ConsulRuleSet {
   return {
     name: `service identity ${service}`,
     rules: [
@@ -33,7 +33,7 @@ export function serviceIdentity(service: string): Rights {
 }
 
 /** Returns the rules of a node identity, which let an agent register its node and read services. */
-export function nodeIdentity(node: string): Rights {
+export function nodeIdentity(node: string): ConsulRuleSet {
   return {
     name: `node identity ${node}`,
     rules: [rule('node', node, { level: 'write' }), readsAll('service')],

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // The catalog permissions that requests without a token should never have.
 
-import type { Resource, Rights } from './rule.ts';
+import type { Resource, ConsulRuleSet } from './rule.ts';
 
 /** Resources whose reads reveal keys, tokens or the cluster's setup. */
 const sensitive: readonly Resource[] = ['keyring', 'acl', 'operator'];
 
 /** Lists every write and every sensitive read that the rules grant, such as `key:write` and `keyring:read`. */
-export function privilegesOf(permissions: readonly Rights[]): string[] {
+export function privilegesOf(permissions: readonly ConsulRuleSet[]): string[] {
   const granted = permissions
     .flatMap(({ rules }) => rules)
     .flatMap(({ on, level, intentions }) => [

@@ -29,14 +29,14 @@ export interface Rule {
 }
 
 /** A named set of catalog ACL rules: a parsed policy, or the rules of a service or node identity. */
-export interface Rights {
+export interface ConsulRuleSet {
   /** The name of the policy or identity. */
   readonly name: string;
   readonly rules: readonly Rule[];
 }
 
 /** A parsed Consul ACL policy with its lint warnings. */
-export interface ParsedConsulPolicy extends Rights {
+export interface ParsedConsulPolicy extends ConsulRuleSet {
   /** Warnings about rules that probably do not match what was intended. */
   readonly warnings: readonly string[];
 }

@@ -159,7 +159,7 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
     const target = targetOf(call.query);
     const wanted = { ...profileRequest(call.params.profile), Seconds: seconds, Debug: debug, GC: gc };
     const args = { ...call.read(), ...target, ...wanted };
-    const own = { insight: agent, agentId: agent.nodeId() ?? '', signal: call.signal };
+    const own = { diagnostics: agent, agentId: agent.nodeId() ?? '', signal: call.signal };
     const reply = isOwn(target, agent)
       ? await serveProfile(args, own)
       : await rpc.call(Agent_Profile, args, call);

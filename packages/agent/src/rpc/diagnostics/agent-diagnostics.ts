@@ -14,25 +14,25 @@ export interface MonitorOptions {
 }
 
 /** A captured profile of the agent process. */
-export interface ProfileAnswer {
+export interface ProfileResult {
   readonly contentType: string;
   readonly text: string;
 }
 
 /** Provides an agent's diagnostics: its log stream, profiles and host data. */
-export interface AgentInsight {
+export interface AgentDiagnostics {
   /** Whether profiles and host data are available: `enable_debug` is set, or ACLs control access. */
   readonly debug: boolean;
   /** Log lines with their newline, from now on, until the signal aborts. */
   monitor(options: MonitorOptions, signal: AbortSignal): AsyncIterable<string>;
   /** Captures a profile of the running process. `kind` is Go's pprof name. */
-  profile(kind: string, seconds: number, signal: AbortSignal): Promise<ProfileAnswer>;
+  profile(kind: string, seconds: number, signal: AbortSignal): Promise<ProfileResult>;
   /** Returns information about the host, with secrets redacted. */
   host(): Promise<HostData>;
 }
 
 /** The diagnostics provider of an agent that exposes none: every call fails. */
-export const noInsight: AgentInsight = {
+export const noDiagnostics: AgentDiagnostics = {
   debug: false,
   monitor: () => {
     throw new AppError('unsupported', 'this agent does not show its log');
@@ -54,10 +54,10 @@ export function logLevelOf(text: string): LogLevel {
 export async function serveMonitor(
   request: RequestOf<typeof Agent_Monitor>,
   stream: RpcStream,
-  agent: { readonly insight: AgentInsight; readonly clock: Clock; readonly signal: AbortSignal },
+  agent: { readonly diagnostics: AgentDiagnostics; readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<void> {
   const options = { level: logLevelOf(request.LogLevel || 'info'), json: request.LogJSON };
-  const lines = agent.insight.monitor(options, agent.signal);
+  const lines = agent.diagnostics.monitor(options, agent.signal);
   const frames = monitorFrames(lines, { plain: request.PlainText, clock: agent.clock });
   try {
     for await (const Payload of frames) await stream.send({ Error: null, Payload });
@@ -70,11 +70,11 @@ export async function serveMonitor(
 /** Serves Agent.Profile. @throws AppError `denied` if debugging is disabled */
 export async function serveProfile(
   request: RequestOf<typeof Agent_Profile>,
-  agent: { readonly insight: AgentInsight; readonly agentId: string; readonly signal: AbortSignal },
+  agent: { readonly diagnostics: AgentDiagnostics; readonly agentId: string; readonly signal: AbortSignal },
 ): Promise<ReplyOf<typeof Agent_Profile>> {
-  const { insight, agentId, signal } = agent;
-  if (!insight.debug) throw denied();
-  const { contentType, text } = await insight.profile(kindOf(request), request.Seconds || 1, signal);
+  const { diagnostics, agentId, signal } = agent;
+  if (!diagnostics.debug) throw denied();
+  const { contentType, text } = await diagnostics.profile(kindOf(request), request.Seconds || 1, signal);
   return {
     AgentID: agentId,
     Payload: Buffer.from(text).toString('base64'),
@@ -83,9 +83,9 @@ export async function serveProfile(
 }
 
 /** Serves Agent.Host. @throws AppError `denied` if debugging is disabled */
-export async function serveHost(insight: AgentInsight, agentId: string): Promise<ReplyOf<typeof Agent_Host>> {
-  if (!insight.debug) throw denied();
-  return { AgentID: agentId, HostData: await insight.host() };
+export async function serveHost(diagnostics: AgentDiagnostics, agentId: string): Promise<ReplyOf<typeof Agent_Host>> {
+  if (!diagnostics.debug) throw denied();
+  return { AgentID: agentId, HostData: await diagnostics.host() };
 }
 
 /** Converts a profile name from the HTTP API's path into the `ReqType` and `Profile` fields of the RPC request. */

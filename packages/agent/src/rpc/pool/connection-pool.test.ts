@@ -20,7 +20,7 @@ import { defaultMessageLimits } from '../limits.ts';
 import { NodeConnections } from '../node-connections.ts';
 import { Router } from '../router.ts';
 import { RpcConnection } from '../server/rpc-connection.ts';
-import { CallNumbers } from '../wire/mux-connection.ts';
+import { SequenceNumbers } from '../wire/mux-connection.ts';
 import { connectionError, connectionFailure } from '../wire-error.ts';
 import { ConnectionPool, clientPool } from './connection-pool.ts';
 
@@ -69,7 +69,7 @@ class MemoryServer {
         remoteAddress: '192.0.2.1',
         tasks: this.tasks,
         nodes: this.nodes,
-        numbers: new CallNumbers(),
+        numbers: new SequenceNumbers(),
         claimStreaming: () => true,
         router: this.router,
         clock: this.clock,
@@ -238,7 +238,7 @@ test('a read leaves a server without a sign of life within seconds; a write wait
   const read = server.pool.call(
     's',
     { method: Job_List, args: make(Job_List.request, {}) },
-    { movable: true },
+    { canFailOver: true },
   );
   let over = false;
   const left = assert.rejects(read, /no sign of life/).then(() => {
@@ -260,11 +260,11 @@ test('who can ask another server does not wait long for a connection, which a la
   const dialled = Promise.withResolvers<Duplex>();
   const server = new MemoryServer({ dial: () => dialled.promise });
   server.router.handle(Status_Leader, () => 'x');
-  const call = server.pool.call('s', { method: Status_Leader, args: query }, { movable: true });
+  const call = server.pool.call('s', { method: Status_Leader, args: query }, { canFailOver: true });
   const failed = assert.rejects(call, (error) => connectionFailure(error) === 'dial');
   await server.clock.advance(2_000);
   await failed;
   dialled.resolve(server.accept());
-  assert.equal(await server.pool.call('s', { method: Status_Leader, args: query }, { movable: true }), 'x');
+  assert.equal(await server.pool.call('s', { method: Status_Leader, args: query }, { canFailOver: true }), 'x');
   await server.pool.stop();
 });

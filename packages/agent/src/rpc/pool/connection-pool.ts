@@ -10,7 +10,7 @@ import { Router } from '../router.ts';
 import { CallCounter } from '../server/call-counter.ts';
 import { serveStream } from '../server/serve-stream.ts';
 import { ByteBudget } from '../wire/byte-budget.ts';
-import { CallNumbers, MuxConnection, type PooledCallOptions } from '../wire/mux-connection.ts';
+import { SequenceNumbers, MuxConnection, type PooledCallOptions } from '../wire/mux-connection.ts';
 import { connectionError, connectionFailure } from '../wire-error.ts';
 import type { YamuxLimits } from '../yamux/limits.ts';
 import { YamuxSession } from '../yamux/session.ts';
@@ -47,7 +47,7 @@ export interface ConnectionPoolDependencies {
 }
 
 /** Milliseconds that a call waits for a connection if it can fail over to another server. */
-const connectPatienceMs = 1_500;
+const failoverConnectTimeoutMs = 1_500;
 /** How often idle connections are looked for. */
 const reapIntervalMs = 1_000;
 /** Milliseconds for which a retired connection still accepts reverse RPCs, so that none is lost in the handover. */
@@ -66,7 +66,7 @@ export class ConnectionPool {
   readonly #options: ConnectionPoolOptions;
   readonly #limits: MessageLimits;
   readonly #dependencies: ConnectionPoolDependencies;
-  readonly #numbers = new CallNumbers();
+  readonly #numbers = new SequenceNumbers();
   readonly #connections = new Map<string, Pooled>();
   /** all that are open, also those that take no calls any more */
   readonly #sessions = new Set<YamuxSession>();
@@ -159,9 +159,9 @@ export class ConnectionPool {
   async #connected(
     address: string,
     { connection }: Pooled,
-    { signal, timeoutMs, movable = false }: PooledCallOptions = {},
+    { signal, timeoutMs, canFailOver = false }: PooledCallOptions = {},
   ): Promise<MuxConnection> {
-    const waitMs = movable ? Math.min(connectPatienceMs, timeoutMs ?? connectPatienceMs) : timeoutMs;
+    const waitMs = canFailOver ? Math.min(failoverConnectTimeoutMs, timeoutMs ?? failoverConnectTimeoutMs) : timeoutMs;
     const limit = deadline(
       this.#dependencies.clock,
       { ...(signal ? { signal } : {}), ...(waitMs === undefined ? {} : { timeoutMs: waitMs }) },

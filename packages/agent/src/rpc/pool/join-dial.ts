@@ -7,7 +7,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import { channelBinding, type JoinTrust, joinConnect, type PeerIdentity } from '#pki';
 import type { RpcCaller } from '../caller.ts';
 import { defaultMessageLimits, selector } from '../limits.ts';
-import { CallNumbers, MuxConnection } from '../wire/mux-connection.ts';
+import { SequenceNumbers, MuxConnection } from '../wire/mux-connection.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import { dialTimeoutMs, tcpDial } from './dial.ts';
 
@@ -38,7 +38,7 @@ export interface JoinChannel extends RpcCaller {
  * Maximum size in bytes of a response on the join channel, which holds a certificate and a list of CAs. Larger ones are
  * rejected.
  */
-const maxAnswerBytes = 1024 * 1024;
+const maxResponseBytes = 1024 * 1024;
 
 /**
  * Opens a join channel to a server. @throws AppError a connection error if it is unreachable, or `denied` if it is not
@@ -85,12 +85,12 @@ function channel(
   );
   const limits = {
     ...defaultMessageLimits,
-    maxMessageBytes: maxAnswerBytes,
-    maxPendingBytes: 2 * maxAnswerBytes,
+    maxMessageBytes: maxResponseBytes,
+    maxPendingBytes: 2 * maxResponseBytes,
   };
   const caller = new MuxConnection(
     { maxIdleStreams: 1, limits, hop: false },
-    { session, clock, numbers: new CallNumbers() },
+    { session, clock, numbers: new SequenceNumbers() },
   );
   return {
     server,

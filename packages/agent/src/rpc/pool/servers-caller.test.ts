@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { FakeRpcStream, VirtualClock } from '#testing';
-import { connectionError, leavingText } from '../wire-error.ts';
+import { connectionError, serverStoppingMessage } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { ServersCaller } from './servers-caller.ts';
 
@@ -39,9 +39,9 @@ class FakePool {
     call: async (
       server: string,
       request: { method: { name: string }; args: unknown },
-      options?: { timeoutMs?: number; slowness?: number },
+      options?: { timeoutMs?: number; intervalFactor?: number },
     ) => {
-      this.slownesses.push(options?.slowness);
+      this.slownesses.push(options?.intervalFactor);
       return this.#answer(server, request.method.name, request.args, options?.timeoutMs);
     },
     stream: async (server: string, request: { method: StreamMethod; args: unknown }) => {
@@ -158,7 +158,7 @@ test('a read is sent again when the connection broke, a write is not', async () 
 test('a server that stops gives a waiting read back, and another one takes it at once', async () => {
   const { fake, caller } = setUp(['a', 'b']);
   const [first = ''] = caller.servers.addresses;
-  fake.answers.set(first, fail(new AppError('internal', `rpc error: ${leavingText}`)));
+  fake.answers.set(first, fail(new AppError('internal', `rpc error: ${serverStoppingMessage}`)));
   await caller.call(Job_List, make(Job_List.request, { MinQueryIndex: 5 }));
   assert.equal(fake.sent.length, 2);
   assert.notEqual(caller.servers.addresses[0], first);
@@ -172,7 +172,7 @@ test('a heartbeat leaves a server that does not answer in time; other writes wai
   const [first = ''] = caller.servers.addresses;
   fake.answers.set(first, fail(new AppError('timeout', 'no answer')));
   const beat = make(Node_UpdateStatus.request, {});
-  await caller.call(Node_UpdateStatus, beat, { timeoutMs: 8_000, patienceMs: 2_000 });
+  await caller.call(Node_UpdateStatus, beat, { timeoutMs: 8_000, failoverAfterMs: 2_000 });
   assert.deepEqual(
     fake.sent.map(({ server, timeoutMs }) => [server === first, timeoutMs]),
     [

@@ -12,11 +12,11 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '../caller.ts';
-import { isSilence, probeSlowness } from '../wire/silence-watch.ts';
-import { connectionFailure, hasReason, isStranded } from '../wire-error.ts';
+import { isUnresponsiveError, probeIntervalFactor } from '../wire/liveness-probe.ts';
+import { connectionFailure, hasReason, isForwardingDialFailure } from '../wire-error.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { ServerList } from './server-list.ts';
-import { Patience } from './timeout-backoff.ts';
+import { TimeoutBackoff } from './timeout-backoff.ts';
 
 export interface ServersCallerOptions {
   /** Addresses known from the configuration. */
@@ -36,7 +36,7 @@ const holdMs = 5_000;
 /** A retry waits a random part of this. */
 const pauseMs = holdMs / 16;
 /** Milliseconds after which the next server is dialed in parallel with one that has not connected yet. */
-const companyMs = 300;
+const dialStaggerMs = 300;
 /** Milliseconds to wait for any connection. After it, the call proceeds and reports the failure itself. */
 const connectMs = 3_000;
 /** Maximum number of servers dialed concurrently for one RPC. Further servers are not dialed in that round. */
@@ -56,12 +56,12 @@ const rebalancesPerServer = 64;
 const pingTimeoutMs = 10_000;
 
 /** One attempt of a call on a server. */
-interface Try {
+interface Attempt {
   readonly method: RpcMethod;
   readonly server: string;
   /** Whether the call is safe to repeat on another server. */
-  readonly movable: boolean;
-  readonly patienceMs: number | undefined;
+  readonly canFailOver: boolean;
+  readonly failoverAfterMs: number | undefined;
 }
 
 interface QueryFields {
@@ -77,7 +77,7 @@ export class ServersCaller implements RpcCaller {
   readonly #tasks: TaskSet;
   /** The region's node count from the last heartbeat. With more nodes, each probes and rebalances less often. */
   #nodes = 1;
-  readonly #patience = new Patience();
+  readonly #timeoutBackoff = new TimeoutBackoff();
 
   constructor(options: ServersCallerOptions, dependencies: ServersCallerDependencies) {
     this.#region = options.region;
@@ -97,14 +97,14 @@ export class ServersCaller implements RpcCaller {
   async call<M extends RpcMethod>(method: M, args: RequestOf<M>, options?: CallOptions): Promise<ReplyOf<M>> {
     const { clock, pool } = this.#dependencies;
     const block = blockTimeMs(method, args as QueryFields);
-    const { patienceMs, timeoutMs } = options ?? {};
-    const movable = patienceMs !== undefined || method.effect === 'read';
+    const { failoverAfterMs, timeoutMs } = options ?? {};
+    const canFailOver = failoverAfterMs !== undefined || method.effect === 'read';
     const perServer = {
       ...options,
-      movable,
-      ...(patienceMs === undefined ? {} : { timeoutMs: patienceMs }),
+      canFailOver,
+      ...(failoverAfterMs === undefined ? {} : { timeoutMs: failoverAfterMs }),
     };
-    const holdsMs = patienceMs === undefined ? holdMs : (timeoutMs ?? holdMs);
+    const holdsMs = failoverAfterMs === undefined ? holdMs : (timeoutMs ?? holdMs);
     const deadlineMs = clock.monotonicMs() + holdsMs + block;
     let request = args;
     for (let untried = this.servers.addresses.length - 1; ; untried -= 1) {
@@ -113,21 +113,21 @@ export class ServersCaller implements RpcCaller {
         const reply = await pool.call(
           server,
           { method, args: request },
-          { ...perServer, slowness: this.#slowness },
+          { ...perServer, intervalFactor: this.#intervalFactor },
         );
-        this.#patience.answered();
+        this.#timeoutBackoff.answered();
         if (method.reply === NodeUpdateResponse)
           this.#nodes = (reply as NodeUpdateResponse).NumNodes || this.#nodes;
         return reply;
       } catch (error) {
-        const retry = this.#failed({ method, server, movable, patienceMs }, AppError.from(error));
+        const retry = this.#failed({ method, server, canFailOver, failoverAfterMs }, AppError.from(error));
         const leftMs = deadlineMs - clock.monotonicMs();
         if (!retry || options?.signal?.aborted) throw error;
         // A blocking query out of time gets one last try that does not block.
         if (leftMs <= 0 && (block === 0 || isPlain(request))) throw error;
         if (block > 0) request = withBlockTime(request, leftMs - holdMs);
         if (retry === 'pause' || untried <= 0) await this.#pause(options?.signal);
-        if (movable) await this.#connect(options?.signal);
+        if (canFailOver) await this.#connect(options?.signal);
       }
     }
   }
@@ -149,8 +149,8 @@ export class ServersCaller implements RpcCaller {
   }
 
   /**
-    * Moves a connected server to the front. Dials are staggered and overlap, because on a busy machine all servers may be
-    * slow, and dialing them one by one would add up the delays.
+   * Moves a connected server to the front. Dials are staggered and overlap, because on a busy machine all servers may be
+   * slow, and dialing them one by one would add up the delays.
    */
   async #connect(signal: AbortSignal | undefined): Promise<void> {
     const { clock, pool } = this.#dependencies;
@@ -167,7 +167,7 @@ export class ServersCaller implements RpcCaller {
       let found: string | undefined;
       for (const address of this.servers.addresses.slice(0, maxDialled)) {
         dialled.push(pool.open(address).then(() => address));
-        found = await Promise.race([soonest(), later(companyMs)]);
+        found = await Promise.race([soonest(), later(dialStaggerMs)]);
         if (found !== undefined || signals.aborted) break;
       }
       found ??= await Promise.race([soonest(), later(connectMs)]);
@@ -177,9 +177,10 @@ export class ServersCaller implements RpcCaller {
     }
   }
 
-  get #slowness(): number {
+  get #intervalFactor(): number {
     return (
-      this.#patience.factor * probeSlowness({ nodes: this.#nodes, servers: this.servers.addresses.length })
+      this.#timeoutBackoff.factor *
+      probeIntervalFactor({ nodes: this.#nodes, servers: this.servers.addresses.length })
     );
   }
 
@@ -190,18 +191,21 @@ export class ServersCaller implements RpcCaller {
   }
 
   /** Whether to try again: at once on the next server, after a pause, or not. */
-  #failed({ method, server, movable, patienceMs }: Try, error: AppError): 'now' | 'pause' | undefined {
+  #failed(
+    { method, server, canFailOver, failoverAfterMs }: Attempt,
+    error: AppError,
+  ): 'now' | 'pause' | undefined {
     const connection = connectionFailure(error);
     const noLeader = hasReason(error, 'no-leader');
-    const stranded = isStranded(error);
-    const leaves = movable && hasReason(error, 'server-stopping');
-    const isLate = patienceMs !== undefined && error.code === 'timeout';
+    const stranded = isForwardingDialFailure(error);
+    const leaves = canFailOver && hasReason(error, 'server-stopping');
+    const isLate = failoverAfterMs !== undefined && error.code === 'timeout';
     if (!connection && !noLeader && !stranded && !leaves && !isLate) return undefined;
     this.#dependencies.log.debug('rpc to server failed', { server, method: method.name, error });
-    if (isSilence(error)) this.#patience.silent(server, this.servers.addresses);
+    if (isUnresponsiveError(error)) this.#timeoutBackoff.silent(server, this.servers.addresses);
     this.servers.failed(server);
     if (connection === 'dial' || stranded || leaves || isLate) return 'now';
-    return noLeader || movable ? 'pause' : undefined;
+    return noLeader || canFailOver ? 'pause' : undefined;
   }
 
   async #pause(signal: AbortSignal | undefined): Promise<void> {

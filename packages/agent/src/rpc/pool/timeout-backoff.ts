@@ -8,13 +8,13 @@ import { type Backoff, backoffMs } from '#base';
  * Maximum backoff factor for the time that a client waits for a server's response. The factor doubles each time all
  * servers are unresponsive, up to this value.
  */
-export const maxPatienceFactor = 16;
+export const maxTimeoutFactor = 16;
 
 /** The timeout is a multiple of its base value, so the backoff yields a factor rather than milliseconds. */
-const factors: Backoff = { minMs: 1, maxMs: maxPatienceFactor };
+const factors: Backoff = { minMs: 1, maxMs: maxTimeoutFactor };
 
 /** Tracks the factor by which a client extends its timeouts while all servers are unresponsive. */
-export class Patience {
+export class TimeoutBackoff {
   #unresponsiveRounds = 0;
   readonly #silent = new Set<string>();
 

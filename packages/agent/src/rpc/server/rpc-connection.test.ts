@@ -11,7 +11,7 @@ import { defaultMessageLimits } from '../limits.ts';
 import { NodeConnections } from '../node-connections.ts';
 import { Router } from '../router.ts';
 import { RequestHeader, ResponseHeader } from '../wire/envelope.ts';
-import { CallNumbers } from '../wire/mux-connection.ts';
+import { SequenceNumbers } from '../wire/mux-connection.ts';
 import { FrameParser, frameType } from '../yamux/frame.ts';
 import { RpcConnection } from './rpc-connection.ts';
 
@@ -35,7 +35,7 @@ function accept(): Accepted {
       remoteAddress: '192.0.2.1',
       tasks: new TaskSet(nullLogger),
       nodes,
-      numbers: new CallNumbers(),
+      numbers: new SequenceNumbers(),
       claimStreaming: () => false,
       router,
       clock,

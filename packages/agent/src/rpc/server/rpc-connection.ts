@@ -8,7 +8,7 @@ import type { RpcContext } from '../context.ts';
 import { type MessageLimits, selector } from '../limits.ts';
 import type { NodeConnections } from '../node-connections.ts';
 import { ByteBudget } from '../wire/byte-budget.ts';
-import { type CallNumbers, MuxConnection } from '../wire/mux-connection.ts';
+import { type SequenceNumbers, MuxConnection } from '../wire/mux-connection.ts';
 import type { YamuxLimits } from '../yamux/limits.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import type { YamuxStream } from '../yamux/stream.ts';
@@ -44,7 +44,7 @@ export interface RpcConnectionDependencies extends Omit<ServeDependencies, 'runn
   readonly remoteAddress: string;
   readonly tasks: TaskSet;
   readonly nodes: NodeConnections | undefined;
-  readonly numbers: CallNumbers;
+  readonly numbers: SequenceNumbers;
   /** Claims one of the places for raw streaming connections; false when none is left. */
   readonly claimStreaming: () => boolean;
 }
@@ -54,7 +54,7 @@ const tlsRecord = 0x16;
 /** First letters of HTTP's methods. */
 const httpLetters = 'GPHDOCT';
 
-const refusals: Readonly<Record<number, string>> = {
+const rejectionReasons: Readonly<Record<number, string>> = {
   [tlsRecord]: 'the peer started TLS without the RPC protocol byte; HTTPS uses a different port',
   [selector.streaming]: 'too many streaming connections',
   [selector.tls]: 'tls is not enabled on this agent',
@@ -227,5 +227,5 @@ export class RpcConnection {
 function explainByte(byte: number): string | undefined {
   const letter = String.fromCharCode(byte);
   if (httpLetters.includes(letter)) return 'the peer sent HTTP to the RPC port; HTTP uses a different port';
-  return refusals[byte];
+  return rejectionReasons[byte];
 }

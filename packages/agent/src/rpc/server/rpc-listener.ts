@@ -8,10 +8,10 @@ import { channelBinding, type PeerIdentity, type TlsStore } from '#pki';
 import { defaultMessageLimits, type MessageLimits } from '../limits.ts';
 import type { NodeConnections } from '../node-connections.ts';
 import type { Router } from '../router.ts';
-import { CallNumbers } from '../wire/mux-connection.ts';
+import { SequenceNumbers } from '../wire/mux-connection.ts';
 import type { YamuxLimits } from '../yamux/limits.ts';
 import { RpcConnection, type RpcConnectionDependencies } from './rpc-connection.ts';
-import { TlsFront } from './tls-front.ts';
+import { RpcTlsAcceptor } from './tls-acceptor.ts';
 
 /** The address, limits and timeouts of the RPC port. */
 export interface RpcListenerOptions {
@@ -102,10 +102,10 @@ export class RpcListener {
   readonly #dependencies: RpcListenerDependencies;
   readonly #server: Server;
   readonly #tasks: TaskSet;
-  readonly #numbers = new CallNumbers();
+  readonly #numbers = new SequenceNumbers();
   readonly #connections = new Set<RpcConnection>();
   readonly #perClient = new Map<string, ClientCount>();
-  readonly #front: TlsFront | undefined;
+  readonly #front: RpcTlsAcceptor | undefined;
 
   constructor(options: RpcListenerOptions, dependencies: RpcListenerDependencies) {
     this.#options = { ...defaults, ...options };
@@ -113,7 +113,7 @@ export class RpcListener {
     this.#tasks = new TaskSet(dependencies.log);
     const { tls: store, log } = dependencies;
     const { region, handshakeTimeoutMs } = this.#options;
-    this.#front = store && new TlsFront({ region, handshakeTimeoutMs }, { store, log });
+    this.#front = store && new RpcTlsAcceptor({ region, handshakeTimeoutMs }, { store, log });
     this.#server = createServer({ allowHalfOpen: true, noDelay: true, keepAlive: true }, (socket) =>
       this.#accept(socket),
     );

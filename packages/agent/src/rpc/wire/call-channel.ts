@@ -11,7 +11,7 @@ import { ObjectReader, type WireObject } from './object-reader.ts';
 import { send } from './send.ts';
 
 /** Errors after which the peer closes the stream. */
-const fatalAnswer = /^(rpc: |msgpack decode error)/;
+const fatalError = /^(rpc: |msgpack decode error)/;
 
 /** The caller's side of one msgpack-RPC stream, which carries one call at a time. */
 export class CallChannel {
@@ -76,7 +76,7 @@ export class CallChannel {
     }
     const body = await this.#object();
     if (header.Error !== '') {
-      if (fatalAnswer.test(header.Error)) this.#broken = true;
+      if (fatalError.test(header.Error)) this.#broken = true;
       throw fromWireText(header.Error, { hop: this.#hop });
     }
     return decodeMsgpack(method.reply, ...bytesOf(body)) as ReplyOf<M>;

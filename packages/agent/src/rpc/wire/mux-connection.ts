@@ -10,8 +10,8 @@ import { connectionError } from '../wire-error.ts';
 import type { YamuxSession } from '../yamux/session.ts';
 import type { YamuxStream } from '../yamux/stream.ts';
 import { CallChannel } from './call-channel.ts';
+import { LivenessProbe } from './liveness-probe.ts';
 import { openStream } from './open-stream.ts';
-import { SilenceWatch } from './silence-watch.ts';
 
 export interface MuxConnectionOptions {
   /** Idle streams kept for the next call; the most recent is used first. */
@@ -24,13 +24,13 @@ export interface MuxConnectionOptions {
 /** Call options with the failover settings that a connection pool applies. */
 export interface PooledCallOptions extends CallOptions {
   /** Whether the call can fail over. It then ends early if the server can't be reached or is unresponsive. */
-  readonly movable?: boolean;
-  /** see `probeSlowness` */
-  readonly slowness?: number;
+  readonly canFailOver?: boolean;
+  /** see `probeIntervalFactor` */
+  readonly intervalFactor?: number;
 }
 
 /** Issues RPC sequence numbers from one counter across all connections, as Go's client does. */
-export class CallNumbers {
+export class SequenceNumbers {
   #next = 1;
   next(): number {
     return this.#next++;
@@ -42,19 +42,19 @@ export class MuxConnection implements RpcCaller {
   readonly session: YamuxSession;
   readonly #options: MuxConnectionOptions;
   readonly #clock: Clock;
-  readonly #numbers: CallNumbers;
-  readonly #silence: SilenceWatch;
+  readonly #numbers: SequenceNumbers;
+  readonly #silence: LivenessProbe;
   readonly #idle: CallChannel[] = [];
 
   constructor(
     options: MuxConnectionOptions,
-    dependencies: { session: YamuxSession; clock: Clock; numbers: CallNumbers },
+    dependencies: { session: YamuxSession; clock: Clock; numbers: SequenceNumbers },
   ) {
     this.session = dependencies.session;
     this.#options = options;
     this.#clock = dependencies.clock;
     this.#numbers = dependencies.numbers;
-    this.#silence = new SilenceWatch(dependencies);
+    this.#silence = new LivenessProbe(dependencies);
   }
 
   /** Streams in use, in either direction. */
@@ -68,7 +68,7 @@ export class MuxConnection implements RpcCaller {
     options?: PooledCallOptions,
   ): Promise<ReplyOf<M>> {
     const limit = deadline(this.#clock, options, method.name);
-    const endWait = options?.movable ? this.#silence.wait(limit.fail, options.slowness) : undefined;
+    const endWait = options?.canFailOver ? this.#silence.wait(limit.fail, options.intervalFactor) : undefined;
     try {
       limit.signal.throwIfAborted();
       const channel = this.#takeIdle() ?? (await limit.race(this.#openChannel()));

@@ -49,7 +49,7 @@ export class YamuxSession {
   #bodyOf: YamuxStream | undefined;
   #weLeave = false;
   /** The ID of the ping sent after our go-away frame. Its reply confirms that the peer received the frame. */
-  #farewell: number | undefined;
+  #goAwayPingId: number | undefined;
   #peerKnows = false;
   #peerLeaves = false;
   #ended: AppError | undefined;
@@ -136,7 +136,7 @@ export class YamuxSession {
     if (this.#weLeave || this.#ended) return;
     this.#weLeave = true;
     this.#control({ type: frameType.goAway, flags: 0, streamId: 0, length: goAwayCode.normal });
-    this.#farewell = this.#keepAlive.ping();
+    this.#goAwayPingId = this.#keepAlive.ping();
   }
 
   /** Ends everything now. */
@@ -226,7 +226,7 @@ export class YamuxSession {
     if (header.flags & flag.syn) this.#control({ ...header, flags: flag.ack, streamId: 0 });
     else if (header.flags & flag.ack) {
       this.#keepAlive.answered(header.length);
-      this.#peerKnows ||= header.length === this.#farewell;
+      this.#peerKnows ||= header.length === this.#goAwayPingId;
     }
   }
 

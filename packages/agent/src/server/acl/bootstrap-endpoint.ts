@@ -8,7 +8,7 @@ import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
-import { hashOf, sealedSecret, shownToken } from './token.ts';
+import { hashOf, sealedSecret, catalogTokenResponse } from './token.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
@@ -45,7 +45,7 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
     const resetIndex = await readResetIndex(context);
     const { index, result } = await writes.write('bootstrap ACLs', (tx) => bootstrapAcl(tx, row, resetIndex));
     log.info('acl bootstrapped', { accessor_id: row.AccessorID, reset: resetIndex > 0 });
-    return { Tokens: result ? [shownToken(result, secret)] : [], Index: index };
+    return { Tokens: result ? [catalogTokenResponse(result, secret)] : [], Index: index };
   });
 }
 

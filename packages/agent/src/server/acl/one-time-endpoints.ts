@@ -8,7 +8,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
-import { currentRoles, shownToken } from './token.ts';
+import { currentRoles, catalogTokenResponse } from './token.ts';
 
 /** Lifetime of a one-time token, in milliseconds. */
 export const oneTimeTokenTtlMs = 600_000;
@@ -41,7 +41,7 @@ export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[]
       const { token, oneTime } = result;
       const secret = openWithSecret(oneTime.SealedSecret, OneTimeSecretID);
       const Roles = currentRoles(store.snapshot(), token);
-      return { Token: shownToken({ ...token, Roles }, secret), Index: index };
+      return { Token: catalogTokenResponse({ ...token, Roles }, secret), Index: index };
     }),
   ];
 }

@@ -28,7 +28,7 @@ import { aclEndpoint, someOf } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
 import { holderOf } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
-import { admitToken, currentRoles, readableSecret, shownToken } from './token.ts';
+import { admitToken, currentRoles, readableSecret, catalogTokenResponse } from './token.ts';
 
 /** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
@@ -46,7 +46,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
         ),
       );
       // The only time that the secret of a new token is told.
-      const Tokens = result.map((row, i) => shownToken(row, admitted[i]?.secret));
+      const Tokens = result.map((row, i) => catalogTokenResponse(row, admitted[i]?.secret));
       const Warnings = result.flatMap(({ AccessorID }) =>
         rawExecWarnings(
           context.store.snapshot(),
@@ -106,7 +106,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         if (!own) rpc.guard.demand({ on: 'management' });
         const row = aclToken(snapshot, args.AccessorID);
         const secret = own ? shownSecret(args.AuthToken) : row && readableSecret(row, context);
-        const Token = row ? shownToken({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
+        const Token = row ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
         return { index: row?.ModifyIndex ?? snapshot.tableIndex('aclTokens'), value: { Token } };
       }),
     ),
@@ -116,7 +116,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         const found = tokenOf(snapshot, args.SecretID);
         const row = found && !isTokenExpired(found, context.clock.nowMs()) ? found : undefined;
         const Token = row
-          ? shownToken({ ...row, Roles: currentRoles(snapshot, row) }, shownSecret(args.SecretID))
+          ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, shownSecret(args.SecretID))
           : null;
         return { index: snapshot.tableIndex('aclTokens', 'aclRoles'), value: { Token } };
       }),

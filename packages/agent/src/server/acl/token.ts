@@ -129,7 +129,7 @@ function wrongExpiry(
 }
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
-export function shownToken(
+export function catalogTokenResponse(
   { SecretHash: _, SealedSecret: _sealed, ...row }: AclTokenRow,
   secret = '',
 ): ACLToken {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Authorizes requests that an agent serves itself, without a server RPC method.
 
-import { type Access, type AgentRight, agentRights, reads } from '@serai/api';
+import { type Access, type AgentRight, agentPermissions, reads } from '@serai/api';
 import type { Caller } from './caller.ts';
 import { Guard, type GuardDependencies } from './guard.ts';
 
@@ -26,7 +26,7 @@ export function authorize(context: GuardDependencies, request: AgentRequest): Ca
   }
   const rpc = { remoteAddress, origin: 'local' } as const;
   const access: Access = {
-    ...reads(right === '' ? 'none' : agentRights[right]),
+    ...reads(right === '' ? 'none' : agentPermissions[right]),
     callers: ['user'],
     wildcard: true,
     audit: 'none',

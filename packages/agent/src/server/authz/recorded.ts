@@ -18,7 +18,7 @@ import type { IncomingCall } from './incoming-call.ts';
 /** Lookups that add job and catalog token details to an audit record. */
 export interface RecordSources {
   readonly store: Pick<StateStore, 'snapshot'>;
-  readonly catalogAuthority: {
+  readonly catalogTokenResolver: {
     resolve(token: string): { readonly accessorId: string; readonly management: boolean };
   };
 }
@@ -103,7 +103,7 @@ type Identity = Pick<AuditedCaller, 'accessorId' | 'name' | 'management'>;
 function catalogIdentityOf(token: string, sources: RecordSources | undefined): Identity {
   if (token === '' || !sources) return { accessorId: '' };
   try {
-    const { accessorId, management } = sources.catalogAuthority.resolve(token);
+    const { accessorId, management } = sources.catalogTokenResolver.resolve(token);
     return { accessorId, management };
   } catch {
     return { accessorId: '' };

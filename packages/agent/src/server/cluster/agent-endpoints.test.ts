@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Agent_Host, Agent_Monitor, Agent_Profile, HostData, make } from '@serai/api';
-import { type AgentInsight, payloads } from '#rpc';
+import { type AgentDiagnostics, payloads } from '#rpc';
 import { FakeRpc, mockNode, TestCluster } from '#testing';
 
-const insight: AgentInsight = {
+const diagnostics: AgentDiagnostics = {
   debug: true,
   monitor: async function* ({ level, json }) {
     yield `a line at ${level}, json ${json}\n`;
@@ -15,8 +15,8 @@ const insight: AgentInsight = {
   host: async () => make(HostData, { OS: 'here' }),
 };
 
-async function setUp(t: TestContext, shown = insight) {
-  const { server } = await TestCluster.start(t, { dependencies: { insight: shown } });
+async function setUp(t: TestContext, shown = diagnostics) {
+  const { server } = await TestCluster.start(t, { dependencies: { diagnostics: shown } });
   const rpc = server.localCaller();
   t.after(() => rpc.stop());
   return { server, rpc };
@@ -58,7 +58,7 @@ test('who is not there is named', async (t) => {
 });
 
 test('without enable_debug neither profiles nor the machine are shown, the log is', async (t) => {
-  const { server, rpc } = await setUp(t, { ...insight, debug: false });
+  const { server, rpc } = await setUp(t, { ...diagnostics, debug: false });
   const Region = server.context.options.region;
   const denied = { message: 'Permission denied', status: 403 };
   await assert.rejects(rpc.call(Agent_Host, make(Agent_Host.request, { Region })), denied);

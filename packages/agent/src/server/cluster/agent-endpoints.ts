@@ -10,7 +10,7 @@ import {
   type RpcMethod,
 } from '@serai/api';
 import { AppError } from '#base';
-import { noInsight, type RpcContext, type RpcStream, serveHost, serveMonitor, serveProfile } from '#rpc';
+import { noDiagnostics, type RpcContext, type RpcStream, serveHost, serveMonitor, serveProfile } from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import {
   type Endpoint,
@@ -28,17 +28,17 @@ type RoutingContext = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
 
 /** Returns the RPC endpoints for an agent's profiles, host details and TLS status. */
 export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
-  const insight = context.insight ?? noInsight;
+  const diagnostics = context.diagnostics ?? noDiagnostics;
   return [
     endpoint(Agent_Profile, async (args, rpc) => {
       const elsewhere = await callTarget(context, { method: Agent_Profile, args, rpc });
       if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Profile>;
-      return serveProfile(args, { insight, agentId: context.options.serverId, signal: rpc.signal });
+      return serveProfile(args, { diagnostics, agentId: context.options.serverId, signal: rpc.signal });
     }),
     endpoint(Agent_Host, async (args, rpc) => {
       const elsewhere = await callTarget(context, { method: Agent_Host, args, rpc });
       if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Host>;
-      return serveHost(insight, context.options.serverId);
+      return serveHost(diagnostics, context.options.serverId);
     }),
     endpoint(AgentTls_Status, async (args, rpc) => {
       const elsewhere = await callTarget(context, { method: AgentTls_Status, args, rpc });
@@ -50,13 +50,13 @@ export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
 
 /** Returns the streaming endpoint for an agent's log (Agent.Monitor). */
 export function agentStreams(context: ClusterContext): readonly StreamEndpoint[] {
-  const insight = context.insight ?? noInsight;
+  const diagnostics = context.diagnostics ?? noDiagnostics;
   return [
     streamEndpoint(Agent_Monitor, async (args, stream, rpc) => {
       const remote = await openTarget(context, args, rpc);
       if (remote) return await copyFrames(remote, stream, rpc);
       const signal = AbortSignal.any([rpc.signal, context.stopping]);
-      return await serveMonitor(args, stream, { insight, clock: context.clock, signal });
+      return await serveMonitor(args, stream, { diagnostics, clock: context.clock, signal });
     }),
   ];
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { AgentTlsStatus } from '@serai/api';
-import type { AgentInsight } from '#rpc';
+import type { AgentDiagnostics } from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import type { ServerGossip } from './gossip-view.ts';
 import type { Fitness } from './leadership/fitness.ts';
@@ -19,7 +19,7 @@ export interface ClusterContext extends CoreContext {
   /** Undefined when this server does not gossip. */
   readonly gossip: ServerGossip | undefined;
   /** The agent's logs and profiles; undefined when it offers none. */
-  readonly insight: AgentInsight | undefined;
+  readonly diagnostics: AgentDiagnostics | undefined;
   /** Reports the agent's certificates. */
   readonly tlsStatus: ((signal: AbortSignal) => Promise<AgentTlsStatus>) | undefined;
 }

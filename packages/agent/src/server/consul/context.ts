@@ -4,12 +4,12 @@ import type { RegionServers } from '../cluster/region-servers.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
-import type { CatalogAuthority } from './acl/token-resolver.ts';
+import type { CatalogTokenResolver } from './acl/token-resolver.ts';
 import type { SessionTimers } from './session-timers.ts';
 
 /** Dependencies of the catalog's endpoints and leader duties. */
 export interface CatalogContext extends CoreContext {
-  readonly catalogAuthority: CatalogAuthority;
+  readonly catalogTokenResolver: CatalogTokenResolver;
   readonly sessions: SessionTimers;
   readonly servers: RegionServers;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */

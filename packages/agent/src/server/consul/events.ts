@@ -8,7 +8,7 @@ import { addUserEvent, catalogNodeKey, putCoordinate } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
-import { rightsOf } from './permissions.ts';
+import { authorizerOf } from './permissions.ts';
 
 /** Maximum length in base64 characters of a Consul user event's payload (9 KiB). Larger ones get a 413. */
 const maxPayloadLength = 12 * 1024;
@@ -20,7 +20,7 @@ export function userEventEndpoints(context: CatalogContext): readonly Endpoint[]
   return [
     endpoint(UserEvent_Fire, async (args) => {
       const { Event: event } = args;
-      requirePermission(rightsOf(context, args), 'event:write', event.Name);
+      requirePermission(authorizerOf(context, args), 'event:write', event.Name);
       if ((event.Payload ?? '').length > maxPayloadLength)
         throw new AppError('limit', 'the payload of an event may be at most 9 KiB', { status: 413 });
       const ID = context.random.uuid();
@@ -28,12 +28,12 @@ export function userEventEndpoints(context: CatalogContext): readonly Endpoint[]
       return { ID, Index: index };
     }),
     endpoint(UserEvent_List, (args, rpc) => {
-      const rights = rightsOf(context, args);
+      const authorizer = authorizerOf(context, args);
       return query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('userEvents');
         const rows = [...snapshot.list('userEvents')].filter(
           ({ Event }) =>
-            (args.Name === '' || Event.Name === args.Name) && allows(rights.event(Event.Name), 'read'),
+            (args.Name === '' || Event.Name === args.Name) && allows(authorizer.event(Event.Name), 'read'),
         );
         return { index: rows.at(-1)?.CreateIndex ?? 1, value: { Events: rows.map(({ Event }) => Event) } };
       });
@@ -46,7 +46,7 @@ export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[
   return [
     endpoint(Coordinate_Update, async (args) => {
       const { Coordinate: row } = args;
-      requirePermission(rightsOf(context, args), 'node:write', row.Node);
+      requirePermission(authorizerOf(context, args), 'node:write', row.Node);
       const { Vec, Error: error, Adjustment, Height } = row.Coord;
       if (Vec?.length !== dimensions || ![...Vec, error, Adjustment, Height].every(Number.isFinite))
         throw new AppError('invalid', 'incompatible coordinate', { status: 500 });
@@ -54,7 +54,7 @@ export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[
       return { Index: index };
     }),
     endpoint(Coordinate_List, (args, rpc) => {
-      const rights = rightsOf(context, args);
+      const authorizer = authorizerOf(context, args);
       return query(context, { args, rpc }, (snapshot, watch) => {
         const node = catalogNodeKey(args.Node);
         if (args.Node === '') watch.table('nodeCoordinates');
@@ -63,7 +63,7 @@ export function coordinateEndpoints(context: CatalogContext): readonly Endpoint[
           args.Node === ''
             ? [...snapshot.list('nodeCoordinates')]
             : snapshot.byIndex('nodeCoordinates', 'node', node);
-        const Coordinates = rows.filter(({ Node }) => allows(rights.node(Node), 'read'));
+        const Coordinates = rows.filter(({ Node }) => allows(authorizer.node(Node), 'read'));
         return { index: snapshot.tableIndex('nodeCoordinates'), value: { Coordinates } };
       });
     }),

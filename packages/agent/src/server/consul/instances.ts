@@ -8,25 +8,25 @@ import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 /** Maximum number of filtered instance lists (by tag or health) cached per service. Further ones are rebuilt. */
 const maxSelections = 32;
 
-interface Kept {
+interface CachedInstances {
   readonly all: readonly CatalogInstance[];
   readonly selections: Map<string, readonly CatalogInstance[]>;
 }
 
 /** Filters a service's instances by tags and health. */
-export interface Selection {
+export interface InstanceFilter {
   readonly tags: readonly string[];
   readonly passing: boolean;
 }
 
 /** Keyed by the service's index row, which each change replaces. */
-const kept = new WeakMap<object, Kept>();
+const kept = new WeakMap<object, CachedInstances>();
 
 /** Returns a catalog service's instances with their nodes and checks. The result is cached until the service changes. */
 export function instancesOf(
   state: StateReader,
   name: string,
-  selection: Selection,
+  selection: InstanceFilter,
 ): readonly CatalogInstance[] {
   const index = state.get('serviceIndexes', name.toLowerCase());
   if (!index) return nothing;
@@ -50,7 +50,7 @@ const nothing: readonly CatalogInstance[] = Object.freeze([]);
 export function instancesInMesh(
   state: StateReader,
   name: string,
-  selection: Selection,
+  selection: InstanceFilter,
 ): readonly CatalogInstance[] {
   return select(instancesIn(state, 'mesh', name), selection);
 }
@@ -66,7 +66,7 @@ function instancesIn(state: StateReader, index: 'name' | 'mesh', name: string): 
 }
 
 /** Tags are compared without regard to case. */
-function select(all: readonly CatalogInstance[], { tags, passing }: Selection): readonly CatalogInstance[] {
+function select(all: readonly CatalogInstance[], { tags, passing }: InstanceFilter): readonly CatalogInstance[] {
   const wanted = tags.map((tag) => tag.toLowerCase());
   return all.filter(({ Service, Checks }) => {
     const own = wanted.length > 0 ? (Service.Tags ?? []).map((tag) => tag.toLowerCase()) : [];

@@ -20,7 +20,7 @@ import {
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
-import { rightsOf, visible } from './permissions.ts';
+import { authorizerOf, visible } from './permissions.ts';
 
 /** Returns the endpoints of the Consul-compatible KV store. */
 export function kvEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -30,8 +30,8 @@ export function kvEndpoints(context: CatalogContext): readonly Endpoint[] {
 function writes(context: CatalogContext): Endpoint {
   return endpoint(KVS_Apply, async (args) => {
     const { Key: key } = args.Pair;
-    const rights = rightsOf(context, args);
-    requirePermission(rights, args.Op === 'delete-tree' ? 'keyPrefix:write' : 'key:write', key);
+    const authorizer = authorizerOf(context, args);
+    requirePermission(authorizer, args.Op === 'delete-tree' ? 'keyPrefix:write' : 'key:write', key);
     if (key === '' && args.Op !== 'delete-tree')
       throw new AppError('invalid', 'Must provide key', { status: 500 });
     const nowMs = context.clock.nowMs();
@@ -86,8 +86,8 @@ function checkTreeSize(prefix: string, pairs: readonly KvPair[]): void {
 function reads(context: CatalogContext): Endpoint {
   return endpoint(KVS_Read, (args, rpc) => {
     const { Key: key } = args;
-    const rights = rightsOf(context, args);
-    if (!args.Recurse) requirePermission(rights, 'key:read', key);
+    const authorizer = authorizerOf(context, args);
+    if (!args.Recurse) requirePermission(authorizer, 'key:read', key);
     return query(context, { args, rpc }, (snapshot, watch) => {
       if (!args.Recurse) {
         watch.row('kvPairs', key);
@@ -97,7 +97,7 @@ function reads(context: CatalogContext): Endpoint {
       }
       watch.prefix('kvPairs', key);
       const all = [...snapshot.list('kvPairs', { prefix: key })];
-      const Pairs = visible(all, ({ Key }) => allows(rights.key(Key), 'read'));
+      const Pairs = visible(all, ({ Key }) => allows(authorizer.key(Key), 'read'));
       checkTreeSize(key, Pairs);
       return { index: treeIndex(snapshot, key, all), value: { Pairs } };
     });
@@ -107,14 +107,14 @@ function reads(context: CatalogContext): Endpoint {
 function lists(context: CatalogContext): Endpoint {
   return endpoint(KVS_ListKeys, (args, rpc) => {
     const { Prefix: prefix, Separator: separator } = args;
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.prefix('kvPairs', prefix);
       const all = [...snapshot.list('kvPairs', { prefix })];
       return {
         index: treeIndex(snapshot, prefix, all),
         get value() {
-          const seen = all.filter(({ Key }) => allows(rights.key(Key), 'list')).map(({ Key }) => Key);
+          const seen = all.filter(({ Key }) => allows(authorizer.key(Key), 'list')).map(({ Key }) => Key);
           return { Keys: separator === '' ? seen : foldersOf(seen, prefix, separator) };
         },
       };

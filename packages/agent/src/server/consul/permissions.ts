@@ -6,11 +6,11 @@ import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
 
 /** Resolves a catalog RPC's token to its authorizer. @throws AppError `denied` for an unknown token */
-export function rightsOf(
-  { catalogAuthority }: Pick<CatalogContext, 'catalogAuthority'>,
+export function authorizerOf(
+  { catalogTokenResolver }: Pick<CatalogContext, 'catalogTokenResolver'>,
   args: { readonly AuthToken: string },
 ): Authorizer {
-  return catalogAuthority.rights(args.AuthToken);
+  return catalogTokenResolver.authorizer(args.AuthToken);
 }
 
 /**
@@ -18,15 +18,15 @@ export function rightsOf(
  * result is discarded and read again; a deleted or expired token is denied.
  */
 export function reauthorized(
-  context: Pick<CatalogContext, 'catalogAuthority'>,
+  context: Pick<CatalogContext, 'catalogTokenResolver'>,
   { method, handler }: Endpoint,
 ): Endpoint {
   return endpoint(method, async (args, rpc) => {
     const query = args as { readonly AuthToken: string; readonly MinQueryIndex?: number };
     if (!query.MinQueryIndex) return (await handler(args, rpc)) as never;
-    const before = rightsOf(context, query);
+    const before = authorizerOf(context, query);
     const reply = await handler(args, rpc);
-    if (rightsOf(context, query) === before) return reply as never;
+    if (authorizerOf(context, query) === before) return reply as never;
     return (await handler({ ...query, MinQueryIndex: 0 } as never, rpc)) as never;
   });
 }
@@ -40,15 +40,15 @@ export function visible<T>(items: readonly T[], maySee: (item: T) => boolean): r
 const seen = new WeakMap<Authorizer, WeakMap<object, readonly unknown[]>>();
 
 /** Filters a shared list like `visible`, but caches the result per authorizer, so that its encoding can be cached too. */
-export function visibleAgain<T>(
-  rights: Authorizer,
+export function visibleCached<T>(
+  authorizer: Authorizer,
   items: readonly T[],
   maySee: (item: T) => boolean,
 ): readonly T[] {
-  let lists = seen.get(rights);
+  let lists = seen.get(authorizer);
   if (!lists) {
     lists = new WeakMap();
-    seen.set(rights, lists);
+    seen.set(authorizer, lists);
   }
   let found = lists.get(items) as readonly T[] | undefined;
   if (!found) {

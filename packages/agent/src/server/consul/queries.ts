@@ -18,9 +18,9 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { metaAt, query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
-import { rightsOf, visible } from './permissions.ts';
+import { authorizerOf, visible } from './permissions.ts';
 
-const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Returns the endpoints that manage and execute prepared queries. */
 export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -30,14 +30,14 @@ export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoi
 function applies(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_Apply, async (args) => {
     const { Op: op, Query: given } = args;
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     const known = context.store.snapshot().get('preparedQueries', given.ID);
     if (op === 'create' && given.ID !== '')
-      throw refuse('ID must be empty when creating a new prepared query');
-    if (op !== 'create' && !known) throw refuse(`Cannot modify non-existent prepared query: '${given.ID}'`);
+      throw invalidRequest('ID must be empty when creating a new prepared query');
+    if (op !== 'create' && !known) throw invalidRequest(`Cannot modify non-existent prepared query: '${given.ID}'`);
     // An unnamed query needs no permission: its ID is the secret.
     for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
-      if (name !== '') requirePermission(rights, 'query:write', name);
+      if (name !== '') requirePermission(authorizer, 'query:write', name);
     if (op === 'delete') {
       const { index } = await context.writes.write('prepared query', (tx) => deleteQuery(tx, given.ID));
       return { ID: given.ID, Index: index };
@@ -50,7 +50,7 @@ function applies(context: CatalogContext): Endpoint {
 }
 
 function checkQuery(given: PreparedQuery): void {
-  const bad = (text: string): AppError => refuse(`Invalid prepared query: ${text}`);
+  const bad = (text: string): AppError => invalidRequest(`Invalid prepared query: ${text}`);
   if (given.Service.Service === '') throw bad('Must provide a Service name to query');
   if (given.Service.Failover.NearestN < 0)
     throw bad(`Bad NearestN '${given.Service.Failover.NearestN}', must be >= 0`);
@@ -62,14 +62,14 @@ function checkQuery(given: PreparedQuery): void {
 
 function lists(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_List, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('preparedQueries');
       const one = args.QueryID === '' ? undefined : snapshot.get('preparedQueries', args.QueryID);
       const found = args.QueryID === '' ? [...snapshot.list('preparedQueries')] : one ? [one] : [];
-      const isManager = allows(rights.acl(), 'write');
+      const isManager = allows(authorizer.acl(), 'write');
       const seen = visible(found, ({ Name }) =>
-        Name === '' ? isManager || args.QueryID !== '' : allows(rights.query(Name), 'read'),
+        Name === '' ? isManager || args.QueryID !== '' : allows(authorizer.query(Name), 'read'),
       );
       const Queries = isManager ? seen : seen.map(withoutToken);
       return { index: snapshot.tableIndex('preparedQueries'), value: { Queries } };
@@ -88,10 +88,10 @@ function executes(context: CatalogContext): Endpoint {
     if (!stored) throw new AppError('not-found', 'Query not found');
     const rendered = renderQuery(stored, args.QueryIDOrName);
     if (args.Explain) {
-      const rights = rightsOf(context, args);
-      if (stored.Name !== '') requirePermission(rights, 'query:read', stored.Name);
+      const authorizer = authorizerOf(context, args);
+      if (stored.Name !== '') requirePermission(authorizer, 'query:read', stored.Name);
       return {
-        Query: allows(rights.acl(), 'write') ? rendered : withoutToken(rendered),
+        Query: allows(authorizer.acl(), 'write') ? rendered : withoutToken(rendered),
         Result: null,
         ...meta,
       };
@@ -101,7 +101,7 @@ function executes(context: CatalogContext): Endpoint {
     const Result = execute(context, { snapshot, query: rendered, args: own });
     const found = Result.Nodes?.length
       ? Result
-      : await elsewhere(context, { query: rendered, args, empty: Result }, rpc.signal);
+      : await failOver(context, { query: rendered, args, empty: Result }, rpc.signal);
     return { Query: null, Result: found, ...meta };
   });
 }
@@ -114,15 +114,15 @@ interface Execution {
 
 function execute(context: CatalogContext, { snapshot, query: of, args }: Execution): PreparedQueryResult {
   const { Service: service, Near: near, Connect: connect } = of.Service;
-  const rights = rightsOf(context, args);
+  const authorizer = authorizerOf(context, args);
   const all = { tags: [], passing: false };
   const found =
     connect || args.Connect ? instancesInMesh(snapshot, service, all) : instancesOf(snapshot, service, all);
   const fitting = found.filter(
     (each) =>
       fits(each, of) &&
-      allows(rights.node(each.Node.Node), 'read') &&
-      allows(rights.service(each.Service.Service), 'read'),
+      allows(authorizer.node(each.Node.Node), 'read') &&
+      allows(authorizer.service(each.Service.Service), 'read'),
   );
   const shuffled = shuffle(context, fitting);
   const from = fromWhere(snapshot, args.Near === '' ? near : args.Near, args);
@@ -176,7 +176,7 @@ function fromWhere(snapshot: StateSnapshot, near: string, args: Execution['args'
 }
 
 /** Fails over to other datacenters in order until one has an instance. */
-async function elsewhere(
+async function failOver(
   context: CatalogContext,
   of: {
     readonly query: PreparedQuery;

@@ -16,7 +16,7 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
-import { rightsOf, visible, visibleAgain } from './permissions.ts';
+import { authorizerOf, visible, visibleCached } from './permissions.ts';
 
 /** Returns the endpoints that list the catalog's nodes, services, instances and checks. */
 export function catalogReadEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -28,7 +28,7 @@ const nodeLists = new WeakMap<object, readonly CatalogNode[]>();
 
 function nodes(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListNodes, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('catalogNodes');
       const { rows } = snapshot.tables.catalogNodes;
@@ -37,7 +37,7 @@ function nodes(context: CatalogContext): Endpoint {
         all = [...rows.values()].map(({ Node }) => Node);
         nodeLists.set(rows, all);
       }
-      const Nodes = visibleAgain(rights, all, ({ Node }) => allows(rights.node(Node), 'read'));
+      const Nodes = visibleCached(authorizer, all, ({ Node }) => allows(authorizer.node(Node), 'read'));
       return { index: snapshot.tableIndex('catalogNodes'), value: { Nodes } };
     });
   });
@@ -45,18 +45,18 @@ function nodes(context: CatalogContext): Endpoint {
 
 function nodeServices(context: CatalogContext): Endpoint {
   return endpoint(Catalog_NodeServices, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       const byId = snapshot.byIndex('catalogNodes', 'id', args.Node.toLowerCase())[0];
       const row = snapshot.get('catalogNodes', catalogNodeKey(args.Node)) ?? byId;
       const key = catalogNodeKey(row?.Node.Node ?? args.Node);
       watch.row('catalogNodes', key).index('catalogServices', 'node', key);
-      const isSeen = row !== undefined && allows(rights.node(row.Node.Node), 'read');
+      const isSeen = row !== undefined && allows(authorizer.node(row.Node.Node), 'read');
       const Services = isSeen
         ? snapshot
             .byIndex('catalogServices', 'node', key)
             .map(({ Service }) => Service)
-            .filter(({ Service }) => allows(rights.service(Service), 'read'))
+            .filter(({ Service }) => allows(authorizer.service(Service), 'read'))
         : null;
       const index = row ? snapshot.tableIndex('catalogNodes', 'catalogServices') : 1;
       return { index, value: { Node: isSeen ? row.Node : null, Services } };
@@ -66,7 +66,7 @@ function nodeServices(context: CatalogContext): Endpoint {
 
 function services(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListServices, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('catalogServices');
       const wanted = Object.entries(args.NodeMeta ?? {});
@@ -74,7 +74,7 @@ function services(context: CatalogContext): Endpoint {
       return {
         index: snapshot.tableIndex('catalogServices'),
         get value() {
-          return { Services: serviceTags(snapshot, { wanted, rights }) };
+          return { Services: serviceTags(snapshot, { wanted, authorizer }) };
         },
       };
     });
@@ -83,7 +83,7 @@ function services(context: CatalogContext): Endpoint {
 
 function serviceTags(
   state: StateReader,
-  { wanted, rights }: { readonly wanted: readonly [string, string][]; readonly rights: Authorizer },
+  { wanted, authorizer }: { readonly wanted: readonly [string, string][]; readonly authorizer: Authorizer },
 ): Readonly<Record<string, readonly string[]>> {
   const tags = new Map<string, Set<string>>();
   const isOn = (node: string): boolean => {
@@ -93,7 +93,7 @@ function serviceTags(
   for (const { Node, Service } of state.tables.catalogServices.rows.values()) {
     if (wanted.length > 0 && !isOn(Node)) continue;
     const known = tags.get(Service.Service);
-    if (!known && !allows(rights.service(Service.Service), 'read')) continue;
+    if (!known && !allows(authorizer.service(Service.Service), 'read')) continue;
     const all = known ?? new Set<string>();
     if (!known) tags.set(Service.Service, all);
     for (const tag of Service.Tags ?? []) all.add(tag);
@@ -105,7 +105,7 @@ function serviceTags(
 
 function instances(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ServiceInstances, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     const selection = { tags: args.Tags ?? [], passing: args.Passing };
     const name = args.ServiceName;
     return query(context, { args, rpc }, (snapshot, watch) => {
@@ -117,11 +117,11 @@ function instances(context: CatalogContext): Endpoint {
       const all = args.Connect
         ? instancesInMesh(snapshot, name, selection)
         : instancesOf(snapshot, name, selection);
-      const Instances = visibleAgain(
-        rights,
+      const Instances = visibleCached(
+        authorizer,
         all,
         ({ Node, Service }) =>
-          allows(rights.node(Node.Node), 'read') && allows(rights.service(Service.Service), 'read'),
+          allows(authorizer.node(Node.Node), 'read') && allows(authorizer.service(Service.Service), 'read'),
       );
       return { index, value: { Instances } };
     });
@@ -130,10 +130,10 @@ function instances(context: CatalogContext): Endpoint {
 
 function checks(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListChecks, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     const maySee = ({ Node, ServiceName }: CatalogCheck): boolean =>
-      allows(rights.node(Node), 'read') &&
-      (ServiceName === '' || allows(rights.service(ServiceName), 'read'));
+      allows(authorizer.node(Node), 'read') &&
+      (ServiceName === '' || allows(authorizer.service(ServiceName), 'read'));
     return query(context, { args, rpc }, (snapshot, watch) => {
       const found = checksOf(snapshot, watch, args);
       return { index: snapshot.tableIndex('catalogChecks'), value: { Checks: visible(found, maySee) } };

@@ -9,25 +9,25 @@ import { catalogKey, catalogNodeKey, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
 
 /** Requires the node and service permissions that a catalog registration needs. @throws AppError `denied` */
-export function demandRegistration(
+export function authorizeRegistration(
   state: StateReader,
   args: Args<typeof Catalog_Register>,
-  rights: Authorizer,
+  authorizer: Authorizer,
 ): void {
   const { Node: node, Service: service, SkipNodeUpdate: skip } = args;
   const known = state.get('catalogNodes', catalogNodeKey(node.Node))?.Node;
   const isSame = known !== undefined && (skip || sameNode(known, node));
-  if (!isSame) requirePermission(rights, 'node:write', node.Node);
+  if (!isSame) requirePermission(authorizer, 'node:write', node.Node);
   const nameOf = (id: string): string | undefined =>
     state.get('catalogServices', catalogKey(node.Node, id))?.Service.Service;
   const names = service ? [service.Service, nameOf(service.ID || service.Service)] : [];
   for (const { ServiceID: id } of args.Checks ?? []) {
     if (id !== '' && id === service?.ID) continue;
     const name = id === '' ? undefined : nameOf(id);
-    if (name === undefined) requirePermission(rights, 'node:write', node.Node);
+    if (name === undefined) requirePermission(authorizer, 'node:write', node.Node);
     else names.push(name);
   }
-  for (const name of names) if (name !== undefined) requirePermission(rights, 'service:write', name);
+  for (const name of names) if (name !== undefined) requirePermission(authorizer, 'service:write', name);
 }
 
 function sameNode(known: CatalogNode, { ID, Address, TaggedAddresses, Meta }: CatalogNode): boolean {

@@ -8,7 +8,7 @@ import { catalogNodeKey, createSession, endSession } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
-import { rightsOf, visible } from './permissions.ts';
+import { authorizerOf, visible } from './permissions.ts';
 
 /** Minimum TTL in milliseconds of a Consul session. Shorter ones are rejected. */
 export const minSessionTtlMs = 10_000;
@@ -17,26 +17,26 @@ export const maxSessionTtlMs = 24 * 3_600_000;
 /** Maximum lock delay in milliseconds, during which a lost lock can't be acquired. Longer ones are rejected. */
 export const maxLockDelayMs = 60_000;
 
-const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Returns the endpoints that create, renew, destroy and list Consul sessions. */
 export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Session_Apply, async (args) => {
       const { Op: op, Session: session } = args;
-      const rights = rightsOf(context, args);
+      const authorizer = authorizerOf(context, args);
       const nowMs = context.clock.nowMs();
       if (op === 'destroy') {
-        if (session.ID === '') throw refuse('Must provide ID');
+        if (session.ID === '') throw invalidRequest('Must provide ID');
         const known = context.store.snapshot().get('catalogSessions', session.ID);
-        if (known) requirePermission(rights, 'session:write', known.Node);
+        if (known) requirePermission(authorizer, 'session:write', known.Node);
         const { index } = await context.writes.write('end session', (tx) =>
           endSession(tx, session.ID, nowMs),
         );
         return { ID: session.ID, Index: index };
       }
       checkSession(session);
-      requirePermission(rights, 'session:write', session.Node);
+      requirePermission(authorizer, 'session:write', session.Node);
       const ID = context.random.uuid();
       const { index } = await context.writes.write('session', (tx) => createSession(tx, { ...session, ID }));
       return { ID, Index: index };
@@ -45,7 +45,7 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
       const state = context.store.snapshot();
       const session = state.get('catalogSessions', args.SessionID);
       if (!session) return { Session: null, Index: state.index };
-      requirePermission(rightsOf(context, args), 'session:write', session.Node);
+      requirePermission(authorizerOf(context, args), 'session:write', session.Node);
       context.sessions.renew(session);
       return { Session: session, Index: session.ModifyIndex };
     }),
@@ -54,20 +54,20 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
 }
 
 function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }: CatalogSession): void {
-  if (node === '') throw refuse('Must provide Node');
-  if (behavior !== 'release' && behavior !== 'delete') throw refuse(`Invalid Behavior setting '${behavior}'`);
+  if (node === '') throw invalidRequest('Must provide Node');
+  if (behavior !== 'release' && behavior !== 'delete') throw invalidRequest(`Invalid Behavior setting '${behavior}'`);
   if (delay < 0 || delay / 1e6 > maxLockDelayMs)
-    throw refuse(`Invalid LockDelay: it must be between 0s and ${maxLockDelayMs / 1000}s`);
+    throw invalidRequest(`Invalid LockDelay: it must be between 0s and ${maxLockDelayMs / 1000}s`);
   if (TTL === '') return;
   const ttl = parseDuration(TTL);
-  if (ttl === undefined) throw refuse(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);
+  if (ttl === undefined) throw invalidRequest(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);
   if (ttl !== 0 && (ttl / 1e6 < minSessionTtlMs || ttl / 1e6 > maxSessionTtlMs))
-    throw refuse(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
+    throw invalidRequest(`Invalid Session TTL '${ttl}', must be between [10s=24h0m0s]`);
 }
 
 function reads(context: CatalogContext): Endpoint {
   return endpoint(Session_List, (args, rpc) => {
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     return query(context, { args, rpc }, (snapshot, watch) => {
       const node = catalogNodeKey(args.Node);
       if (args.SessionID !== '') watch.row('catalogSessions', args.SessionID);
@@ -82,7 +82,7 @@ function reads(context: CatalogContext): Endpoint {
           : args.Node !== ''
             ? snapshot.byIndex('catalogSessions', 'node', node)
             : [...snapshot.list('catalogSessions')];
-      const Sessions = visible(found, ({ Node }) => allows(rights.session(Node), 'read'));
+      const Sessions = visible(found, ({ Node }) => allows(authorizer.session(Node), 'read'));
       return { index: snapshot.tableIndex('catalogSessions'), value: { Sessions } };
     });
   });

@@ -13,7 +13,7 @@ import {
 } from '#consul';
 import {
   catalogKey,
-  kept,
+  mirroredEntryError,
   registerInCatalog,
   removeCheck,
   removeNode,
@@ -24,17 +24,17 @@ import {
 } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
-import { rightsOf } from './permissions.ts';
-import { demandRegistration } from './registration-permissions.ts';
+import { authorizerOf } from './permissions.ts';
+import { authorizeRegistration } from './registration-permissions.ts';
 
-const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /** Returns the endpoints for catalog registration, deregistration and transactions. */
 export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Catalog_Register, async (args) => {
       const { Node: node, Service: service } = checkRegistration(args);
-      demandRegistration(context.store.snapshot(), args, rightsOf(context, args));
+      authorizeRegistration(context.store.snapshot(), args, authorizerOf(context, args));
       const registration = { node, service, checks: args.Checks ?? [], skipNodeUpdate: args.SkipNodeUpdate };
       const nowMs = context.clock.nowMs();
       const { index } = await context.writes.write('catalog registration', (tx) =>
@@ -43,15 +43,15 @@ export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoin
       return { Index: index };
     }),
     endpoint(Catalog_Deregister, async (args) => {
-      if (args.Node === '') throw refuse('Must provide node');
-      checkDeregistration(context.store.snapshot(), args, rightsOf(context, args));
+      if (args.Node === '') throw invalidRequest('Must provide node');
+      checkDeregistration(context.store.snapshot(), args, authorizerOf(context, args));
       const nowMs = context.clock.nowMs();
       const { Node: node, ServiceID: id, CheckID: check } = args;
       const { index } = await context.writes.write('catalog deregistration', (tx) => {
         if (id !== '' && tx.get('catalogServices', catalogKey(node, id))?.Own)
-          throw kept(`service ${JSON.stringify(id)}`);
+          throw mirroredEntryError(`service ${JSON.stringify(id)}`);
         if (id + check === '' && tx.get('catalogNodes', catalogKey(node, '').slice(0, -1))?.Own)
-          throw kept(`node ${JSON.stringify(node)}`);
+          throw mirroredEntryError(`node ${JSON.stringify(node)}`);
         if (id !== '') removeService(tx, { node, id }, nowMs);
         else if (check !== '') removeCheck(tx, { node, check }, nowMs);
         else removeNode(tx, node, nowMs);
@@ -64,14 +64,14 @@ export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoin
 
 function checkRegistration(args: Args<typeof Catalog_Register>): Args<typeof Catalog_Register> {
   const { Node: node, Service: service, SkipNodeUpdate: skip } = args;
-  if (node.Node === '') throw refuse('Must provide node');
-  if (node.Address === '' && !skip) throw refuse('Must provide address if SkipNodeUpdate is not set');
-  if (node.ID !== '' && !uuid.test(node.ID)) throw refuse(`Bad node ID: ${JSON.stringify(node.ID)}`);
+  if (node.Node === '') throw invalidRequest('Must provide node');
+  if (node.Address === '' && !skip) throw invalidRequest('Must provide address if SkipNodeUpdate is not set');
+  if (node.ID !== '' && !uuid.test(node.ID)) throw invalidRequest(`Bad node ID: ${JSON.stringify(node.ID)}`);
   if (service && service.Service === '')
-    throw refuse('Must provide service name (Service.Service) when service id is provided');
+    throw invalidRequest('Must provide service name (Service.Service) when service id is provided');
   for (const { Status } of args.Checks ?? [])
     if (!['', 'passing', 'warning', 'critical', 'maintenance'].includes(Status))
-      throw refuse(`Status for checks must 'passing', 'warning', 'critical'`);
+      throw invalidRequest(`Status for checks must 'passing', 'warning', 'critical'`);
   return args;
 }
 
@@ -80,16 +80,16 @@ const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 function checkDeregistration(
   state: StateReader,
   { Node: node, ServiceID: id, CheckID: check }: Args<typeof Catalog_Deregister>,
-  rights: Authorizer,
+  authorizer: Authorizer,
 ): void {
   // `node:write` allows deregistering anything on the node.
-  if (allows(rights.node(node), 'write')) return;
+  if (allows(authorizer.node(node), 'write')) return;
   const service =
     id !== ''
       ? state.get('catalogServices', catalogKey(node, id))?.Service.Service
       : state.get('catalogChecks', catalogKey(node, check))?.ServiceName;
-  if (service) requirePermission(rights, 'service:write', service);
-  else requirePermission(rights, 'node:write', node);
+  if (service) requirePermission(authorizer, 'service:write', service);
+  else requirePermission(authorizer, 'node:write', node);
 }
 
 /** Maximum number of operations in one catalog transaction. Requests with more get a 413. */
@@ -102,11 +102,11 @@ function transactions(context: CatalogContext): Endpoint {
       throw new AppError('limit', `Transaction contains too many operations (${ops.length} > ${maxTxnOps})`, {
         status: 413,
       });
-    const rights = rightsOf(context, args);
+    const authorizer = authorizerOf(context, args);
     const state = context.store.snapshot();
     const refused = ops.flatMap((op, OpIndex) => {
-      const lacking = neededFor(state, op).find(([right, name]) => !hasPermission(rights, right, name));
-      return lacking ? [{ OpIndex, What: denialMessage(rights, ...lacking) }] : [];
+      const lacking = neededFor(state, op).find(([right, name]) => !hasPermission(authorizer, right, name));
+      return lacking ? [{ OpIndex, What: denialMessage(authorizer, ...lacking) }] : [];
     });
     if (refused.length > 0) return { Results: null, Errors: refused, Index: state.index };
     const nowMs = context.clock.nowMs();
@@ -114,7 +114,7 @@ function transactions(context: CatalogContext): Endpoint {
       const { index, result } = await context.writes.write('transaction', (tx) =>
         runTransaction(tx, ops, nowMs),
       );
-      const Results = result.filter((each) => maySee(each, rights));
+      const Results = result.filter((each) => maySee(each, authorizer));
       return { Results, Errors: null, Index: index };
     } catch (error) {
       if (error instanceof TxnRefused) return { Results: null, Errors: error.errors, Index: state.index };
@@ -154,8 +154,8 @@ function neededFor(
   return [service ? [`service:${level(Check.Verb)}`, service] : [`node:${level(Check.Verb)}`, node]];
 }
 
-function maySee({ KV, Node, Service }: TxnResult, rights: Authorizer): boolean {
-  if (KV) return allows(rights.key(KV.Key), 'read');
-  if (Node) return allows(rights.node(Node.Node), 'read');
-  return !Service || allows(rights.service(Service.Service), 'read');
+function maySee({ KV, Node, Service }: TxnResult, authorizer: Authorizer): boolean {
+  if (KV) return allows(authorizer.key(KV.Key), 'read');
+  if (Node) return allows(authorizer.node(Node.Node), 'read');
+  return !Service || allows(authorizer.service(Service.Service), 'read');
 }

@@ -6,7 +6,7 @@ import type { Fitness } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
-import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
+import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import type { SessionTimers } from '../consul/session-timers.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { CoreOptions } from '../core/options.ts';
@@ -19,7 +19,7 @@ import type { VariableLocks } from '../variables/variable-locks.ts';
 /** Dependencies of the leader's duties. */
 export interface LeaderContext extends CoreContext {
   readonly options: CoreOptions & { readonly heartbeat: HeartbeatOptions };
-  readonly catalogAuthority: CatalogAuthority;
+  readonly catalogTokenResolver: CatalogTokenResolver;
   readonly broker: EvalBroker;
   readonly blocked: BlockedEvals;
   readonly heartbeats: Heartbeats;

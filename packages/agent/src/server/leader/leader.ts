@@ -20,7 +20,7 @@ import { cleanUpServers } from '../cluster/dead-servers.ts';
 import { KeyRotation } from '../cluster/gossip/key-rotation.ts';
 import { HandOver } from '../cluster/leadership/hand-over.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
-import { RegionFollower } from '../consul/region-follower.ts';
+import { CatalogMirror } from '../consul/catalog-mirror.ts';
 import { stampFor } from '../core/stamp.ts';
 import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
@@ -57,7 +57,7 @@ interface Term {
   readonly drainer: Drainer;
   readonly periodic: PeriodicDispatcher;
   readonly revoker: VaultRevoker;
-  readonly catalog: RegionFollower;
+  readonly catalog: CatalogMirror;
   readonly csiClaims: CsiClaimWatcher;
   readonly timers: Timer[];
   unsubscribe: () => void;
@@ -98,7 +98,7 @@ export class Leader {
       drainer: new Drainer(this.#context, tasks),
       periodic: new PeriodicDispatcher(this.#context, tasks),
       revoker: new VaultRevoker(this.#context, tasks),
-      catalog: new RegionFollower(this.#context, tasks),
+      catalog: new CatalogMirror(this.#context, tasks),
       csiClaims: new CsiClaimWatcher(this.#context, tasks),
       timers: [],
       unsubscribe: () => {},

@@ -5,13 +5,13 @@ import type { VaultClusters } from '#vault';
 import type { Authority } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
-import type { CatalogAuthority } from '../consul/acl/token-resolver.ts';
+import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import type { CoreContext } from '../core/context.ts';
 
 /** Dependencies of the posture endpoints. */
 export interface PostureContext extends CoreContext {
   readonly authority: Authority;
-  readonly catalogAuthority: CatalogAuthority;
+  readonly catalogTokenResolver: CatalogTokenResolver;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly vaults: VaultClusters;

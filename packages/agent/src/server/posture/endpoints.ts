@@ -44,7 +44,7 @@ export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
 }
 
 function tenantFacts(
-  { authority, catalogAuthority, options, vaults, clock }: PostureContext,
+  { authority, catalogTokenResolver, options, vaults, clock }: PostureContext,
   state: StateReader,
 ): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
   const identityVaults = vaults.all
@@ -53,7 +53,7 @@ function tenantFacts(
   // Without ACLs there are no tenants, and another check reports that.
   if (!authority.enabled) return { identityVaults };
   const nowMs = clock.nowMs();
-  const catalog = options.catalog ? catalogFacts(state, catalogAuthority, nowMs) : undefined;
+  const catalog = options.catalog ? catalogFacts(state, catalogTokenResolver, nowMs) : undefined;
   return { identityVaults, catalog, rawExecExposures: rawExecExposures(state, nowMs) };
 }
 

@@ -50,7 +50,7 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
 test('an unauthenticated catalog bootstrap is reported until the operator repeats it', async (t) => {
   const { cluster, root } = await aclCluster(t);
   const { context } = cluster.server;
-  const facts = () => catalogFacts(cluster.state, context.catalogAuthority, context.clock.nowMs());
+  const facts = () => catalogFacts(cluster.state, context.catalogTokenResolver, context.clock.nowMs());
   const bootstrap = (AuthToken: string) =>
     cluster.rpc.call(
       CatalogACL_Bootstrap,

@@ -23,7 +23,7 @@ import {
 import { defaultMessageLimits, Router } from '#rpc';
 import { heapInUse, repetitions } from '#testing';
 import { RpcConnection } from '../../../src/rpc/server/rpc-connection.ts';
-import { CallNumbers } from '../../../src/rpc/wire/mux-connection.ts';
+import { SequenceNumbers } from '../../../src/rpc/wire/mux-connection.ts';
 
 const numRuns = Number(process.env['FUZZ_RUNS'] ?? repetitions({ quick: 50, full: 150 }));
 /** Decoded values of a message of some kilobytes stay below this. */
@@ -122,7 +122,7 @@ function serve(): { peer: Duplex; tasks: TaskSet; transport: Duplex } {
       remoteAddress: '192.0.2.1',
       tasks,
       nodes: undefined,
-      numbers: new CallNumbers(),
+      numbers: new SequenceNumbers(),
       claimStreaming: () => true,
       router,
       clock: systemClock,

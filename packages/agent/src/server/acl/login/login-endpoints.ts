@@ -16,7 +16,7 @@ import type { Endpoint } from '../../core/endpoint.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { admitToken, shownToken } from '../token.ts';
+import { admitToken, catalogTokenResponse } from '../token.ts';
 import { bindRules, fillTemplate } from './bindings.ts';
 import { type Claims, mapClaims } from './claims.ts';
 import { KeySets } from './key-sets.ts';
@@ -103,7 +103,7 @@ async function logIn(
   const { index, result } = await writes.write('log in', (tx) => upsertAclTokens(tx, [row]));
   log.info('logged in', { auth_method: method.Name, accessor_id: row.AccessorID });
   const [made] = result;
-  return { ACLToken: made ? shownToken(made, secret) : null, Index: index };
+  return { ACLToken: made ? catalogTokenResponse(made, secret) : null, Index: index };
 }
 
 /** Maximum length of a login token's name, in characters. */

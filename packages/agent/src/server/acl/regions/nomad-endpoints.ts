@@ -21,7 +21,7 @@ import { metaAt, query } from '../../core/query.ts';
 import { workloadIdentity } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { currentRoles, readableSecret, shownToken } from '../token.ts';
+import { currentRoles, readableSecret, catalogTokenResponse } from '../token.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
 /** Returns the ACL endpoints that exist only for Nomad clients and federated Nomad servers. */
@@ -58,7 +58,7 @@ function identityOf(
   if (caller.kind === 'node') return { ...nothing, ClientID: caller.id };
   const state = context.store.snapshot();
   const row = caller.kind === 'token' ? aclToken(state, caller.id) : undefined;
-  const ACLToken = row ? shownToken({ ...row, Roles: currentRoles(state, row) }, secret) : anonymous;
+  const ACLToken = row ? catalogTokenResponse({ ...row, Roles: currentRoles(state, row) }, secret) : anonymous;
   return { ...nothing, ACLToken };
 }
 
@@ -115,7 +115,7 @@ function replicationEndpoints(context: AclContext): readonly Endpoint[] {
 function readableToken(context: AclContext, state: StateReader, id: string): ACLToken[] {
   const row = aclToken(state, id);
   const secret = row ? readableSecret(row, context) : '';
-  if (!row || secret !== '') return row ? [shownToken(row, secret)] : [];
+  if (!row || secret !== '') return row ? [catalogTokenResponse(row, secret)] : [];
   context.log.warn(
     'a Nomad region requested a token whose secret is not stored: set acl.token_secrets_readable',
     {

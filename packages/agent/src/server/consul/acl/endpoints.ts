@@ -18,9 +18,9 @@ import type { CatalogContext } from '../context.ts';
 import { removeGrant, setGrant } from './grant-writes.ts';
 import { logIn } from './login.ts';
 import { catalogAclReads } from './reads.ts';
-import { demandAcl } from './require-permission.ts';
+import { requireAclPermission } from './require-permission.ts';
 import { bootstrapToken, cloneToken, removeToken, setToken } from './token-writes.ts';
-import { refuse, uuid } from './validate.ts';
+import { invalidRequest, uuid } from './validate.ts';
 
 const nothing = {
   Token: null,
@@ -33,46 +33,46 @@ const nothing = {
 
 /** Returns the CatalogACL.* endpoints, which manage Consul-compatible tokens, policies, roles and logins. */
 export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[] {
-  const { catalogAuthority } = context;
+  const { catalogTokenResolver } = context;
   const keySets = new KeySets({ clock: context.clock });
   const mustBeOn = (): void => {
-    if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
+    if (!catalogTokenResolver.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
   };
   return [
     ...catalogAclReads(context),
     endpoint(CatalogACL_Bootstrap, async ({ BootstrapSecret, AuthToken }) => {
       mustBeOn();
-      const authorized = catalogAuthority.authorizeBootstrap(AuthToken);
+      const authorized = catalogTokenResolver.authorizeBootstrap(AuthToken);
       if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret))
-        throw refuse('Invalid Token: SecretID is not a valid UUID');
+        throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
       const how = { resetIndex: await resetIndex(context), authorized };
       const { token, index } = await bootstrapToken(context, BootstrapSecret, how);
       context.log.info('acl of the catalog bootstrapped', { accessor_id: token.AccessorID });
       return { Token: token, Index: index };
     }),
     endpoint(CatalogACL_Apply, async (args) => {
-      demandAcl(context, args.AuthToken, 'write');
+      requireAclPermission(context, args.AuthToken, 'write');
       const { Op: op, Token } = args;
       if (op === 'delete' && Token) {
-        const { accessorId } = catalogAuthority.resolve(args.AuthToken);
+        const { accessorId } = catalogTokenResolver.resolve(args.AuthToken);
         return { ...nothing, Index: (await removeToken(context, Token.AccessorID, accessorId)).index };
       }
       if (op === 'delete') return { ...nothing, ...(await removeGrant(context, args)) };
-      if (op !== 'set' && op !== 'clone') throw refuse(`unknown operation ${JSON.stringify(op)}`);
+      if (op !== 'set' && op !== 'clone') throw invalidRequest(`unknown operation ${JSON.stringify(op)}`);
       if (!Token) return { ...nothing, ...(await setGrant(context, args)) };
       const { token, index } = await (op === 'clone'
         ? cloneToken(context, Token)
         : setToken(context, Token, args.ExpirationTTL));
       return { ...nothing, Token: token, Index: index };
     }),
-    endpoint(CatalogACL_Login, async ({ AuthMethod: method, BearerToken: proof }) => {
+    endpoint(CatalogACL_Login, async ({ AuthMethod: method, BearerToken: bearerToken }) => {
       mustBeOn();
-      const { token, index } = await logIn(context, { method, proof }, keySets);
+      const { token, index } = await logIn(context, { method, bearerToken }, keySets);
       return { Token: token, Index: index };
     }),
     endpoint(CatalogACL_Logout, async ({ AuthToken }) => {
       mustBeOn();
-      const { token } = catalogAuthority.resolve(AuthToken);
+      const { token } = catalogTokenResolver.resolve(AuthToken);
       if (token?.AuthMethod === undefined) throw new AppError('denied', 'Permission denied');
       const { index } = await context.writes.write('log out', (tx) =>
         deleteCatalogToken(tx, token.AccessorID),
@@ -80,13 +80,13 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
       return { Index: index };
     }),
     endpoint(CatalogACL_Rights, ({ AuthToken }) => {
-      const { enabled, allowByDefault } = catalogAuthority.options;
-      const caller = enabled ? catalogAuthority.resolve(AuthToken) : undefined;
+      const { enabled, allowByDefault } = catalogTokenResolver.options;
+      const caller = enabled ? catalogTokenResolver.resolve(AuthToken) : undefined;
       return {
         Enabled: enabled,
-        Management: caller?.management ?? catalogAuthority.managesRegion(AuthToken),
+        Management: caller?.management ?? catalogTokenResolver.managesRegion(AuthToken),
         DefaultPolicy: allowByDefault ? 'allow' : 'deny',
-        Rights: caller?.rights ?? [],
+        Rights: caller?.ruleSets ?? [],
         AccessorID: caller?.accessorId ?? '',
         Description: caller?.token?.Description ?? '',
         ExpirationTime: caller?.token?.ExpirationTime ?? null,
@@ -97,7 +97,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
 }
 
 /** Reads the index in this server's bootstrap reset file. Returns 0 if it is missing or invalid. */
-async function resetIndex({ catalogAuthority }: CatalogContext): Promise<number> {
-  const text = await readFile(catalogAuthority.options.resetFile, 'utf8').catch(() => '');
+async function resetIndex({ catalogTokenResolver }: CatalogContext): Promise<number> {
+  const text = await readFile(catalogTokenResolver.options.resetFile, 'utf8').catch(() => '');
   return /^\d{1,15}$/.test(text.trim()) ? Number(text.trim()) : 0;
 }

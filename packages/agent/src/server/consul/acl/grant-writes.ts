@@ -13,18 +13,18 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { builtInPolicy } from './built-in.ts';
 import {
-  admitGrants,
+  validateGrants,
   checkAuthMethod,
   checkBindingRule,
   checkPolicy,
   checkRole,
-  refuse,
+  invalidRequest,
 } from './validate.ts';
 
 type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;
 type Args = RequestOf<typeof CatalogACL_Apply>;
 /** The result of a CatalogACL.Apply write: the affected object and the index. */
-export type Applied = Partial<ReplyOf<typeof CatalogACL_Apply>> & { readonly Index: number };
+export type ApplyResult = Partial<ReplyOf<typeof CatalogACL_Apply>> & { readonly Index: number };
 
 /** Returns the ID of the object to update, or a new one. @throws AppError if the ID is unknown */
 function idOf(
@@ -35,12 +35,12 @@ function idOf(
   if (of.id === '') return context.random.uuid();
   const isBuiltIn = kind === 'policy' && builtInPolicy(of.id) !== undefined;
   if (!isBuiltIn && !catalogGrant(context.store.snapshot(), kind, of.id))
-    throw refuse(`cannot find ${of.what} ${of.id}`);
+    throw invalidRequest(`cannot find ${of.what} ${of.id}`);
   return of.id;
 }
 
 /** Validates and stores the Consul ACL policy, role, auth method or binding rule in a request. */
-export async function setGrant(context: Context, args: Args): Promise<Applied> {
+export async function setGrant(context: Context, args: Args): Promise<ApplyResult> {
   const { Policy, Role, AuthMethod, BindingRule } = args;
   const state = context.store.snapshot();
   if (Policy) {
@@ -54,7 +54,7 @@ export async function setGrant(context: Context, args: Args): Promise<Applied> {
   if (Role) {
     const ID = idOf(context, 'role', { id: Role.ID, what: 'role' });
     const { Policies: _p, ServiceIdentities: _s, NodeIdentities: _n, ...plain } = Role;
-    const { Roles: _, ...grants } = admitGrants(state, Role);
+    const { Roles: _, ...grants } = validateGrants(state, Role);
     const Value = { ...plain, ...grants, ID, Hash: contentHash({ ...plain, ...grants, ID: '' }) };
     checkRole(state, Value);
     const row = { Kind: 'role', ID, Name: Role.Name, Value } as const;
@@ -65,7 +65,7 @@ export async function setGrant(context: Context, args: Args): Promise<Applied> {
     checkAuthMethod(AuthMethod);
     const existing = catalogGrant(state, 'auth-method', AuthMethod.Name);
     if (existing && existing.Type !== AuthMethod.Type)
-      throw refuse(
+      throw invalidRequest(
         `Changing an auth method's type from ${existing.Type} to ${AuthMethod.Type} is not permitted.`,
       );
     const row = { Kind: 'auth-method', ID: AuthMethod.Name, Name: '', Value: AuthMethod } as const;
@@ -74,7 +74,7 @@ export async function setGrant(context: Context, args: Args): Promise<Applied> {
     );
     return { AuthMethod: result, Index: index };
   }
-  if (!BindingRule) throw refuse('nothing to set');
+  if (!BindingRule) throw invalidRequest('nothing to set');
   const ID = idOf(context, 'binding-rule', { id: BindingRule.ID, what: 'binding rule' });
   checkBindingRule(state, BindingRule);
   const row = { Kind: 'binding-rule', ID, Name: '', Value: { ...BindingRule, ID } } as const;
@@ -88,9 +88,9 @@ export async function setGrant(context: Context, args: Args): Promise<Applied> {
 export async function removeGrant(
   context: Context,
   { Policy, Role, AuthMethod, BindingRule }: Args,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   const builtIn = Policy && builtInPolicy(Policy.ID);
-  if (builtIn) throw refuse(`Delete operation not permitted on the builtin ${builtIn.Name} policy`);
+  if (builtIn) throw invalidRequest(`Delete operation not permitted on the builtin ${builtIn.Name} policy`);
   const { index } = await context.writes.write('delete from catalog ACLs', (tx) => {
     if (Policy) deleteCatalogGrant(tx, 'policy', Policy.ID);
     else if (Role) deleteCatalogGrant(tx, 'role', Role.ID);

@@ -24,7 +24,7 @@ export function jwtConfig(method: CatalogAuthMethod): ACLAuthMethod {
   const config: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(method.Config ?? {})) {
     const name = Object.hasOwn(renamed, key) ? (renamed[key] ?? key) : key;
-    if (!Object.hasOwn(ACLAuthMethodConfig.fields ?? {}, name)) throw refuse(`Config has no ${key}`);
+    if (!Object.hasOwn(ACLAuthMethodConfig.fields ?? {}, name)) throw invalidRequest(`Config has no ${key}`);
     config[name] = lists.has(name) && typeof value === 'string' ? (value === '' ? [] : [value]) : value;
   }
   let known: ACLAuthMethod;
@@ -35,13 +35,13 @@ export function jwtConfig(method: CatalogAuthMethod): ACLAuthMethod {
       Config: decode(ACLAuthMethodConfig, config),
     });
   } catch (error) {
-    if (error instanceof DecodeError) throw refuse(error.message);
+    if (error instanceof DecodeError) throw invalidRequest(error.message);
     throw error;
   }
   const [wrong] = wrongConfig(known);
-  if (wrong !== undefined) throw refuse(wrong);
+  if (wrong !== undefined) throw invalidRequest(wrong);
   return known;
 }
 
-const refuse = (text: string): AppError =>
+const invalidRequest = (text: string): AppError =>
   new AppError('invalid', `Invalid Auth Method: ${text}`, { status: 500 });

@@ -17,25 +17,25 @@ import type { KeySets } from '../../acl/login/key-sets.ts';
 import { verifyJwt } from '../../acl/login/verify-jwt.ts';
 import type { CatalogContext } from '../context.ts';
 import { jwtConfig } from './jwt-config.ts';
-import { createToken, type Written } from './token-writes.ts';
-import { refuse } from './validate.ts';
+import { createToken, type StoredToken } from './token-writes.ts';
+import { invalidRequest } from './validate.ts';
 
 /** Verifies a JWT against a Consul auth method, and creates a token with what its binding rules grant. */
 export async function logIn(
   context: CatalogContext,
-  given: { readonly method: string; readonly proof: string },
+  given: { readonly method: string; readonly bearerToken: string },
   keySets: KeySets,
-): Promise<Written> {
+): Promise<StoredToken> {
   const state = context.store.snapshot();
   const method = catalogGrant(state, 'auth-method', given.method);
   if (!method)
     throw new AppError('denied', `auth method ${JSON.stringify(given.method)} not found: ACL not found`);
   const known = jwtConfig(method);
   const config = known.Config;
-  if (!config) throw refuse(`auth method ${JSON.stringify(given.method)} has no configuration`);
+  if (!config) throw invalidRequest(`auth method ${JSON.stringify(given.method)} has no configuration`);
   let mapped: Mapped;
   try {
-    mapped = mapClaims(await verifyJwt(given.proof, config, { clock: context.clock, keySets }), known);
+    mapped = mapClaims(await verifyJwt(given.bearerToken, config, { clock: context.clock, keySets }), known);
   } catch (error) {
     const { message, code } = AppError.from(error);
     context.log.warn('authentication failed', { auth_method: given.method, reason: message });

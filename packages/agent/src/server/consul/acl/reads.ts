@@ -22,15 +22,15 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
-import { demandAcl, type RightsContext } from './require-permission.ts';
-import { hiddenSecret, readableSecret, shownToken } from './token-writes.ts';
+import { requireAclPermission, type CatalogAuthContext } from './require-permission.ts';
+import { hiddenSecret, readableSecret, catalogTokenResponse } from './token-writes.ts';
 
 /** Returns the endpoints that read, list and explain Consul ACL objects. */
-export function catalogAclReads(context: CatalogContext & RightsContext): readonly Endpoint[] {
+export function catalogAclReads(context: CatalogContext & CatalogAuthContext): readonly Endpoint[] {
   return [
     endpoint(CatalogACL_Read, (args, rpc) => {
       const isSelf = args.Kind === 'token' && args.ID === 'self';
-      const level = isSelf ? 'deny' : demandAcl(context, args.AuthToken, 'read');
+      const level = isSelf ? 'deny' : requireAclPermission(context, args.AuthToken, 'read');
       return query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('catalogTokens', 'catalogGrants');
         return {
@@ -42,7 +42,7 @@ export function catalogAclReads(context: CatalogContext & RightsContext): readon
       });
     }),
     endpoint(CatalogACL_List, (args, rpc) => {
-      demandAcl(context, args.AuthToken, 'read');
+      requireAclPermission(context, args.AuthToken, 'read');
       return query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('catalogTokens', 'catalogGrants');
         return {
@@ -58,10 +58,10 @@ export function catalogAclReads(context: CatalogContext & RightsContext): readon
 const nothing = { Token: null, Policy: null, Role: null, AuthMethod: null, BindingRule: null };
 
 /** Returns the caller's own token, which needs no permission. */
-function own(context: RightsContext, secret: string): ReplyOf<typeof CatalogACL_Read>['Token'] {
-  const { token } = context.catalogAuthority.resolve(secret);
+function own(context: CatalogAuthContext, secret: string): ReplyOf<typeof CatalogACL_Read>['Token'] {
+  const { token } = context.catalogTokenResolver.resolve(secret);
   if (!token) throw new AppError('denied', 'ACL not found');
-  return shownToken(token, secret || 'anonymous');
+  return catalogTokenResponse(token, secret || 'anonymous');
 }
 
 function one(
@@ -74,7 +74,7 @@ function one(
     case 'token': {
       const row = tokenById(state, id);
       const secret = row && (allows(level, 'write') ? readableSecret(context, row) : hiddenSecret);
-      return { ...nothing, Token: row ? shownToken(withNames(state, row), secret ?? hiddenSecret) : null };
+      return { ...nothing, Token: row ? catalogTokenResponse(withNames(state, row), secret ?? hiddenSecret) : null };
     }
     case 'policy':
       return { ...nothing, Policy: (id === '' ? policyByName(state, name) : policyById(state, id)) ?? null };
@@ -129,7 +129,7 @@ function listed(
           links(each.Roles, role) &&
           (method === '' || each.AuthMethod === method),
       );
-      return { ...empty, Tokens: found.map((each) => shownToken(withNames(state, each), hiddenSecret)) };
+      return { ...empty, Tokens: found.map((each) => catalogTokenResponse(withNames(state, each), hiddenSecret)) };
     }
     case 'policy':
       return { ...empty, Policies: [...builtInPolicies, ...catalogGrantsOf(state, 'policy')] };
@@ -154,12 +154,12 @@ const whole: readonly string[] = unnamedResources;
 
 /** Explains an access decision for the caller's token or, with `acl:read`, for any token. */
 function explain(
-  context: CatalogContext & RightsContext,
+  context: CatalogContext & CatalogAuthContext,
   args: RequestOf<typeof CatalogACL_Explain>,
 ): ReplyOf<typeof CatalogACL_Explain> {
   const { Resource: resource, Name: name, Access: access, AccessorID: accessor } = args;
-  const { catalogAuthority } = context;
-  if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
+  const { catalogTokenResolver } = context;
+  if (!catalogTokenResolver.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
   if (!named.includes(resource) && !whole.includes(resource))
     throw new AppError(
       'invalid',
@@ -168,10 +168,10 @@ function explain(
   if (!['read', 'list', 'write'].includes(access))
     throw new AppError('invalid', `${JSON.stringify(access)} is not one of read, list, write`);
   const state = context.store.snapshot();
-  if (accessor !== '') demandAcl(context, args.AuthToken, 'read');
+  if (accessor !== '') requireAclPermission(context, args.AuthToken, 'read');
   const row = accessor === '' ? undefined : tokenById(state, accessor);
   if (accessor !== '' && !row) throw new AppError('denied', 'token does not exist: ACL not found');
-  const caller = row ? catalogAuthority.ofToken(state, row) : catalogAuthority.resolve(args.AuthToken);
+  const caller = row ? catalogTokenResolver.ofToken(state, row) : catalogTokenResolver.resolve(args.AuthToken);
   const { level, rule } = caller.management
     ? { level: 'write' as const, rule: undefined }
     : caller.authorizer.decide(resource as Resource, name);
@@ -184,7 +184,7 @@ function explain(
     Level: level,
     AccessorID: caller.accessorId,
     Description: caller.token?.Description ?? '',
-    Policies: caller.rights.map((each) => ({ ID: '', Name: each.name })),
+    Policies: caller.ruleSets.map((each) => ({ ID: '', Name: each.name })),
     Rule: caller.management ? 'global-management' : (rule?.block ?? ''),
     Policy: rule?.policy ?? '',
     Line: rule?.line ?? 0,

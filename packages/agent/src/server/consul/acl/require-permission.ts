@@ -3,21 +3,21 @@
 
 import { AppError } from '#base';
 import { type AccessLevel, requirePermission } from '#consul';
-import type { CatalogAuthority } from './token-resolver.ts';
+import type { CatalogTokenResolver } from './token-resolver.ts';
 
 /** The part of the server context that resolves Consul tokens. */
-export interface RightsContext {
-  readonly catalogAuthority: CatalogAuthority;
+export interface CatalogAuthContext {
+  readonly catalogTokenResolver: CatalogTokenResolver;
 }
 
 /** Requires Consul's `acl` permission, and returns the caller's level. @throws AppError `denied` */
-export function demandAcl(
-  { catalogAuthority }: RightsContext,
+export function requireAclPermission(
+  { catalogTokenResolver }: CatalogAuthContext,
   token: string,
   needed: Exclude<AccessLevel, 'deny'>,
 ): AccessLevel {
-  if (!catalogAuthority.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
-  const rights = catalogAuthority.rights(token);
-  requirePermission(rights, `acl:${needed}`);
-  return rights.acl();
+  if (!catalogTokenResolver.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
+  const authorizer = catalogTokenResolver.authorizer(token);
+  requirePermission(authorizer, `acl:${needed}`);
+  return authorizer.acl();
 }

@@ -12,7 +12,7 @@ import {
   denyAll,
   nodeIdentity,
   parseRules,
-  type Rights,
+  type ConsulRuleSet,
   serviceIdentity,
 } from '#consul';
 import type { Sealer } from '#secrets';
@@ -29,7 +29,7 @@ import type { Authority } from '../../authz/authorizer.ts';
 import { anonymousId, anonymousSecret, managementPolicyId, policyById, tokenById } from './built-in.ts';
 
 /** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
-export const maxKnownCatalogCallers = 10_000;
+export const maxCachedCatalogCallers = 10_000;
 
 /** A server's settings for Consul-compatible ACLs. */
 export interface CatalogAclOptions {
@@ -60,7 +60,7 @@ export interface CatalogCaller {
   /** '' for a caller without a catalog token, such as a node or a management token of the region. */
   readonly accessorId: string;
   readonly management: boolean;
-  readonly rights: readonly Rights[];
+  readonly ruleSets: readonly ConsulRuleSet[];
   readonly authorizer: CompiledAuthorizer;
   readonly token: CatalogTokenRow | undefined;
 }
@@ -68,7 +68,7 @@ export interface CatalogCaller {
 /** The encryption purpose of the token that identifies a server's own agent. Only servers have the root keys. */
 const agentPurpose = 'agent of a server';
 
-export interface CatalogAuthorityDependencies {
+export interface CatalogTokenResolverDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
   /** Resolves the region's own tokens, some of which are valid in the catalog too. */
@@ -77,7 +77,7 @@ export interface CatalogAuthorityDependencies {
 }
 
 /** An agent may sync any service, since it authorized the registration itself, but may change only its own node. */
-function agentRights(node: string): Rights {
+function agentPermissions(node: string): ConsulRuleSet {
   const { name, rules } = nodeIdentity(node);
   const services = {
     on: 'service',
@@ -96,20 +96,20 @@ const shortestSeal = 40;
 const mayAllButAcl: Authorizer = { ...allowAll, acl: () => 'deny' };
 
 /** Resolves tokens to their permissions in the Consul-compatible catalog, with a cache. */
-export class CatalogAuthority {
+export class CatalogTokenResolver {
   readonly options: CatalogAclOptions;
-  readonly #deps: CatalogAuthorityDependencies;
+  readonly #deps: CatalogTokenResolverDependencies;
   readonly #known = new Map<string, CatalogCaller>();
-  readonly #parsed = new WeakMap<CatalogPolicy, Rights>();
+  readonly #parsed = new WeakMap<CatalogPolicy, ConsulRuleSet>();
   #index = -1;
 
-  constructor(options: CatalogAclOptions, dependencies: CatalogAuthorityDependencies) {
+  constructor(options: CatalogAclOptions, dependencies: CatalogTokenResolverDependencies) {
     this.options = options;
     this.#deps = dependencies;
   }
 
   /** Returns a token's authorizer. @throws AppError `denied` for an unknown or expired token */
-  rights(token: string): Authorizer {
+  authorizer(token: string): Authorizer {
     if (!this.options.enabled) return allowAll;
     const { management, authorizer } = this.resolve(token);
     return management ? allowAll : authorizer;
@@ -164,16 +164,16 @@ export class CatalogAuthority {
 
   ofToken(state: StateReader, token: CatalogTokenRow): CatalogCaller {
     const roles = (token.Roles ?? []).flatMap(({ ID }) => catalogGrant(state, 'role', ID) ?? []);
-    const holders: readonly Pick<CatalogRole, 'Policies' | 'ServiceIdentities' | 'NodeIdentities'>[] = [
+    const grantees: readonly Pick<CatalogRole, 'Policies' | 'ServiceIdentities' | 'NodeIdentities'>[] = [
       token,
       ...roles,
     ];
     const policies = new Map<string, CatalogPolicy>();
-    for (const { ID } of holders.flatMap(({ Policies }) => Policies ?? [])) {
+    for (const { ID } of grantees.flatMap(({ Policies }) => Policies ?? [])) {
       const policy = policyById(state, ID);
       if (policy && this.#isHere(policy.Datacenters)) policies.set(ID, policy);
     }
-    const identities = holders.flatMap(({ ServiceIdentities, NodeIdentities }) => [
+    const identities = grantees.flatMap(({ ServiceIdentities, NodeIdentities }) => [
       ...(ServiceIdentities ?? []).flatMap((each) =>
         this.#isHere(each.Datacenters) ? [serviceIdentity(each.ServiceName)] : [],
       ),
@@ -181,12 +181,12 @@ export class CatalogAuthority {
         each.Datacenter === this.options.datacenter ? [nodeIdentity(each.NodeName)] : [],
       ),
     ]);
-    const rights = [...[...policies.values()].map((policy) => this.#read(policy)), ...identities];
+    const ruleSets = [...[...policies.values()].map((policy) => this.#read(policy)), ...identities];
     return {
       accessorId: token.AccessorID,
       management: policies.has(managementPolicyId),
-      rights,
-      authorizer: { ...this.#compile(rights), accessorId: token.AccessorID },
+      ruleSets,
+      authorizer: { ...this.#compile(ruleSets), accessorId: token.AccessorID },
       token,
     };
   }
@@ -195,9 +195,9 @@ export class CatalogAuthority {
   #ofRegion(state: StateReader, token: string): CatalogCaller {
     const node = state.nodeBySecret(token)?.Name ?? this.#serverOf(token);
     if (node === undefined && !managesRegion(this.#deps.authority, token)) throw this.#notFound(state);
-    const rights = node === undefined ? [] : [agentRights(node)];
-    const authorizer = this.#compile(rights);
-    return { accessorId: '', management: node === undefined, rights, authorizer, token: undefined };
+    const ruleSets = node === undefined ? [] : [agentPermissions(node)];
+    const authorizer = this.#compile(ruleSets);
+    return { accessorId: '', management: node === undefined, ruleSets, authorizer, token: undefined };
   }
 
   #serverOf(token: string): string | undefined {
@@ -210,21 +210,21 @@ export class CatalogAuthority {
     }
   }
 
-  #compile(rights: readonly Rights[]): CompiledAuthorizer {
-    return compileAuthorizer(rights, this.options.allowByDefault ? mayAllButAcl : denyAll);
+  #compile(ruleSets: readonly ConsulRuleSet[]): CompiledAuthorizer {
+    return compileAuthorizer(ruleSets, this.options.allowByDefault ? mayAllButAcl : denyAll);
   }
 
   #isHere(datacenters: readonly string[] | null | undefined): boolean {
     return !datacenters || datacenters.length === 0 || datacenters.includes(this.options.datacenter);
   }
 
-  #read(policy: CatalogPolicy): Rights {
+  #read(policy: CatalogPolicy): ConsulRuleSet {
     const known = this.#parsed.get(policy);
     if (known) return known;
     const { name, rules } = parseRules(policy.Rules, policy.Name);
-    const rights = { name, rules };
-    this.#parsed.set(policy, rights);
-    return rights;
+    const ruleSets = { name, rules };
+    this.#parsed.set(policy, ruleSets);
+    return ruleSets;
   }
 
   /** The error for an unknown token. It suggests a bootstrap only where no token can exist yet. */
@@ -237,7 +237,7 @@ export class CatalogAuthority {
 
   #keep(hash: string, caller: CatalogCaller): void {
     this.#known.set(hash, caller);
-    if (this.#known.size <= maxKnownCatalogCallers) return;
+    if (this.#known.size <= maxCachedCatalogCallers) return;
     const oldest = this.#known.keys().next().value;
     if (oldest !== undefined) this.#known.delete(oldest);
   }

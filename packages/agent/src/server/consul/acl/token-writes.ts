@@ -16,7 +16,7 @@ import {
 import { contentHash } from '../../core/content-hash.ts';
 import type { CatalogContext } from '../context.ts';
 import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
-import { admitGrants, refuse, uuid } from './validate.ts';
+import { validateGrants, invalidRequest, uuid } from './validate.ts';
 
 /** Minimum lifetime in milliseconds of an expiring Consul ACL token. Shorter ones are rejected. */
 export const minCatalogTokenTtlMs = 60_000;
@@ -30,7 +30,7 @@ export const hiddenSecret = '<hidden>';
 export const secretPurpose = (accessorId: string): string => `catalog token ${accessorId}`;
 
 /** Converts a stored Consul token to its API form, with the given secret or placeholder. */
-export function shownToken(
+export function catalogTokenResponse(
   { SecretHash: _, SealedSecret: _sealed, ...row }: CatalogTokenRow,
   secret: string,
 ): CatalogToken {
@@ -38,7 +38,7 @@ export function shownToken(
 }
 
 /** A Consul ACL token that was just stored, with the index of the write. */
-export interface Written {
+export interface StoredToken {
   readonly token: CatalogToken;
   readonly index: number;
 }
@@ -46,10 +46,10 @@ export interface Written {
 type Context = Pick<CatalogContext, 'store' | 'writes' | 'clock' | 'random' | 'options' | 'keyring'>;
 
 /** Creates a Consul ACL token, or updates the one with this accessor ID. */
-export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<Written> {
+export async function setToken(context: Context, given: CatalogToken, ttl: string): Promise<StoredToken> {
   const state = context.store.snapshot();
   const existing = given.AccessorID === '' ? undefined : tokenById(state, given.AccessorID);
-  const grants = admitGrants(state, given);
+  const grants = validateGrants(state, given);
   const nowMs = context.clock.nowMs();
   const common = { Description: given.Description, ...grants };
   if (!existing) {
@@ -63,31 +63,31 @@ export async function setToken(context: Context, given: CatalogToken, ttl: strin
       ...(expires === undefined ? {} : { ExpirationTime: expires }),
     });
   }
-  if (given.Local !== existing.Local) throw refuse(`Cannot toggle local mode of ${existing.AccessorID}`);
+  if (given.Local !== existing.Local) throw invalidRequest(`Cannot toggle local mode of ${existing.AccessorID}`);
   const { Policies: _p, Roles: _r, ServiceIdentities: _s, NodeIdentities: _n, ...kept } = existing;
   const row = { ...kept, ...common };
   return await write(context, { ...row, Hash: contentHash(common) }, '');
 }
 
 function checkNew({ AccessorID: accessor, SecretID: secret }: CatalogToken): void {
-  if (accessor !== '' && !uuid.test(accessor)) throw refuse('Invalid Token: AccessorID is not a valid UUID');
-  if (secret !== '' && !uuid.test(secret)) throw refuse('Invalid Token: SecretID is not a valid UUID');
+  if (accessor !== '' && !uuid.test(accessor)) throw invalidRequest('Invalid Token: AccessorID is not a valid UUID');
+  if (secret !== '' && !uuid.test(secret)) throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
 }
 
 function expiryOf(time: string | undefined, ttl: string, nowMs: number): string | undefined {
   if (ttl !== '' && time !== undefined)
-    throw refuse('Token Expiration TTL and Expiration Time cannot both be set');
+    throw invalidRequest('Token Expiration TTL and Expiration Time cannot both be set');
   const lifeNs = ttl === '' ? undefined : parseDuration(ttl);
-  if (ttl !== '' && lifeNs === undefined) throw refuse(`Token Expiration TTL '${ttl}' is not a duration`);
-  if (lifeNs !== undefined && lifeNs < 0) throw refuse(`Token Expiration TTL '${ttl}' should be > 0`);
+  if (ttl !== '' && lifeNs === undefined) throw invalidRequest(`Token Expiration TTL '${ttl}' is not a duration`);
+  if (lifeNs !== undefined && lifeNs < 0) throw invalidRequest(`Token Expiration TTL '${ttl}' should be > 0`);
   const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
   if (atMs === undefined) return undefined;
   const [least, most] = ['1m0s', '24h0m0s'];
   const was = `(was ${Math.round((atMs - nowMs) / 1000)}s)`;
   if (atMs - nowMs < minCatalogTokenTtlMs)
-    throw refuse(`ExpirationTime cannot be less than ${least} in the future ${was}`);
+    throw invalidRequest(`ExpirationTime cannot be less than ${least} in the future ${was}`);
   if (atMs - nowMs > maxCatalogTokenTtlMs)
-    throw refuse(`ExpirationTime cannot be more than ${most} in the future ${was}`);
+    throw invalidRequest(`ExpirationTime cannot be more than ${most} in the future ${was}`);
   return new Date(atMs).toISOString();
 }
 
@@ -99,10 +99,10 @@ export interface NewToken
 }
 
 /** Creates a Consul ACL token and returns it with its secret, which is normally not shown again. */
-export async function createToken(context: Context, { secret, ...given }: NewToken): Promise<Written> {
+export async function createToken(context: Context, { secret, ...given }: NewToken): Promise<StoredToken> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   if (catalogTokenByHash(context.store.snapshot(), secretHash(SecretID)))
-    throw refuse('Invalid Token: SecretID is already in use');
+    throw invalidRequest('Invalid Token: SecretID is already in use');
   const AccessorID = given.AccessorID === '' ? context.random.uuid() : given.AccessorID;
   const readable = context.options.acl.readableSecrets;
   const row: NewCatalogToken = {
@@ -116,12 +116,12 @@ export async function createToken(context: Context, { secret, ...given }: NewTok
   return await write(context, row, SecretID);
 }
 
-async function write(context: Context, row: NewCatalogToken, secret: string): Promise<Written> {
+async function write(context: Context, row: NewCatalogToken, secret: string): Promise<StoredToken> {
   const nowMs = context.clock.nowMs();
   const { index, result } = await context.writes.write('catalog token', (tx) =>
     putCatalogToken(tx, row, nowMs),
   );
-  return { token: shownToken(result, secret === '' ? readableSecret(context, result) : secret), index };
+  return { token: catalogTokenResponse(result, secret === '' ? readableSecret(context, result) : secret), index };
 }
 
 /** Returns a Consul token's secret if secrets are readable, and otherwise the placeholder. */
@@ -135,10 +135,10 @@ export function readableSecret(
 }
 
 /** Creates a Consul ACL token with the same permissions and expiration as an existing one. */
-export async function cloneToken(context: Context, given: CatalogToken): Promise<Written> {
+export async function cloneToken(context: Context, given: CatalogToken): Promise<StoredToken> {
   const existing = tokenById(context.store.snapshot(), given.AccessorID);
   if (!existing) throw tokenMissing();
-  if (existing.AuthMethod !== undefined) throw refuse('Cannot clone a token created from an auth method');
+  if (existing.AuthMethod !== undefined) throw invalidRequest('Cannot clone a token created from an auth method');
   const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = existing;
   const defined = { Policies, Roles, ServiceIdentities, NodeIdentities, ExpirationTime };
   const kept = Object.fromEntries(Object.entries(defined).filter(([, value]) => value !== undefined));
@@ -155,17 +155,17 @@ export async function removeToken(
   accessorId: string,
   callerId: string,
 ): Promise<{ readonly index: number }> {
-  if (!uuid.test(accessorId)) throw refuse('Accessor ID is missing or an invalid UUID');
-  if (accessorId === anonymousId) throw refuse('Delete operation not permitted on the anonymous token');
-  if (accessorId === callerId) throw refuse("Deletion of the request's authorization token is not permitted");
+  if (!uuid.test(accessorId)) throw invalidRequest('Accessor ID is missing or an invalid UUID');
+  if (accessorId === anonymousId) throw invalidRequest('Delete operation not permitted on the anonymous token');
+  if (accessorId === callerId) throw invalidRequest("Deletion of the request's authorization token is not permitted");
   return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
 }
 
 /** Creates the configured `initial_management` token if the catalog's ACLs are not bootstrapped yet. */
 export async function makeInitialToken(
-  context: Context & Pick<CatalogContext, 'catalogAuthority' | 'log'>,
+  context: Context & Pick<CatalogContext, 'catalogTokenResolver' | 'log'>,
 ): Promise<void> {
-  const { enabled, initialManagement } = context.catalogAuthority.options;
+  const { enabled, initialManagement } = context.catalogTokenResolver.options;
   const secret = initialManagement?.reveal() ?? '';
   if (!enabled || secret === '' || catalogGrant(context.store.snapshot(), 'bootstrap', '')) return;
   const { token } = await bootstrapToken(context, secret, { resetIndex: 0, authorized: true });
@@ -177,7 +177,7 @@ export async function bootstrapToken(
   context: Context,
   secret: string,
   how: { readonly resetIndex: number; readonly authorized: boolean },
-): Promise<Written> {
+): Promise<StoredToken> {
   const SecretID = secret === '' ? context.random.uuid() : secret;
   const { ID, Name } = managementPolicy;
   const given = {
@@ -196,5 +196,5 @@ export async function bootstrapToken(
   const { index, result } = await context.writes.write('bootstrap catalog ACLs', (tx) =>
     bootstrapCatalogAcl(tx, row, { ...how, nowMs }),
   );
-  return { token: shownToken(result, SecretID), index };
+  return { token: catalogTokenResponse(result, SecretID), index };
 }

@@ -19,7 +19,7 @@ import { builtInPolicy, policyById, policyByName } from './built-in.ts';
 import { jwtConfig } from './jwt-config.ts';
 
 /** Creates a validation error with status 500, as Consul returns them. */
-export const refuse = (text: string): AppError => new AppError('invalid', text, { status: 500 });
+export const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 const name = /^[A-Za-z0-9_-]{1,128}$/;
 const onlyThese = "Only alphanumeric characters, '-' and '_' are allowed";
@@ -27,29 +27,29 @@ const onlyThese = "Only alphanumeric characters, '-' and '_' are allowed";
 export const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /** Maximum number of policies, roles and identities on one Consul token or role. More are rejected. */
-export const maxGrantsOfOne = 1_000;
+export const maxGrantsPerTokenOrRole = 1_000;
 
 /** Validates a token's or role's identities, and resolves its policy and role links. @throws AppError if one is unknown */
-export function admitGrants(state: StateReader, grants: CatalogGrants): CatalogGrants {
+export function validateGrants(state: StateReader, grants: CatalogGrants): CatalogGrants {
   const { Policies, Roles, ServiceIdentities, NodeIdentities } = grants;
   const count = [Policies, Roles, ServiceIdentities, NodeIdentities].reduce(
     (sum, list) => sum + (list?.length ?? 0),
     0,
   );
-  if (count > maxGrantsOfOne)
-    throw refuse(`${count} policies, roles and identities: at most ${maxGrantsOfOne} are allowed`);
+  if (count > maxGrantsPerTokenOrRole)
+    throw invalidRequest(`${count} policies, roles and identities: at most ${maxGrantsPerTokenOrRole} are allowed`);
   for (const { ServiceName } of ServiceIdentities ?? [])
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(ServiceName))
-      throw refuse(
+      throw invalidRequest(
         `Service identity ${JSON.stringify(ServiceName)} has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`,
       );
   for (const { NodeName, Datacenter } of NodeIdentities ?? []) {
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(NodeName))
-      throw refuse(
+      throw invalidRequest(
         `Node identity ${JSON.stringify(NodeName)} has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`,
       );
     if (Datacenter === '')
-      throw refuse(`Node identity ${JSON.stringify(NodeName)} is missing the datacenter field`);
+      throw invalidRequest(`Node identity ${JSON.stringify(NodeName)} is missing the datacenter field`);
   }
   const policies = links(Policies, 'policy', (link) =>
     link.ID === '' ? policyByName(state, link.Name) : policyById(state, link.ID),
@@ -74,7 +74,7 @@ function links(
   for (const link of given ?? []) {
     const target = find(link);
     if (!target)
-      throw refuse(
+      throw invalidRequest(
         link.ID === ''
           ? `No such ACL ${what} with name ${JSON.stringify(link.Name)}`
           : `No such ACL ${what} with ID ${JSON.stringify(link.ID)}`,
@@ -90,10 +90,10 @@ interface Named {
 }
 
 function checkName(what: 'Policy' | 'Role', object: Named, other: Named | undefined): void {
-  if (object.Name === '') throw refuse(`Invalid ${what}: no Name is set`);
-  if (!name.test(object.Name)) throw refuse(`Invalid ${what}: invalid Name. ${onlyThese}`);
+  if (object.Name === '') throw invalidRequest(`Invalid ${what}: no Name is set`);
+  if (!name.test(object.Name)) throw invalidRequest(`Invalid ${what}: invalid Name. ${onlyThese}`);
   if (other && other.ID !== object.ID)
-    throw refuse(`Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`);
+    throw invalidRequest(`Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`);
 }
 
 /** Validates a Consul ACL policy, and returns its lint warnings. @throws AppError if it is invalid */
@@ -101,7 +101,7 @@ export function checkPolicy(state: StateReader, policy: CatalogPolicy): readonly
   const builtIn = builtInPolicy(policy.ID);
   if (builtIn) {
     const what = policy.Rules === builtIn.Rules ? '' : 'the Rules for ';
-    throw refuse(`Changing ${what}the builtin ${builtIn.Name} policy is not permitted`);
+    throw invalidRequest(`Changing ${what}the builtin ${builtIn.Name} policy is not permitted`);
   }
   checkName('Policy', policy, policyByName(state, policy.Name));
   return parseRules(policy.Rules, policy.Name).warnings;
@@ -114,13 +114,13 @@ export function checkRole(state: StateReader, role: CatalogRole): void {
 
 /** Validates a Consul auth method. @throws AppError if it is invalid */
 export function checkAuthMethod(method: CatalogAuthMethod): void {
-  if (method.Name === '') throw refuse('Invalid Auth Method: no Name is set');
-  if (!name.test(method.Name)) throw refuse(`Invalid Auth Method: invalid Name. ${onlyThese}`);
-  if (method.Type !== 'jwt') throw refuse('Invalid Auth Method: Type should be one of: [jwt]');
+  if (method.Name === '') throw invalidRequest('Invalid Auth Method: no Name is set');
+  if (!name.test(method.Name)) throw invalidRequest(`Invalid Auth Method: invalid Name. ${onlyThese}`);
+  if (method.Type !== 'jwt') throw invalidRequest('Invalid Auth Method: Type should be one of: [jwt]');
   if (!['', 'local', 'global'].includes(method.TokenLocality ?? ''))
-    throw refuse("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+    throw invalidRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
   if (method.MaxTokenTTL && parseDuration(method.MaxTokenTTL) === undefined)
-    throw refuse(`Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`);
+    throw invalidRequest(`Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`);
   jwtConfig(method);
 }
 
@@ -128,19 +128,19 @@ const bindTypes = ['service', 'node', 'role'];
 
 /** Validates a Consul binding rule. @throws AppError if it is invalid */
 export function checkBindingRule(state: StateReader, rule: CatalogBindingRule): void {
-  if (rule.AuthMethod === '') throw refuse('Invalid Binding Rule: no AuthMethod is set');
+  if (rule.AuthMethod === '') throw invalidRequest('Invalid Binding Rule: no AuthMethod is set');
   if (!catalogGrant(state, 'auth-method', rule.AuthMethod))
-    throw refuse(`cannot find auth method with name ${JSON.stringify(rule.AuthMethod)}`);
-  if (rule.BindType === '') throw refuse('Invalid Binding Rule: no BindType is set');
+    throw invalidRequest(`cannot find auth method with name ${JSON.stringify(rule.AuthMethod)}`);
+  if (rule.BindType === '') throw invalidRequest('Invalid Binding Rule: no BindType is set');
   if (!bindTypes.includes(rule.BindType))
-    throw refuse(
+    throw invalidRequest(
       `Invalid Binding Rule: unknown BindType ${JSON.stringify(rule.BindType)}: use ${bindTypes.join(', ')}`,
     );
-  if (rule.BindName === '') throw refuse('Invalid Binding Rule: no BindName is set');
+  if (rule.BindName === '') throw invalidRequest('Invalid Binding Rule: no BindName is set');
   try {
     parseNameTemplate(rule.BindName);
     if (rule.Selector !== '') compileFilter(rule.Selector);
   } catch (error) {
-    throw refuse(`Invalid Binding Rule: ${AppError.from(error).message}`);
+    throw invalidRequest(`Invalid Binding Rule: ${AppError.from(error).message}`);
   }
 }

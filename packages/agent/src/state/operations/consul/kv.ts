@@ -14,7 +14,7 @@ export type KvInput = Pick<KvPair, 'Key' | 'Value' | 'Flags' | 'LongFlags'>;
 /** Maximum number of KV keys that one operation deletes. The rest of a larger tree is deleted by further operations. */
 export const maxKeysDeletedAtOnce = 1_000;
 /** Time in milliseconds for which a KV tombstone is kept. By then, every blocking query has been repeated. */
-export const kvTraceLifeMs = 15 * 60_000;
+export const kvTombstoneTtlMs = 15 * 60_000;
 
 /**
  * Defers the operation to the next batch if one of the keys already changed in this one, because check-and-set could
@@ -145,11 +145,11 @@ function leaveTrace(tx: Tx, Key: string, change: Partial<KvTraceRow>): void {
 }
 
 /** Deletes expired KV tombstones and returns their number. */
-export function dropOldTraces(tx: Tx, nowMs: number): number {
+export function deleteExpiredTombstones(tx: Tx, nowMs: number): number {
   const old: string[] = [];
   for (const { Key, Time, DelayUntil } of tx.list('kvTraces')) {
     if (old.length >= maxKeysDeletedAtOnce) break;
-    if (Time + kvTraceLifeMs < nowMs && DelayUntil < nowMs) old.push(Key);
+    if (Time + kvTombstoneTtlMs < nowMs && DelayUntil < nowMs) old.push(Key);
   }
   for (const key of old) tx.delete('kvTraces', key);
   return old.length;

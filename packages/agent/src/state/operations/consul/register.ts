@@ -53,7 +53,7 @@ const failure = (text: string): AppError => new AppError('invalid', text, { stat
  * Creates the error for an attempt to change a catalog entry that mirrors a job or node. Such a change would be
  * overwritten or would silently diverge.
  */
-export const kept = (what: string): AppError =>
+export const mirroredEntryError = (what: string): AppError =>
   failure(`${what} belongs to this region: it mirrors a job or node and cannot be changed through the catalog`);
 
 /** Creates or updates a catalog node. A known ID with a new name replaces the old entry. */
@@ -101,7 +101,7 @@ export function putService(
   if (!place) throw failure('Missing node registration');
   const existing = tx.get('catalogServices', catalogKey(node, service.ID));
   const own = stamp.own ?? false;
-  if (existing?.Own && !own) throw kept(`service ${JSON.stringify(service.ID)}`);
+  if (existing?.Own && !own) throw mirroredEntryError(`service ${JSON.stringify(service.ID)}`);
   const row = {
     Node: place.Node.Node,
     Service: { ...service, CreateIndex: existing?.Service.CreateIndex ?? tx.index, ModifyIndex: tx.index },

@@ -5,20 +5,20 @@ import type { Socket } from 'node:net';
 import { AppError, type Logger } from '#base';
 import { hasRole, type PeerIdentity, type TlsAccepted, TlsAcceptor, type TlsStore } from '#pki';
 
-export interface TlsFrontOptions {
+export interface RpcTlsAcceptorOptions {
   /** of this agent */
   readonly region: string;
   readonly handshakeTimeoutMs: number;
 }
 
 /** Performs TLS handshakes on the RPC port and checks the role and region in client certificates. */
-export class TlsFront {
+export class RpcTlsAcceptor {
   readonly store: TlsStore;
   readonly #region: string;
   readonly #acceptor: TlsAcceptor;
   readonly #joiners: TlsAcceptor;
 
-  constructor(options: TlsFrontOptions, dependencies: { readonly store: TlsStore; readonly log: Logger }) {
+  constructor(options: RpcTlsAcceptorOptions, dependencies: { readonly store: TlsStore; readonly log: Logger }) {
     this.store = dependencies.store;
     this.#region = options.region;
     this.#acceptor = new TlsAcceptor(

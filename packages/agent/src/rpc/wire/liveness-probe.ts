@@ -25,7 +25,7 @@ export const maxProbingClients = 200;
  * Returns the factor by which probe intervals grow, so that a server's probe load stays bounded for any number of
  * clients.
  */
-export function probeSlowness({
+export function probeIntervalFactor({
   nodes,
   servers,
 }: {
@@ -37,18 +37,18 @@ export function probeSlowness({
 
 const silenceText = 'the server gives no sign of life';
 
-/** Whether a `SilenceWatch` ended the call because the server was unresponsive. */
-export function isSilence(error: AppError): boolean {
+/** Whether a `LivenessProbe` ended the call because the server was unresponsive. */
+export function isUnresponsiveError(error: AppError): boolean {
   return error.message.endsWith(silenceText);
 }
 
 /** Probes a server while calls are waiting on it, and fails those calls if it is unresponsive. */
-export class SilenceWatch {
+export class LivenessProbe {
   readonly #session: Pick<YamuxSession, 'probe'>;
   readonly #clock: Clock;
   readonly #waiting = new Set<(reason: AppError) => void>();
   #timer: Timer | undefined;
-  #slowness = 1;
+  #intervalFactor = 1;
 
   constructor(dependencies: { readonly session: Pick<YamuxSession, 'probe'>; readonly clock: Clock }) {
     this.#session = dependencies.session;
@@ -56,15 +56,15 @@ export class SilenceWatch {
   }
 
   /** Calls once when the server is silent. Returns the function that ends the wait. */
-  wait(onSilent: (reason: AppError) => void, slowness = 1): () => void {
-    this.#slowness = slowness;
+  wait(onSilent: (reason: AppError) => void, intervalFactor = 1): () => void {
+    this.#intervalFactor = intervalFactor;
     this.#waiting.add(onSilent);
     this.#timer ??= this.#lookAfter(probeIntervalMs);
     return () => this.#waiting.delete(onSilent);
   }
 
   #lookAfter(ms: number): Timer {
-    return this.#clock.after(ms * this.#slowness, () => this.#look(), { unref: true });
+    return this.#clock.after(ms * this.#intervalFactor, () => this.#look(), { unref: true });
   }
 
   #look(): void {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { probeSlowness, SilenceWatch } from './silence-watch.ts';
+import { LivenessProbe, probeIntervalFactor } from './liveness-probe.ts';
 
 test('a server hears as many questions for a sign of life of 5,000 clients as of 200', async () => {
   const heard = async (nodes: number, servers: number) => {
@@ -12,7 +12,10 @@ test('a server hears as many questions for a sign of life of 5,000 clients as of
       probes += 1;
       return 0;
     };
-    new SilenceWatch({ session: { probe }, clock }).wait(assert.fail, probeSlowness({ nodes, servers }));
+    new LivenessProbe({ session: { probe }, clock }).wait(
+      assert.fail,
+      probeIntervalFactor({ nodes, servers }),
+    );
     await clock.advance(75_000);
     return (probes * nodes) / servers;
   };

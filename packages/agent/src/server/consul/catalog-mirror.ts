@@ -6,7 +6,7 @@ import type { Node, ServiceRegistration } from '@serai/api';
 import type { TaskSet } from '#base';
 import {
   type CatalogMember,
-  dropOldTraces,
+  deleteExpiredTombstones,
   followNode,
   followService,
   type OwnService,
@@ -35,7 +35,7 @@ const shown = [
 ] as const satisfies (keyof Node)[];
 
 /** Mirrors the region's nodes, servers and job services into the Consul-compatible catalog while this server leads. */
-export class RegionFollower {
+export class CatalogMirror {
   readonly #context: Context;
   readonly #tasks: TaskSet;
   readonly #nodes = new Set<string>();
@@ -64,7 +64,7 @@ export class RegionFollower {
   onCommit(changes: readonly RowChange[], snapshot: StateSnapshot): void {
     if (!this.#context.options.catalog) return;
     for (const { table, key, before, after } of changes) {
-      if (table === 'nodes' && isNews(before as Node | undefined, after as Node | undefined))
+      if (table === 'nodes' && isChanged(before as Node | undefined, after as Node | undefined))
         this.#nodes.add(key);
       if (table !== 'services' && table !== 'serviceChecks') continue;
       const known = table === 'services' ? (after ?? before) : snapshot.serviceRegistration(key);
@@ -89,7 +89,7 @@ export class RegionFollower {
         const id = tx.get('catalogNodes', Node.toLowerCase())?.Node.ID ?? '';
         if (!ids.has(id) && !tx.node(id)) removeNode(tx, Node, nowMs);
       }
-      dropOldTraces(tx, nowMs);
+      deleteExpiredTombstones(tx, nowMs);
     });
   }
 
@@ -135,6 +135,6 @@ export class RegionFollower {
   }
 }
 
-function isNews(before: Node | undefined, after: Node | undefined): boolean {
+function isChanged(before: Node | undefined, after: Node | undefined): boolean {
   return !before || !after || shown.some((field) => before[field] !== after[field]);
 }

@@ -174,6 +174,7 @@ function setOwn(target: Record<string, unknown>, key: string, value: unknown): v
 
 const foldedNames = new WeakMap<Schema, Map<string, string>>();
 
+/** Finds the struct field that a JSON key refers to, ignoring case as Go does. */
 export function fieldName(schema: Schema, key: string): string | undefined {
   const fields = schema.fields ?? {};
   if (Object.hasOwn(fields, key)) return key;

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Go's time.Duration: integer nanoseconds, text like "1h30m0.5s".
 
+/** One nanosecond, the unit of Go durations. */
 export const nanosecond = 1;
+/** One microsecond in nanoseconds. */
 export const microsecond = 1_000;
+/** One millisecond in nanoseconds. */
 export const millisecond = 1_000_000;
+/** One second in nanoseconds. */
 export const second = 1_000_000_000;
+/** One minute in nanoseconds. */
 export const minute = 60 * second;
+/** One hour in nanoseconds. */
 export const hour = 60 * minute;
 
 const units: Readonly<Record<string, number>> = {
@@ -39,7 +45,7 @@ export function parseDuration(text: string): number | undefined {
   return match[1] === '-' ? -total : total;
 }
 
-/** Text as Go's Duration.String prints it: "1h0m0s", "1.5s", "200ms", "0s". */
+/** Formats nanoseconds as Go's Duration.String does: "1h0m0s", "1.5s", "200ms", "0s". */
 export function formatDuration(nanoseconds: number): string {
   if (nanoseconds === 0) return '0s';
   const sign = nanoseconds < 0 ? '-' : '';

@@ -10,6 +10,7 @@ import { JsonSplitter } from './json-splitter.ts';
 import { buildPath, buildQuery, type CommonOptions, type RouteInput } from './request.ts';
 import type { ApiRequest, ApiResponse, ApiTransport, CancelSignal } from './transport.ts';
 
+/** The default region, namespace, token and headers of an ApiClient. */
 export interface ApiClientOptions {
   /** Sent with each request that names none. */
   readonly region?: string;
@@ -20,11 +21,13 @@ export interface ApiClientOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+/** A decoded API response with its query metadata. */
 export interface ApiReply<T> {
   readonly value: T;
   readonly meta: ReplyMeta;
 }
 
+/** The query metadata in an API response's headers. */
 export interface ReplyMeta extends QueryMeta {
   /** rows of all pages, where a list was sorted */
   readonly Total?: number;
@@ -40,6 +43,7 @@ interface LooseInput {
   readonly signal?: CancelSignal;
 }
 
+/** A typed client for the HTTP API, which calls declared routes over a given transport. */
 export class ApiClient {
   readonly #options: ApiClientOptions;
   readonly #transport: ApiTransport;
@@ -54,21 +58,21 @@ export class ApiClient {
     return new ApiClient({ ...this.#options, ...options }, { transport: this.#transport });
   }
 
-  /** The answer and what the headers say about it. Throws an ApiError for every status but 2xx. */
+  /** Calls a route and returns the response with its metadata. Throws an ApiError for any status but 2xx. */
   async request<R extends Route>(route: R, input: RouteInput<R>): Promise<ApiReply<ResponseOf<R>>> {
     const response = await this.open(route, input);
     const text = await response.text();
     return { value: decodeAnswer(route, text) as ResponseOf<R>, meta: readMeta(response.headers) };
   }
 
-  /** Only the answer. */
+  /** Calls a route and returns only the response body. */
   async value<R extends Route>(route: R, input: RouteInput<R>): Promise<ResponseOf<R>> {
     return (await this.request(route, input)).value;
   }
 
   /**
-   * The answer as it is now and again after each change, at the latest when `options.wait` has passed. It ends with its
-   * reader. For blocking routes.
+      * Yields a blocking route's response now and after each change, or at the latest after `options.wait`, until the
+      * consumer stops iterating.
    */
   async *follow<R extends Route>(route: R, input: RouteInput<R>): AsyncGenerator<ApiReply<ResponseOf<R>>> {
     if (!route.blocking) throw new Error(`${route.name} does not wait for changes`);
@@ -84,7 +88,7 @@ export class ApiClient {
     }
   }
 
-  /** The open answer, for bodies that are read piece by piece: files, logs, archives. */
+  /** Returns the unread response, for streamed bodies such as files, logs and archives. */
   async open<R extends Route>(route: R, input: RouteInput<R>): Promise<ApiResponse> {
     return await this.#open(route as AnyRoute<unknown, unknown>, input as LooseInput);
   }
@@ -105,7 +109,7 @@ export class ApiClient {
     }
   }
 
-  /** Any request below the agent's address, with this client's token; the answer whatever its status. */
+  /** Sends an arbitrary request with this client's token, and returns the response whatever its status. */
   async raw(
     request: Omit<ApiRequest, 'headers'> & { headers?: Record<string, string> },
   ): Promise<ApiResponse> {

@@ -7,12 +7,13 @@
  */
 export const maxErrorTextLength = 512 * 1024;
 
+/** The error that ApiClient throws for a response with a failure status. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: number;
   /** the body, as the agent wrote it */
   readonly text: string;
-  /** under which a refusal can be explained; '' when there is nothing to explain */
+  /** The request ID with which `acl explain` can look up a denial, or ''. */
   readonly requestId: string;
 
   constructor(status: number, text: string, requestId = '') {

@@ -7,6 +7,7 @@
  */
 export const maxObjectLength = 4 * 1024 * 1024;
 
+/** Splits a stream of concatenated JSON objects into one string per object. */
 export class JsonSplitter {
   #rest = '';
   #scanned = 0;

@@ -25,6 +25,7 @@ type ParamsInput<P extends string> = keyof ParamsOf<P> extends never
   ? { readonly params?: undefined }
   : { readonly params: ParamsOf<P> };
 
+/** The input of a call to a route: path parameters, query parameters, body and common options. */
 export type RouteInput<R> = ParamsInput<PathOf<R>> & {
   readonly query?: QueryInput<QuerySpecOf<R>>;
   readonly body?: BodyOf<R>;

@@ -9,6 +9,7 @@ export interface CancelSignal {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
+/** An HTTP request as ApiClient passes it to its transport. */
 export interface ApiRequest {
   readonly method: string;
   /** path and query, percent-encoded */

@@ -3,6 +3,7 @@
 
 import { bool, type Static, str, struct, time } from '../schema.ts';
 
+/** A signed-in web UI session. */
 export const UISession = struct('UISession', {
   ID: str,
   /** of the token that it stands for, and with which it ends */
@@ -19,9 +20,11 @@ export const UISession = struct('UISession', {
 });
 export interface UISession extends Static<typeof UISession> {}
 
-/** How the secret of a session begins. It counts in the cookie of its browser, and nowhere else. */
+/** The prefix of a session's secret, which is valid only in a browser's cookie. */
 const secretPrefix = 'serai-ui-';
+/** Builds a web UI session secret from a random string. */
 export const sessionSecret = (random: string): string => secretPrefix + random;
+/** Whether a string is a web UI session secret rather than an ACL token. */
 export const isSessionSecret = (text: string): boolean => text.startsWith(secretPrefix);
 
 /**

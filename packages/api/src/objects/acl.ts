@@ -45,6 +45,7 @@ export const ACLPolicyListStub = struct('ACLPolicyListStub', {
 });
 export interface ACLPolicyListStub extends Static<typeof ACLPolicyListStub> {}
 
+/** A reference from an ACL token to a role, by ID or name. */
 export const ACLTokenRoleLink = struct('ACLTokenRoleLink', { ID: str, Name: str });
 export interface ACLTokenRoleLink extends Static<typeof ACLTokenRoleLink> {}
 
@@ -108,6 +109,7 @@ export const OneTimeToken = struct('OneTimeToken', {
 });
 export interface OneTimeToken extends Static<typeof OneTimeToken> {}
 
+/** A reference from an ACL role to a policy, by name. */
 export const ACLRolePolicyLink = struct('ACLRolePolicyLink', { Name: str });
 export interface ACLRolePolicyLink extends Static<typeof ACLRolePolicyLink> {}
 

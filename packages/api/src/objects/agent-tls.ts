@@ -3,6 +3,7 @@
 
 import { bool, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 
+/** A summary of the certificate that an agent uses. */
 export const AgentCertificate = struct('AgentCertificate', {
   /** common name and DNS names */
   Names: list(str),
@@ -17,6 +18,7 @@ export const AgentCertificate = struct('AgentCertificate', {
 /** Connections of one kind: `rpc` and `http` come in, `rpc out` go to servers. */
 export const TlsConnections = struct('TlsConnections', { Kind: str, Plain: int, Encrypted: int });
 
+/** An agent's TLS settings, certificate and connection counts. */
 export const AgentTls = struct('AgentTls', {
   /** the HTTP port speaks HTTPS */
   HTTP: bool,

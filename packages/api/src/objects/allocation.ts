@@ -96,6 +96,7 @@ export const TaskEvent = struct('TaskEvent', {
 });
 export interface TaskEvent extends Static<typeof TaskEvent> {}
 
+/** A driver's handle for reattaching to a running task. */
 export const TaskHandle = struct('TaskHandle', { Version: int, DriverState: bytes });
 
 /** The state of one task in an allocation. State is pending, running or dead. */
@@ -112,6 +113,7 @@ export const TaskState = struct('TaskState', {
 });
 export interface TaskState extends Static<typeof TaskState> {}
 
+/** What the servers want to happen to an allocation next, such as migration or rescheduling. */
 export const DesiredTransition = struct('DesiredTransition', {
   Migrate: ptr(bool),
   Reschedule: ptr(bool),
@@ -135,6 +137,7 @@ export const RescheduleEvent = struct('RescheduleEvent', {
   Delay: duration,
 });
 export interface RescheduleEvent extends Static<typeof RescheduleEvent> {}
+/** The history of an allocation's reschedule attempts. */
 export const RescheduleTracker = struct('RescheduleTracker', {
   Events: list(RescheduleEvent),
   LastReschedule: opt(str),
@@ -143,6 +146,7 @@ export interface RescheduleTracker extends Static<typeof RescheduleTracker> {}
 
 /** The values of `AllocState.Field`, which says which of an allocation's statuses changed. */
 export const allocStateField = { clientStatus: 0, desiredStatus: 1 } as const;
+/** A recorded change of an allocation's status. */
 export const AllocState = struct('AllocState', { Field: uint, Value: str, Time: time });
 export interface AllocState extends Static<typeof AllocState> {}
 

@@ -3,6 +3,7 @@
 
 import { int, list, map, type Static, str, struct, time } from '../schema.ts';
 
+/** One issue that needs an operator's attention, with its cause and fix. */
 export const AttentionItem = struct('AttentionItem', {
   /** `job-unplaced`, `task-crashing`, `node-down`, … */
   Kind: str,
@@ -31,6 +32,7 @@ export const AttentionItem = struct('AttentionItem', {
 });
 export interface AttentionItem extends Static<typeof AttentionItem> {}
 
+/** An area that the attention report omits because the caller lacks a permission. */
 export const AttentionGap = struct('AttentionGap', {
   /** jobs, nodes, certificates, tokens, servers */
   Part: str,
@@ -38,6 +40,7 @@ export const AttentionGap = struct('AttentionGap', {
   Needed: str,
 });
 
+/** The report of all issues in a region that need an operator's attention. */
 export const Attention = struct('Attention', {
   /** worst first */
   Items: list(AttentionItem),

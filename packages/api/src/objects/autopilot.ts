@@ -34,6 +34,7 @@ const serverHealth = {
 } as const;
 export const ServerHealth = struct('ServerHealth', { ...serverHealth, LastContact: duration });
 export interface ServerHealth extends Static<typeof ServerHealth> {}
+/** The Autopilot health report of a region's servers. */
 export const OperatorHealthReply = struct('OperatorHealthReply', {
   Healthy: bool,
   FailureTolerance: int,
@@ -47,6 +48,7 @@ export const AutopilotConfigAnswer = struct('AutopilotConfig', {
   ServerStabilizationTime: str,
   LastContactThreshold: str,
 });
+/** The Autopilot health report as the HTTP API returns it, with durations as strings. */
 export const OperatorHealthAnswer = struct('OperatorHealthReply', {
   ...OperatorHealthReply.fields,
   Servers: list(struct('ServerHealth', { ...serverHealth, LastContact: str })),

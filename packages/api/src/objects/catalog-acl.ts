@@ -15,6 +15,7 @@ export const ServiceIdentity = struct('ACLServiceIdentity', {
   Datacenters: opt(list(str)),
 });
 export interface ServiceIdentity extends Static<typeof ServiceIdentity> {}
+/** A node identity of a Consul ACL token or role, which lets it register that node. */
 export const NodeIdentity = struct('ACLNodeIdentity', { NodeName: str, Datacenter: str });
 export interface NodeIdentity extends Static<typeof NodeIdentity> {}
 
@@ -24,9 +25,11 @@ const grants = {
   ServiceIdentities: opt(list(ServiceIdentity)),
   NodeIdentities: opt(list(NodeIdentity)),
 } as const;
+/** The policies, roles and identities attached to a Consul ACL token. */
 export const CatalogGrants = struct('ACLGrants', { ...grants, Roles: opt(list(CatalogLink)) });
 export interface CatalogGrants extends Static<typeof CatalogGrants> {}
 
+/** A Consul ACL token. */
 export const CatalogToken = struct('CatalogACLToken', {
   AccessorID: str,
   /** given to whoever creates the token; later it reads `<hidden>` */
@@ -44,6 +47,7 @@ export const CatalogToken = struct('CatalogACLToken', {
 });
 export interface CatalogToken extends Static<typeof CatalogToken> {}
 
+/** A Consul ACL policy. */
 export const CatalogPolicy = struct('CatalogACLPolicy', {
   ID: str,
   Name: str,
@@ -56,6 +60,7 @@ export const CatalogPolicy = struct('CatalogACLPolicy', {
 });
 export interface CatalogPolicy extends Static<typeof CatalogPolicy> {}
 
+/** A Consul ACL role. */
 export const CatalogRole = struct('CatalogACLRole', {
   ID: str,
   Name: str,
@@ -66,6 +71,7 @@ export const CatalogRole = struct('CatalogACLRole', {
 });
 export interface CatalogRole extends Static<typeof CatalogRole> {}
 
+/** A Consul ACL auth method. */
 export const CatalogAuthMethod = struct('CatalogACLAuthMethod', {
   Name: str,
   Type: str,
@@ -80,6 +86,7 @@ export const CatalogAuthMethod = struct('CatalogACLAuthMethod', {
 });
 export interface CatalogAuthMethod extends Static<typeof CatalogAuthMethod> {}
 
+/** A Consul ACL binding rule. */
 export const CatalogBindingRule = struct('CatalogACLBindingRule', {
   ID: str,
   Description: str,

@@ -4,6 +4,7 @@
 import { bytes, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { CatalogCheck, CatalogNode, CatalogService, KvPair } from './catalog.ts';
 
+/** One operation of a Consul transaction, on a key, node, service or check. */
 export const TxnOp = struct('TxnOp', {
   KV: ptr(struct('TxnKVOp', { Verb: str, Key: str, Value: bytes, Flags: uint, Index: uint, Session: str })),
   Node: ptr(struct('TxnNodeOp', { Verb: str, Node: CatalogNode })),
@@ -12,6 +13,7 @@ export const TxnOp = struct('TxnOp', {
 });
 export interface TxnOp extends Static<typeof TxnOp> {}
 
+/** The result of one operation of a Consul transaction. */
 export const TxnResult = struct('TxnResult', {
   KV: opt(ptr(KvPair)),
   Node: opt(ptr(CatalogNode)),
@@ -20,5 +22,6 @@ export const TxnResult = struct('TxnResult', {
 });
 export interface TxnResult extends Static<typeof TxnResult> {}
 
+/** The error of one operation of a Consul transaction, with the operation's index. */
 export const TxnError = struct('TxnError', { OpIndex: uint, What: str });
 export interface TxnError extends Static<typeof TxnError> {}

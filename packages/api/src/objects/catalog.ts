@@ -20,6 +20,7 @@ import {
 
 const indexes = { CreateIndex: uint, ModifyIndex: uint } as const;
 
+/** A node in the Consul-compatible catalog. */
 export const CatalogNode = struct('CatalogNode', {
   ID: str,
   Node: str,
@@ -59,6 +60,7 @@ export const CatalogService = struct('CatalogService', {
 });
 export interface CatalogService extends Static<typeof CatalogService> {}
 
+/** A health check of a node or service in the Consul-compatible catalog. */
 export const CatalogCheck = struct('CatalogCheck', {
   Node: str,
   CheckID: str,
@@ -88,6 +90,7 @@ export const CatalogInstance = struct('CatalogInstance', {
 });
 export interface CatalogInstance extends Static<typeof CatalogInstance> {}
 
+/** An entry of the Consul-compatible KV store. */
 export const KvPair = struct('KvPair', {
   LockIndex: uint,
   Key: str,
@@ -101,7 +104,9 @@ export const KvPair = struct('KvPair', {
 });
 export interface KvPair extends Static<typeof KvPair> {}
 
+/** A service check that a Consul session depends on. */
 export const SessionCheck = struct('SessionCheck', { ID: str, Namespace: opt(str) });
+/** A Consul session, which holds KV locks until it is destroyed, expires or a check fails. */
 export const CatalogSession = struct('CatalogSession', {
   ID: str,
   Name: str,
@@ -117,6 +122,7 @@ export const CatalogSession = struct('CatalogSession', {
 });
 export interface CatalogSession extends Static<typeof CatalogSession> {}
 
+/** A Consul prepared query: a stored service lookup with filters and failover. */
 export const PreparedQuery = struct('PreparedQuery', {
   ID: str,
   Name: str,
@@ -148,6 +154,7 @@ export const PreparedQueryResult = struct('PreparedQueryResult', {
 });
 export interface PreparedQueryResult extends Static<typeof PreparedQueryResult> {}
 
+/** A Vivaldi network coordinate, from which round-trip times are estimated. */
 export const Coordinate = struct('Coordinate', {
   Vec: list(float),
   Error: float,
@@ -155,9 +162,11 @@ export const Coordinate = struct('Coordinate', {
   Height: float,
 });
 export interface Coordinate extends Static<typeof Coordinate> {}
+/** The network coordinate of a catalog node. */
 export const NodeCoordinate = struct('NodeCoordinate', { Node: str, Segment: str, Coord: Coordinate });
 export interface NodeCoordinate extends Static<typeof NodeCoordinate> {}
 
+/** A custom event fired through Consul's event API. */
 export const UserEvent = struct('UserEvent', {
   ID: str,
   Name: str,

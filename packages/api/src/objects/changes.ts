@@ -24,6 +24,7 @@ export const RecentCall = struct('RecentCall', {
 });
 export interface RecentCall extends Static<typeof RecentCall> {}
 
+/** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export const Change = struct('Change', {
   Time: time,
   /** job, node, scaling, deployment, variable, policy, token, certificate, … */
@@ -41,6 +42,7 @@ export const Change = struct('Change', {
 });
 export interface Change extends Static<typeof Change> {}
 
+/** The audited calls that the servers keep in memory. */
 export const RecentCalls = struct('RecentCalls', {
   /** newest first */
   Calls: list(RecentCall),

@@ -3,6 +3,7 @@
 
 import { bool, duration, int, list, map, type Static, str, struct, time, uint } from '../schema.ts';
 
+/** The progress of one task group in a deployment. */
 export const DeploymentState = struct('DeploymentState', {
   AutoRevert: bool,
   AutoPromote: bool,

@@ -15,6 +15,7 @@ export const FieldDiff = struct('FieldDiff', {
 });
 export interface FieldDiff extends Static<typeof FieldDiff> {}
 
+/** The changes to one nested block in a job diff. */
 export interface ObjectDiff {
   readonly Type: string;
   readonly Name: string;
@@ -59,6 +60,7 @@ export const JobDiff = struct('JobDiff', {
 });
 export interface JobDiff extends Static<typeof JobDiff> {}
 
+/** The changes per task group and the preemptions that a job plan predicts. */
 export const PlanAnnotations = struct('PlanAnnotations', {
   DesiredTGUpdates: map(DesiredUpdates),
   PreemptedAllocs: list(AllocListStub),

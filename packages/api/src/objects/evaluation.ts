@@ -4,9 +4,11 @@
 import { bool, duration, float, int, list, map, type Static, str, struct, time, uint } from '../schema.ts';
 import { Resources } from './job.ts';
 
+/** The scores that one node received during a placement. */
 export const NodeScoreMeta = struct('NodeScoreMeta', { NodeID: str, Scores: map(float), NormScore: float });
 export interface NodeScoreMeta extends Static<typeof NodeScoreMeta> {}
 
+/** The scheduler's metrics for one placement: nodes evaluated, filtered and exhausted, and their scores. */
 export const AllocMetric = struct('AllocMetric', {
   NodesEvaluated: int,
   NodesFiltered: int,
@@ -90,6 +92,7 @@ export const Evaluation = struct(
 );
 export interface Evaluation extends Static<typeof Evaluation> {}
 
+/** The number of a task group's allocations that a plan places, stops, migrates, updates or ignores. */
 export const DesiredUpdates = struct('DesiredUpdates', {
   Ignore: uint,
   Place: uint,

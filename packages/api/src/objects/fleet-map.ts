@@ -13,6 +13,7 @@ export const nodeMapStates = [
   'down',
 ] as const;
 
+/** The states and utilization of a region's nodes, in columns. */
 export const NodeMap = struct('NodeMap', {
   /** false: only nodes that changed since the index that was named */
   All: bool,

@@ -3,6 +3,7 @@
 
 import { int, list, type Static, str, struct } from '../schema.ts';
 
+/** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export const ImpactAllocation = struct('ImpactAllocation', {
   ID: str,
   Namespace: str,
@@ -18,6 +19,7 @@ export const ImpactAllocation = struct('ImpactAllocation', {
 });
 export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}
 
+/** A service that a drain, stop or restart would affect, with its remaining instances. */
 export const ImpactService = struct('ImpactService', {
   Namespace: str,
   Name: str,
@@ -26,6 +28,7 @@ export const ImpactService = struct('ImpactService', {
   Left: int,
 });
 
+/** The allocations and services that a drain, stop or restart would affect. */
 export const Impact = struct('Impact', {
   Allocations: list(ImpactAllocation),
   Services: list(ImpactService),

@@ -46,6 +46,7 @@ export const importKinds = {
   authMethod: ACLAuthMethod,
   bindingRule: ACLBindingRule,
 } as const satisfies Readonly<Record<string, Schema>>;
+/** The kind of a line in a migration from Nomad, such as `job` or `node`. */
 export type ImportKind = keyof typeof importKinds;
 
 /**

@@ -20,6 +20,7 @@ export const jobStates = [
   'scaled-down',
   'stopped',
 ] as const;
+/** The health state of a job in the overview. */
 export type JobState = (typeof jobStates)[number];
 
 const RollOut = struct('JobRollOut', {
@@ -34,6 +35,7 @@ const RollOut = struct('JobRollOut', {
   Until: time,
 });
 
+/** One row of the job overview: a job with its health and allocation counts. */
 export const JobOverview = struct('JobOverview', {
   ID: str,
   Namespace: str,

@@ -18,6 +18,7 @@ import {
   uint,
 } from '../schema.ts';
 
+/** A placement constraint: an attribute, an operator and a value. */
 export const Constraint = struct('Constraint', { LTarget: str, RTarget: str, Operand: str });
 export interface Constraint extends Static<typeof Constraint> {}
 
@@ -25,9 +26,11 @@ export interface Constraint extends Static<typeof Constraint> {}
 export const Affinity = struct('Affinity', { LTarget: str, RTarget: str, Operand: str, Weight: int });
 export interface Affinity extends Static<typeof Affinity> {}
 
+/** The desired percentage of allocations for one attribute value in a `spread` block. */
 export const SpreadTarget = struct('SpreadTarget', { Value: str, Percent: uint });
 export interface SpreadTarget extends Static<typeof SpreadTarget> {}
 
+/** A `spread` block, which distributes allocations across the values of a node attribute. */
 export const Spread = struct('Spread', { Attribute: str, Weight: int, SpreadTarget: list(SpreadTarget) });
 export interface Spread extends Static<typeof Spread> {}
 
@@ -72,6 +75,7 @@ export const RequestedDevice = struct('RequestedDevice', {
 });
 export interface RequestedDevice extends Static<typeof RequestedDevice> {}
 
+/** A task's `numa` block. */
 export const NUMA = struct('NUMA', { Affinity: str, Devices: list(str) });
 export interface NUMA extends Static<typeof NUMA> {}
 
@@ -90,6 +94,7 @@ export const Resources = struct('Resources', {
 });
 export interface Resources extends Static<typeof Resources> {}
 
+/** A `check_restart` block, which restarts a task whose health check keeps failing. */
 export const CheckRestart = struct('CheckRestart', { Limit: int, Grace: duration, IgnoreWarnings: bool });
 export interface CheckRestart extends Static<typeof CheckRestart> {}
 
@@ -203,6 +208,7 @@ export const WorkloadIdentity = struct('WorkloadIdentity', {
 });
 export interface WorkloadIdentity extends Static<typeof WorkloadIdentity> {}
 
+/** A `sidecar_task` block, which overrides the settings of a Consul Connect proxy task. */
 export const SidecarTask = struct('SidecarTask', {
   Name: str,
   Driver: str,
@@ -295,6 +301,7 @@ export interface ConsulConnect extends Static<typeof ConsulConnect> {}
 
 export const ServiceWeights = struct('ServiceWeights', { Passing: int, Warning: int });
 
+/** A `service` block, which registers a task or group for service discovery. */
 export const Service = struct('Service', {
   Name: str,
   TaskName: str,
@@ -319,6 +326,7 @@ export const Service = struct('Service', {
 });
 export interface Service extends Static<typeof Service> {}
 
+/** The script that a template runs after it changes. */
 export const ChangeScript = struct('ChangeScript', {
   Command: str,
   Args: list(str),
@@ -326,8 +334,10 @@ export const ChangeScript = struct('ChangeScript', {
   FailOnError: bool,
   RunOnFirstRender: opt(bool),
 });
+/** The minimum and maximum time that a template waits for changes to settle before rendering. */
 export const WaitConfig = struct('WaitConfig', { Min: ptr(duration), Max: ptr(duration) });
 
+/** A task's `template` block, which renders a file or environment variables. */
 export const Template = struct('Template', {
   SourcePath: str,
   DestPath: str,
@@ -360,6 +370,7 @@ export const TaskArtifact = struct('TaskArtifact', {
 });
 export interface TaskArtifact extends Static<typeof TaskArtifact> {}
 
+/** A task's `vault` block, which requests a Vault token. */
 export const Vault = struct('Vault', {
   Policies: list(str),
   Role: opt(str),
@@ -379,6 +390,7 @@ export interface TaskLifecycleConfig extends Static<typeof TaskLifecycleConfig> 
 
 export const CSIMountOptions = struct('CSIMountOptions', { FSType: str, MountFlags: list(str) });
 export interface CSIMountOptions extends Static<typeof CSIMountOptions> {}
+/** A group's `volume` block, which requests a host or CSI volume. */
 export const VolumeRequest = struct('VolumeRequest', {
   Name: str,
   Type: str,
@@ -425,6 +437,7 @@ export const ScalingPolicy = struct('ScalingPolicy', {
 });
 export interface ScalingPolicy extends Static<typeof ScalingPolicy> {}
 
+/** A task's `action` block: a named command that operators can run in it. */
 export const TaskAction = struct('Action', { Name: str, Command: str, Args: list(str) });
 /** A job's action, with the task and group that define it. */
 export const JobAction = struct('JobAction', {
@@ -436,7 +449,9 @@ export const JobAction = struct('JobAction', {
 });
 export interface JobAction extends Static<typeof JobAction> {}
 export const TaskScheduleCron = struct('TaskScheduleCron', { Start: str, End: str, Timezone: str });
+/** A task's `schedule` block, which limits when it runs. */
 export const TaskSchedule = struct('TaskSchedule', { Cron: ptr(TaskScheduleCron) });
+/** A task's `secret` block. */
 export const TaskSecret = struct('Secret', {
   Name: str,
   Provider: str,
@@ -444,8 +459,10 @@ export const TaskSecret = struct('Secret', {
   Config: map(any),
   Env: map(str),
 });
+/** A `consul` block, which selects the Consul namespace and cluster. */
 export const Consul = struct('Consul', { Namespace: str, Cluster: opt(str), Partition: opt(str) });
 
+/** A task of a job: one workload that a driver runs. */
 export const Task = struct('Task', {
   Name: str,
   Driver: str,
@@ -498,6 +515,7 @@ export const UpdateStrategy = struct('UpdateStrategy', {
 });
 export interface UpdateStrategy extends Static<typeof UpdateStrategy> {}
 
+/** A group's `migrate` block, which controls how allocations move off a draining node. */
 export const MigrateStrategy = struct('MigrateStrategy', {
   MaxParallel: int,
   HealthCheck: str,
@@ -517,6 +535,7 @@ export const ReschedulePolicy = struct('ReschedulePolicy', {
 });
 export interface ReschedulePolicy extends Static<typeof ReschedulePolicy> {}
 
+/** A group's `disconnect` block, which controls what happens when its node disconnects. */
 export const DisconnectStrategy = struct('DisconnectStrategy', {
   LostAfter: duration,
   StopOnClientAfter: ptr(duration),
@@ -525,6 +544,7 @@ export const DisconnectStrategy = struct('DisconnectStrategy', {
 });
 export interface DisconnectStrategy extends Static<typeof DisconnectStrategy> {}
 
+/** A task group: tasks that are placed together on one node. */
 export const TaskGroup = struct('TaskGroup', {
   Name: str,
   Count: int,
@@ -577,6 +597,7 @@ export const MultiregionRegion = struct('MultiregionRegion', {
   NodePool: str,
   Meta: map(str),
 });
+/** A job's `multiregion` block. */
 export const Multiregion = struct('Multiregion', {
   Strategy: ptr(MultiregionStrategy),
   Regions: list(MultiregionRegion),

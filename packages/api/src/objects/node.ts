@@ -80,6 +80,7 @@ export const NodeReservedResources = struct('NodeReservedResources', {
 });
 export interface NodeReservedResources extends Static<typeof NodeReservedResources> {}
 
+/** The detection and health status of a task driver on a node. */
 export const DriverInfo = struct('DriverInfo', {
   Attributes: map(str),
   Detected: bool,
@@ -115,6 +116,7 @@ export const DrainStrategy = struct('DrainStrategy', {
 });
 export interface DrainStrategy extends Static<typeof DrainStrategy> {}
 
+/** The status and origin of a node's most recent drain. */
 export const DrainMetadata = struct('DrainMetadata', {
   StartedAt: time,
   UpdatedAt: time,

@@ -19,7 +19,7 @@ export const PkiAuthority = struct('PkiAuthority', {
 });
 export interface PkiAuthority extends Static<typeof PkiAuthority> {}
 
-/** A leaf that the CA has signed and that has not expired. */
+/** An unexpired leaf certificate that the region's CA has issued. */
 export const PkiCertificate = struct('PkiCertificate', {
   /** hex, upper case */
   Serial: str,

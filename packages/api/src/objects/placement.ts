@@ -27,6 +27,7 @@ export const PlacementShortage = struct('PlacementShortage', {
 });
 export interface PlacementShortage extends Static<typeof PlacementShortage> {}
 
+/** Explains whether a task group's allocations can be placed, and how many more would fit. */
 export const GroupPlacement = struct('GroupPlacement', {
   Group: str,
   /** allocations that the job asks for */

@@ -4,6 +4,7 @@
 import { bool, duration, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { AgentTlsStatus } from './tls-status.ts';
 
+/** A sensitive file of an agent with its permissions, for security checks. */
 export const PostureFile = struct('PostureFile', {
   /** what it holds: `tls key`, `configuration`, `state`, … */
   Kind: str,
@@ -14,9 +15,10 @@ export const PostureFile = struct('PostureFile', {
 });
 export interface PostureFile extends Static<typeof PostureFile> {}
 
+/** A host volume of an agent, for security checks. */
 export const PostureVolume = struct('PostureVolume', { Name: str, Path: str, ReadOnly: bool });
 
-/** How an agent is set up, as far as it matters for security. */
+/** The security-relevant configuration that an agent reports for the posture checks. */
 export const AgentFacts = struct('AgentFacts', {
   Name: str,
   Region: str,
@@ -84,6 +86,7 @@ export const AgentFacts = struct('AgentFacts', {
 });
 export interface AgentFacts extends Static<typeof AgentFacts> {}
 
+/** One security finding, with its severity and fix. */
 export const PostureFinding = struct('PostureFinding', {
   /** id of the check */
   Check: str,
@@ -101,6 +104,7 @@ export const PostureFinding = struct('PostureFinding', {
 });
 export interface PostureFinding extends Static<typeof PostureFinding> {}
 
+/** A cluster's security score and findings. */
 export const PostureReport = struct('PostureReport', {
   Region: str,
   Time: time,

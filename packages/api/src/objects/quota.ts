@@ -4,6 +4,7 @@
 import { bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { Resources } from './job.ts';
 
+/** The resource limits of a quota in one region. */
 export const QuotaLimit = struct('QuotaLimit', {
   Region: str,
   /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB; 0: no limit, below 0: nothing. The other fields have no effect. */
@@ -16,6 +17,7 @@ export const QuotaLimit = struct('QuotaLimit', {
 });
 export interface QuotaLimit extends Static<typeof QuotaLimit> {}
 
+/** A quota, which limits the combined resources of the namespaces that use it. */
 export const QuotaSpec = struct('QuotaSpec', {
   Name: str,
   Description: str,

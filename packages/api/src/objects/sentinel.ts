@@ -3,6 +3,7 @@
 
 import { opt, type Static, str, struct, uint } from '../schema.ts';
 
+/** A Sentinel policy, which a job must satisfy before it is stored. */
 export const SentinelPolicy = struct('SentinelPolicy', {
   Name: str,
   Description: str,

@@ -14,7 +14,7 @@ export const ServiceCheckState = struct('ServiceCheckState', {
 });
 export interface ServiceCheckState extends Static<typeof ServiceCheckState> {}
 
-/** One instance of a service: an allocation offers it at this address. */
+/** One registered instance of a service: the address and port at which an allocation provides it. */
 export const ServiceRegistration = struct('ServiceRegistration', {
   /** `_nomad-task-<alloc>-<task, or group-<group>>-<service>-<port>` */
   ID: str,
@@ -70,4 +70,5 @@ export const CheckQueryResult = struct('CheckQueryResult', {
 });
 export interface CheckQueryResult extends Static<typeof CheckQueryResult> {}
 
+/** The latest results of an allocation's health checks, by check ID. */
 export const CheckQueryResults = map(CheckQueryResult);

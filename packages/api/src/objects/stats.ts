@@ -112,6 +112,7 @@ export const StreamFrame = struct('StreamFrame', {
 });
 export interface StreamFrame extends Static<typeof StreamFrame> {}
 
+/** A server in the gossip pool. */
 export const AgentMember = struct('AgentMember', {
   Name: str,
   Addr: str,

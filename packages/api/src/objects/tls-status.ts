@@ -3,6 +3,7 @@
 
 import { bool, list, ptr, type Static, str, struct, time } from '../schema.ts';
 
+/** The details of a certificate in an agent's TLS status report. */
 export const TlsCertificateFacts = struct('TlsCertificateFacts', {
   /** hex, upper case */
   Serial: str,
@@ -19,6 +20,7 @@ export const TlsCertificateFacts = struct('TlsCertificateFacts', {
 });
 export interface TlsCertificateFacts extends Static<typeof TlsCertificateFacts> {}
 
+/** The TLS mode of one of an agent's ports, and the certificate that it serves. */
 export const TlsPortStatus = struct('TlsPortStatus', {
   /** http, rpc, ui */
   Port: str,
@@ -34,6 +36,7 @@ export const TlsPortStatus = struct('TlsPortStatus', {
 });
 export interface TlsPortStatus extends Static<typeof TlsPortStatus> {}
 
+/** An agent's certificate report: what its ports serve, what its files contain and any mismatches. */
 export const AgentTlsStatus = struct('AgentTlsStatus', {
   Name: str,
   /** '' : no client runs there */

@@ -20,9 +20,11 @@ const metadata = {
   ModifyTime: int,
 } as const;
 
+/** A variable without its items. */
 export const VariableMetadata = struct('VariableMetadata', { ...metadata, Lock: opt(ptr(VariableLock)) });
 export interface VariableMetadata extends Static<typeof VariableMetadata> {}
 
+/** A variable: encrypted key-value items stored at a path. */
 export const Variable = struct('Variable', {
   ...metadata,
   Lock: opt(ptr(VariableLock)),
@@ -30,13 +32,15 @@ export const Variable = struct('Variable', {
 });
 export interface Variable extends Static<typeof Variable> {}
 
-/** Durations as text: so the HTTP API answers. */
+/** The HTTP API returns durations as strings. */
 const LockAnswer = struct('VariableLock', { ID: str, TTL: str, LockDelay: str });
+/** A variable's metadata as the HTTP API returns it. */
 export const VariableMetadataAnswer = struct('VariableMetadata', {
   ...metadata,
   Lock: opt(ptr(LockAnswer)),
 });
 export interface VariableMetadataAnswer extends Static<typeof VariableMetadataAnswer> {}
+/** A variable as the HTTP API returns it. */
 export const VariableAnswer = struct('Variable', {
   ...metadata,
   Lock: opt(ptr(LockAnswer)),

@@ -12,14 +12,15 @@ import type { Requirement } from './requirement.ts';
  */
 export type Place = 'self' | 'here' | 'tables' | 'leader';
 
+/** The access rules of an RPC method: who may call it, the permission it needs, and how it is limited and audited. */
 export interface Access {
   /** who may call at all */
   readonly callers: readonly ('anyone' | 'user' | 'client' | 'server')[];
   /** what a user's token must allow; `none` where the call reveals nothing worth protecting */
   readonly capability: Requirement;
   /**
-   * Of which namespace: the request's, the loaded object's, or of none. That of an object the handler asks for, with
-   * `guard.own`.
+      * The namespace that the permission applies to: the request's, the loaded object's, or none. The handler checks an
+      * object's namespace with `guard.own`.
    */
   readonly namespace: 'request' | 'object' | 'none';
   /** `*` stands for all namespaces, and the handler filters with `guard.listed`; else `*` is for management tokens only */
@@ -27,17 +28,17 @@ export interface Access {
   /** a task may ask this of its own namespace by its identity alone */
   readonly tasks?: true;
   readonly rate: 'read' | 'list' | 'write' | 'stream';
-  /** `rescue`: by it operators find and mend what keeps the log from being written, so it does not wait for the log */
+  /** `rescue` marks calls that operators need to fix a failing audit log, so they do not wait for it. */
   readonly audit: 'none' | 'read' | 'write' | 'rescue';
   /** missing: the leader for what writes, any server for the rest */
   readonly place?: Place;
-  /** It says how something is, not what to change: done twice it does no harm. */
+  /** Whether the call is idempotent, because it reports a state rather than a change. */
   readonly repeatable?: true;
-  /** A node may do it to itself without the right; the handler looks whether it is the one. */
+  /** Whether a node may do this to itself without the permission. The handler checks that it is that node. */
   readonly ownNode?: true;
-  /** After it the node at the other end can be called back, whoever answered. */
+  /** Whether the call binds the calling node to its connection for reverse RPCs. */
   readonly bindsNode?: true;
-  /** It changes what all regions have in common, or may: by the token or the auth method that it is about. */
+  /** Whether it may change objects that all regions share, depending on the token or auth method concerned. */
   readonly global?: 'always' | 'by-token' | 'by-auth-method';
   /** It depends on the caller's certificate or connection, so servers pass it on in the request of this method. */
   readonly envelope?: string;
@@ -65,6 +66,7 @@ export const readsShared = (capability: Requirement, rate: 'read' | 'list' = 're
   ...reads(capability, rate),
   namespace: 'none',
 });
+/** Declares an RPC that writes, with the permission that it requires. */
 export const writes = (capability: Requirement, namespace: Access['namespace'] = 'request'): Access => ({
   callers: ['user', 'server'],
   capability,
@@ -105,6 +107,7 @@ export const readsWithClients = (access: Access): Access => ({
   callers: ['client', ...access.callers],
 });
 
+/** Access for a read that requires no token. */
 export const open: Access = {
   callers: ['anyone'],
   capability: 'none',
@@ -117,7 +120,9 @@ export const openWrites: Access = { ...open, rate: 'write', audit: 'write' };
 
 /** Access for a write that only servers may make, on a user's behalf. */
 export const writesFromServers: Access = { ...writes('none', 'none'), callers: ['server'] };
+/** Access for a read that only servers may make. */
 export const betweenServers: Access = { ...open, callers: ['server'], audit: 'read' };
+/** Access for a write that only servers may make. */
 export const writesBetweenServers: Access = { ...betweenServers, rate: 'write', audit: 'write' };
 
 /** Marks a recovery call that operators may make even when the audit log can't be written. */

@@ -2,6 +2,7 @@
 // The permissions that a call requires, in terms of ACL policies. Each method declares them once. The server enforces
 // them, and the reference, the audit log and `acl explain` report them.
 
+/** A capability that an ACL policy can grant on a namespace. */
 export type NamespaceCapability =
   | 'list-jobs'
   | 'parse-job'
@@ -29,8 +30,11 @@ export type NamespaceCapability =
   | 'read-job-scaling'
   | 'scale-job'
   | 'submit-recommendation';
+/** A capability that an ACL policy can grant on variables. */
 export type VariableCapability = 'list' | 'read' | 'write' | 'destroy';
+/** A capability that an ACL policy can grant on a node pool. */
 export type NodePoolCapability = 'read' | 'write' | 'delete';
+/** A capability that an ACL policy can grant on a host volume. */
 export type HostVolumeCapability = 'mount-readonly' | 'mount-readwrite';
 /**
  * The ACL policy blocks that have no label. Only `plugin` supports `list`. `keyring` is the gossip keyring, to which
@@ -57,15 +61,18 @@ export type Right =
   /** some capability on a namespace that names the quota */
   | 'quota_user';
 
+/** The permissions that a call requires: a single one, or any or all of several. */
 export type Requirement =
   | Right
   | { readonly anyOf: readonly Requirement[] }
   | { readonly allOf: readonly Requirement[] };
 
+/** Requires at least one of several permissions. */
 export const anyOf = (...parts: readonly Requirement[]): Requirement => ({ anyOf: parts });
+/** Requires all of several permissions. */
 export const allOf = (...parts: readonly Requirement[]): Requirement => ({ allOf: parts });
 
-/** Those that are no word of a policy. */
+/** Descriptions of the requirements that are not policy capabilities. */
 const phrases: Partial<Readonly<Record<Right, string>>> = {
   any: 'any capability on the namespace',
   by_kind: 'what each kind of object needs to be listed',

@@ -9,6 +9,7 @@ import type {
   CatalogToken,
 } from '@serai/api';
 
+/** A Consul ACL token as it is stored, with a hash instead of its secret. */
 export interface CatalogTokenRow extends Omit<CatalogToken, 'SecretID'> {
   /** hex SHA-256 of the secret ID */
   readonly SecretHash: string;
@@ -29,8 +30,10 @@ export interface CatalogGrants {
     readonly Authorized?: boolean;
   };
 }
+/** The kind of a stored catalog ACL object, such as `policy` or `role`. */
 export type CatalogGrantKind = keyof CatalogGrants;
 
+/** The stored row of a catalog ACL policy, role, auth method, binding rule or bootstrap marker. */
 export interface CatalogGrantRow<K extends CatalogGrantKind = CatalogGrantKind> {
   readonly Kind: K;
   /** that of the object; of an auth method its name */

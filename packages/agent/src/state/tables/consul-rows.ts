@@ -3,17 +3,19 @@
 
 import type { CatalogNode, CatalogService, ServiceCheckState, UserEvent } from '@serai/api';
 
+/** The stored row of a catalog node. */
 export interface CatalogNodeRow {
   readonly Node: CatalogNode;
-  /** of this region: it follows the node, or the server, that it stands for */
+  /** Whether it mirrors one of the region's own nodes or servers. */
   readonly Own: boolean;
 }
 
+/** The stored row of a service instance in the catalog. */
 export interface CatalogServiceRow {
   /** name of the node */
   readonly Node: string;
   readonly Service: CatalogService;
-  /** of a job or a server of this region: it follows its registration */
+  /** Whether it mirrors a job's service or a server of this region. */
   readonly Own: boolean;
 }
 
@@ -44,6 +46,7 @@ export interface KvTraceRow {
   readonly Time: number;
 }
 
+/** The stored row of a Consul user event. */
 export interface UserEventRow {
   readonly Event: UserEvent;
   readonly CreateIndex: number;

@@ -8,6 +8,7 @@ import type { Tx } from '../../tx.ts';
 /** Maximum number of user events that the catalog keeps. The oldest are deleted first. */
 export const maxUserEvents = 256;
 
+/** Stores a Consul user event, and deletes the oldest beyond `maxUserEvents`. */
 export function addUserEvent(tx: Tx, event: UserEvent): void {
   const rows = [...tx.list('userEvents')];
   // Two in one batch have the same index: their order would be lost.

@@ -14,7 +14,7 @@ import {
   Namespace,
   Node,
   SentinelPolicy,
-  TlsCertificateFacts,
+  TlsCertificateDetails,
   TlsPortStatus,
 } from '@serai/api';
 import { parsePolicy } from '#acl';
@@ -26,8 +26,8 @@ import { unusedRights } from './usage.ts';
 const nowMs = Date.parse('2026-06-01T12:00:00Z');
 const inDays = (days: number): string => new Date(nowMs + days * dayMs).toISOString();
 
-const certificate = (fields: Partial<TlsCertificateFacts> = {}): TlsCertificateFacts =>
-  make(TlsCertificateFacts, {
+const certificate = (fields: Partial<TlsCertificateDetails> = {}): TlsCertificateDetails =>
+  make(TlsCertificateDetails, {
     NotBefore: inDays(-1),
     NotAfter: inDays(90),
     Names: ['server.global.nomad'],

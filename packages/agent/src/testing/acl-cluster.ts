@@ -2,7 +2,7 @@
 // A server with ACLs on virtual time, asked over HTTP with whatever token.
 
 import type { TestContext } from 'node:test';
-import type { ACLTokenAnswer } from '@serai/api';
+import type { ACLTokenResponse } from '@serai/api';
 import { noAcls, type ServerOptions } from '#server';
 import { TestCluster } from './test-cluster.ts';
 import { testHttp } from './test-http.ts';
@@ -27,7 +27,7 @@ export interface AclCluster {
   /** @throws when the answer is an error */
   value<T>(as: string, line: string, body?: object): Promise<T>;
   /** A client token with these policies. */
-  token(...policies: readonly string[]): Promise<ACLTokenAnswer>;
+  token(...policies: readonly string[]): Promise<ACLTokenResponse>;
 }
 
 export async function aclCluster(
@@ -55,7 +55,7 @@ export async function aclCluster(
     return (answer.text === '' ? undefined : answer.json()) as never;
   };
   const root =
-    options.bootstrap === false ? '' : (await value<ACLTokenAnswer>('', 'PUT /v1/acl/bootstrap')).SecretID;
+    options.bootstrap === false ? '' : (await value<ACLTokenResponse>('', 'PUT /v1/acl/bootstrap')).SecretID;
   const token: AclCluster['token'] = (...Policies) =>
     value(root, 'PUT /v1/acl/token', { Type: 'client', Policies });
   return { cluster, port: http.port, root, ask, value, token };

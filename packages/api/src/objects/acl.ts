@@ -74,7 +74,7 @@ export const ACLToken = struct('ACLToken', {
 });
 export interface ACLToken extends Static<typeof ACLToken> {}
 /** An ACL token as the HTTP API returns it, with the TTL as a string such as "8h0m0s", or '' if it has none. */
-export const ACLTokenAnswer = struct('ACLToken', {
+export const ACLTokenResponse = struct('ACLToken', {
   ...tokenFields,
   ExpirationTTL: str,
   CreateIndex: uint,
@@ -82,7 +82,7 @@ export const ACLTokenAnswer = struct('ACLToken', {
   /** Serai only, in the response to a write: risks of the token's policies. */
   Warnings: opt(list(str)),
 });
-export interface ACLTokenAnswer extends Static<typeof ACLTokenAnswer> {}
+export interface ACLTokenResponse extends Static<typeof ACLTokenResponse> {}
 
 export const ACLTokenListStub = struct('ACLTokenListStub', {
   AccessorID: str,
@@ -181,7 +181,7 @@ export const ACLAuthMethod = struct('ACLAuthMethod', {
 });
 export interface ACLAuthMethod extends Static<typeof ACLAuthMethod> {}
 /** An auth method as the HTTP API returns it, with durations as strings. */
-export const ACLAuthMethodAnswer = struct('ACLAuthMethod', {
+export const ACLAuthMethodResponse = struct('ACLAuthMethod', {
   ...authMethodFields,
   MaxTokenTTL: str,
   Default: bool,
@@ -197,7 +197,7 @@ export const ACLAuthMethodAnswer = struct('ACLAuthMethod', {
   ),
   ...authMethodTail,
 });
-export interface ACLAuthMethodAnswer extends Static<typeof ACLAuthMethodAnswer> {}
+export interface ACLAuthMethodResponse extends Static<typeof ACLAuthMethodResponse> {}
 
 export const ACLAuthMethodStub = struct('ACLAuthMethodStub', {
   Name: str,

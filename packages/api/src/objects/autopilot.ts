@@ -43,13 +43,13 @@ export const OperatorHealthReply = struct('OperatorHealthReply', {
 export interface OperatorHealthReply extends Static<typeof OperatorHealthReply> {}
 
 /** The autopilot configuration as the HTTP API returns it, with durations as strings such as "200ms". */
-export const AutopilotConfigAnswer = struct('AutopilotConfig', {
+export const AutopilotConfigResponse = struct('AutopilotConfig', {
   ...AutopilotConfig.fields,
   ServerStabilizationTime: str,
   LastContactThreshold: str,
 });
 /** The Autopilot health report as the HTTP API returns it, with durations as strings. */
-export const OperatorHealthAnswer = struct('OperatorHealthReply', {
+export const OperatorHealthResponse = struct('OperatorHealthReply', {
   ...OperatorHealthReply.fields,
   Servers: list(struct('ServerHealth', { ...serverHealth, LastContact: str })),
 });

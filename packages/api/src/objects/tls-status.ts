@@ -4,7 +4,7 @@
 import { bool, list, ptr, type Static, str, struct, time } from '../schema.ts';
 
 /** The details of a certificate in an agent's TLS status report. */
-export const TlsCertificateFacts = struct('TlsCertificateFacts', {
+export const TlsCertificateDetails = struct('TlsCertificateFacts', {
   /** hex, upper case */
   Serial: str,
   Subject: str,
@@ -18,7 +18,7 @@ export const TlsCertificateFacts = struct('TlsCertificateFacts', {
   /** hex SHA-256 of the certificate */
   Fingerprint: str,
 });
-export interface TlsCertificateFacts extends Static<typeof TlsCertificateFacts> {}
+export interface TlsCertificateDetails extends Static<typeof TlsCertificateDetails> {}
 
 /** The TLS mode of one of an agent's ports, and the certificate that it serves. */
 export const TlsPortStatus = struct('TlsPortStatus', {
@@ -30,7 +30,7 @@ export const TlsPortStatus = struct('TlsPortStatus', {
   /** required, none; '' without TLS */
   ClientCertificate: str,
   /** as a handshake showed it a moment ago */
-  Served: ptr(TlsCertificateFacts),
+  Served: ptr(TlsCertificateDetails),
   /** why nothing could be seen */
   Error: str,
 });
@@ -49,9 +49,9 @@ export const AgentTlsStatus = struct('AgentTlsStatus', {
   CertFile: str,
   CAFile: str,
   /** what cert_file holds now */
-  OnDisk: ptr(TlsCertificateFacts),
+  OnDisk: ptr(TlsCertificateDetails),
   /** what ca_file holds now */
-  CAs: list(TlsCertificateFacts),
+  CAs: list(TlsCertificateDetails),
   /** zero time: not by itself */
   Renewal: time,
   /** why the last attempt at a renewal failed; '' : it did not */

@@ -35,18 +35,18 @@ export interface Variable extends Static<typeof Variable> {}
 /** The HTTP API returns durations as strings. */
 const LockAnswer = struct('VariableLock', { ID: str, TTL: str, LockDelay: str });
 /** A variable's metadata as the HTTP API returns it. */
-export const VariableMetadataAnswer = struct('VariableMetadata', {
+export const VariableMetadataResponse = struct('VariableMetadata', {
   ...metadata,
   Lock: opt(ptr(LockAnswer)),
 });
-export interface VariableMetadataAnswer extends Static<typeof VariableMetadataAnswer> {}
+export interface VariableMetadataResponse extends Static<typeof VariableMetadataResponse> {}
 /** A variable as the HTTP API returns it. */
-export const VariableAnswer = struct('Variable', {
+export const VariableResponse = struct('Variable', {
   ...metadata,
   Lock: opt(ptr(LockAnswer)),
   Items: map(str),
 });
-export interface VariableAnswer extends Static<typeof VariableAnswer> {}
+export interface VariableResponse extends Static<typeof VariableResponse> {}
 
 /**
  * A root key's metadata. State is active, inactive, rekeying (its data is being re-encrypted with the active key) or

@@ -10,7 +10,7 @@ import type { Requirement } from './requirement.ts';
  * within the call's region. `tables`: any server whose tables are as current as the call requires. `leader`: the
  * leader.
  */
-export type Place = 'self' | 'here' | 'tables' | 'leader';
+export type ServingServer = 'self' | 'here' | 'tables' | 'leader';
 
 /** The access rules of an RPC method: who may call it, the permission it needs, and how it is limited and audited. */
 export interface Access {
@@ -31,7 +31,7 @@ export interface Access {
   /** `rescue` marks calls that operators need to fix a failing audit log, so they do not wait for it. */
   readonly audit: 'none' | 'read' | 'write' | 'rescue';
   /** missing: the leader for what writes, any server for the rest */
-  readonly place?: Place;
+  readonly place?: ServingServer;
   /** Whether the call is idempotent, because it reports a state rather than a change. */
   readonly repeatable?: true;
   /** Whether a node may do this to itself without the permission. The handler checks that it is that node. */
@@ -77,12 +77,12 @@ export const writes = (capability: Requirement, namespace: Access['namespace'] =
 /** Access for a write that requires a management token. */
 export const manages: Access = writes('management', 'none');
 /** Access for a management write to objects that all regions share. */
-export const managesAll: Access = { ...manages, global: 'always' };
+export const globalManagementWrite: Access = { ...manages, global: 'always' };
 /**
  * Access for ACL reads in which management tokens see everything and others see only what they hold. The handler
  * enforces this.
  */
-export const readsHeld: Access = { ...reads('holder', 'list'), namespace: 'object' };
+export const readsOwnedObjects: Access = { ...reads('holder', 'list'), namespace: 'object' };
 
 /** Declares an RPC that a client agent calls for its own node. The method's `actsFor` identifies that node. */
 export const clientOnly = (rate: Access['rate']): Access => ({

@@ -46,7 +46,7 @@ export type Coarse = 'agent' | 'node' | 'operator' | 'quota' | 'plugin' | 'keyri
  * One required permission. `any` is any capability on the namespace, and `none` requires nothing. Node pool and
  * variable permissions refer to an object that only the handler knows, so the handler checks them.
  */
-export type Right =
+export type Permission =
   | 'none'
   | 'management'
   | 'any'
@@ -63,7 +63,7 @@ export type Right =
 
 /** The permissions that a call requires: a single one, or any or all of several. */
 export type Requirement =
-  | Right
+  | Permission
   | { readonly anyOf: readonly Requirement[] }
   | { readonly allOf: readonly Requirement[] };
 
@@ -73,7 +73,7 @@ export const anyOf = (...parts: readonly Requirement[]): Requirement => ({ anyOf
 export const allOf = (...parts: readonly Requirement[]): Requirement => ({ allOf: parts });
 
 /** Descriptions of the requirements that are not policy capabilities. */
-const phrases: Partial<Readonly<Record<Right, string>>> = {
+const phrases: Partial<Readonly<Record<Permission, string>>> = {
   any: 'any capability on the namespace',
   by_kind: 'what each kind of object needs to be listed',
   holder: 'management, or being its holder',

@@ -3,11 +3,11 @@
 
 import {
   ACLAuthMethod,
-  ACLAuthMethodAnswer,
+  ACLAuthMethodResponse,
   ACLAuthMethodStub,
   ACLBindingRule,
   ACLBindingRuleListStub,
-  ACLTokenAnswer,
+  ACLTokenResponse,
 } from '../objects/acl.ts';
 import {
   ACL_DeleteAuthMethods,
@@ -100,14 +100,14 @@ export const aclAuthMethodRoutes = {
     by: ACL_UpsertAuthMethods,
     path: '/v1/acl/auth-method',
     request: body(ACLAuthMethod),
-    response: json(ACLAuthMethodAnswer),
+    response: json(ACLAuthMethodResponse),
   }),
   get: route({
     ...reading,
     name: 'acl-auth-methods.get',
     by: ACL_GetAuthMethod,
     path: '/v1/acl/auth-method/:name',
-    response: json(ACLAuthMethodAnswer),
+    response: json(ACLAuthMethodResponse),
   }),
   put: route({
     ...changing,
@@ -115,7 +115,7 @@ export const aclAuthMethodRoutes = {
     by: ACL_UpsertAuthMethods,
     path: '/v1/acl/auth-method/:name',
     request: body(ACLAuthMethod),
-    response: json(ACLAuthMethodAnswer),
+    response: json(ACLAuthMethodResponse),
   }),
   delete: route({
     ...deleting,
@@ -171,7 +171,7 @@ export const loginRoutes = {
     by: ACL_Login,
     path: '/v1/acl/login',
     request: body(ACLLoginBody),
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
     security: logsIn,
   }),
   oidcAuthUrl: route({
@@ -189,7 +189,7 @@ export const loginRoutes = {
     by: ACL_OIDCCompleteAuth,
     path: '/v1/acl/oidc/complete-auth',
     request: body(OIDCCompleteAuthBody),
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
     security: logsIn,
   }),
 } as const;

@@ -6,7 +6,7 @@ import {
   ACLPolicyListStub,
   ACLRole,
   ACLToken,
-  ACLTokenAnswer,
+  ACLTokenResponse,
   ACLTokenListStub,
   OneTimeToken,
 } from '../objects/acl.ts';
@@ -62,7 +62,7 @@ export const OneTimeTokenAnswer = struct('OneTimeTokenUpsertResponse', {
   Index: uint,
 });
 export const OneTimeExchangeAnswer = struct('OneTimeTokenExchangeResponse', {
-  Token: ptr(ACLTokenAnswer),
+  Token: ptr(ACLTokenResponse),
   Index: uint,
 });
 
@@ -149,7 +149,7 @@ export const aclTokenRoutes = {
     by: ACL_Bootstrap,
     path: '/v1/acl/bootstrap',
     request: optionalBody(ACLBootstrapBody),
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
     security: { ...manages, callers: 'anyone' },
   }),
   list: route({
@@ -168,14 +168,14 @@ export const aclTokenRoutes = {
     by: ACL_UpsertTokens,
     path: '/v1/acl/token',
     request: body(ACLToken),
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
   }),
   self: route({
     ...reading,
     name: 'acl-tokens.self',
     by: ACL_ResolveToken,
     path: '/v1/acl/token/self',
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
     security: reads,
   }),
   oneTime: route({
@@ -201,7 +201,7 @@ export const aclTokenRoutes = {
     name: 'acl-tokens.get',
     by: ACL_GetToken,
     path: '/v1/acl/token/:accessor',
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
   }),
   put: route({
     ...changing,
@@ -209,7 +209,7 @@ export const aclTokenRoutes = {
     by: ACL_UpsertTokens,
     path: '/v1/acl/token/:accessor',
     request: body(ACLToken),
-    response: json(ACLTokenAnswer),
+    response: json(ACLTokenResponse),
   }),
   delete: route({
     ...deleting,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Operator routes: scheduler configuration, servers and snapshots.
 
-import { AutopilotConfig, AutopilotConfigAnswer, OperatorHealthAnswer } from '../objects/autopilot.ts';
+import { AutopilotConfig, AutopilotConfigResponse, OperatorHealthResponse } from '../objects/autopilot.ts';
 import { ImportReport } from '../objects/import.ts';
 import { SchedulerConfiguration } from '../objects/node.ts';
 import { PostureReport } from '../objects/posture.ts';
@@ -108,7 +108,7 @@ export const operatorRoutes = {
     path: '/v1/operator/autopilot/configuration',
     query: {},
     request: noBody,
-    response: json(AutopilotConfigAnswer),
+    response: json(AutopilotConfigResponse),
     blocking: false,
     paginated: false,
     security: readOperator,
@@ -132,7 +132,7 @@ export const operatorRoutes = {
     path: '/v1/operator/autopilot/health',
     query: {},
     request: noBody,
-    response: json(OperatorHealthAnswer),
+    response: json(OperatorHealthResponse),
     blocking: false,
     paginated: false,
     security: { ...readOperator, audit: 'rescue' },

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Routes for variables, root keys and the verification of workload identities.
 
-import { RootKeyMeta, Variable, VariableAnswer, VariableMetadataAnswer } from '../objects/variable.ts';
+import { RootKeyMeta, Variable, VariableResponse, VariableMetadataResponse } from '../objects/variable.ts';
 import {
   Keyring_Delete,
   Keyring_GetConfig,
@@ -49,7 +49,7 @@ export const variableRoutes = {
     path: '/v1/vars',
     query: {},
     request: noBody,
-    response: json(list(VariableMetadataAnswer)),
+    response: json(list(VariableMetadataResponse)),
     blocking: true,
     paginated: true,
     security: readVariables,
@@ -61,7 +61,7 @@ export const variableRoutes = {
     path: '/v1/var/:path',
     query: {},
     request: noBody,
-    response: json(VariableAnswer),
+    response: json(VariableResponse),
     blocking: true,
     paginated: false,
     security: readVariables,
@@ -74,7 +74,7 @@ export const variableRoutes = {
     path: '/v1/var/:path',
     query: { cas: whole, 'lock-acquire': bareFlag, 'lock-renew': bareFlag, 'lock-release': bareFlag },
     request: body(Variable),
-    response: json(VariableAnswer),
+    response: json(VariableResponse),
     blocking: false,
     paginated: false,
     security: writeVariables,

@@ -8,7 +8,7 @@ import {
   ACLBindingRuleListStub,
   ACLToken,
 } from '../objects/acl.ts';
-import { managesAll, open, openWrites, readsShared } from '../permissions/access.ts';
+import { globalManagementWrite, open, openWrites, readsShared } from '../permissions/access.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
@@ -32,11 +32,11 @@ export const ACL_GetAuthMethod = method('ACL.GetAuthMethod', readsShared('manage
   request: struct('ACLAuthMethodGetRequest', { MethodName: str, ...queryOptions }),
   reply: struct('ACLAuthMethodGetResponse', { AuthMethod: ptr(ACLAuthMethod), ...queryMeta }),
 });
-export const ACL_UpsertAuthMethods = method('ACL.UpsertAuthMethods', managesAll, {
+export const ACL_UpsertAuthMethods = method('ACL.UpsertAuthMethods', globalManagementWrite, {
   request: struct('ACLAuthMethodUpsertRequest', { AuthMethods: list(ACLAuthMethod), ...writeRequest }),
   reply: struct('ACLAuthMethodUpsertResponse', { AuthMethods: list(ACLAuthMethod), ...writeMeta }),
 });
-export const ACL_DeleteAuthMethods = method('ACL.DeleteAuthMethods', managesAll, {
+export const ACL_DeleteAuthMethods = method('ACL.DeleteAuthMethods', globalManagementWrite, {
   request: struct('ACLAuthMethodDeleteRequest', { Names: list(str), ...writeRequest }),
   reply: GenericResponse,
 });
@@ -52,11 +52,11 @@ export const ACL_GetBindingRule = method('ACL.GetBindingRule', readsShared('mana
   request: struct('ACLBindingRuleRequest', { ACLBindingRuleID: str, ...queryOptions }),
   reply: struct('ACLBindingRuleResponse', { ACLBindingRule: ptr(ACLBindingRule), ...queryMeta }),
 });
-export const ACL_UpsertBindingRules = method('ACL.UpsertBindingRules', managesAll, {
+export const ACL_UpsertBindingRules = method('ACL.UpsertBindingRules', globalManagementWrite, {
   request: struct('ACLBindingRulesUpsertRequest', { ACLBindingRules: list(ACLBindingRule), ...writeRequest }),
   reply: struct('ACLBindingRulesUpsertResponse', { ACLBindingRules: list(ACLBindingRule), ...writeMeta }),
 });
-export const ACL_DeleteBindingRules = method('ACL.DeleteBindingRules', managesAll, {
+export const ACL_DeleteBindingRules = method('ACL.DeleteBindingRules', globalManagementWrite, {
   request: struct('ACLBindingRulesDeleteRequest', { ACLBindingRuleIDs: list(str), ...writeRequest }),
   reply: GenericResponse,
 });

@@ -11,10 +11,10 @@ import {
 } from '../objects/acl.ts';
 import {
   manages,
-  managesAll,
+  globalManagementWrite,
   open,
   openWrites,
-  readsHeld,
+  readsOwnedObjects,
   readsShared,
   writes,
 } from '../permissions/access.ts';
@@ -45,27 +45,27 @@ export const ACL_Bootstrap = method(
   },
 );
 
-export const ACL_ListPolicies = method('ACL.ListPolicies', readsHeld, {
+export const ACL_ListPolicies = method('ACL.ListPolicies', readsOwnedObjects, {
   request: GenericRequest,
   reply: struct('ACLPolicyListResponse', { Policies: list(ACLPolicyListStub), ...queryMeta }),
 });
-export const ACL_GetPolicy = method('ACL.GetPolicy', readsHeld, {
+export const ACL_GetPolicy = method('ACL.GetPolicy', readsOwnedObjects, {
   request: struct('ACLPolicySpecificRequest', { Name: str, ...queryOptions }),
   reply: struct('SingleACLPolicyResponse', { Policy: ptr(ACLPolicy), ...queryMeta }),
 });
 /** Returns several ACL policies by name, omitting those that don't exist. */
-export const ACL_GetPolicies = method('ACL.GetPolicies', readsHeld, {
+export const ACL_GetPolicies = method('ACL.GetPolicies', readsOwnedObjects, {
   request: struct('ACLPolicySetRequest', { Names: list(str), ...queryOptions }),
   reply: struct('ACLPolicySetResponse', { Policies: map(ACLPolicy), ...queryMeta }),
 });
 /**
  * Creates or updates ACL policies. Warnings report rules that were interpreted differently from how they are written.
  */
-export const ACL_UpsertPolicies = method('ACL.UpsertPolicies', managesAll, {
+export const ACL_UpsertPolicies = method('ACL.UpsertPolicies', globalManagementWrite, {
   request: struct('ACLPolicyUpsertRequest', { Policies: list(ACLPolicy), ...writeRequest }),
   reply: struct('GenericResponse', { Warnings: list(str), ...writeMeta }),
 });
-export const ACL_DeletePolicies = method('ACL.DeletePolicies', managesAll, {
+export const ACL_DeletePolicies = method('ACL.DeletePolicies', globalManagementWrite, {
   request: struct('ACLPolicyDeleteRequest', { Names: list(str), ...writeRequest }),
   reply: GenericResponse,
 });
@@ -74,7 +74,7 @@ export const ACL_ListTokens = method('ACL.ListTokens', readsShared('management',
   request: struct('ACLTokenListRequest', { GlobalOnly: bool, ...queryOptions }),
   reply: struct('ACLTokenListResponse', { Tokens: list(ACLTokenListStub), ...queryMeta }),
 });
-export const ACL_GetToken = method('ACL.GetToken', readsHeld, {
+export const ACL_GetToken = method('ACL.GetToken', readsOwnedObjects, {
   request: struct('ACLTokenSpecificRequest', { AccessorID: str, ...queryOptions }),
   reply: struct('SingleACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
 });
@@ -109,29 +109,29 @@ export const ACL_ExchangeOneTimeToken = method('ACL.ExchangeOneTimeToken', openW
   reply: struct('OneTimeTokenExchangeResponse', { Token: ptr(ACLToken), ...writeMeta }),
 });
 
-export const ACL_ListRoles = method('ACL.ListRoles', readsHeld, {
+export const ACL_ListRoles = method('ACL.ListRoles', readsOwnedObjects, {
   request: GenericRequest,
   reply: struct('ACLRolesListResponse', { ACLRoles: list(ACLRole), ...queryMeta }),
 });
 const oneRole = struct('ACLRoleResponse', { ACLRole: ptr(ACLRole), ...queryMeta });
-export const ACL_GetRoleByID = method('ACL.GetRoleByID', readsHeld, {
+export const ACL_GetRoleByID = method('ACL.GetRoleByID', readsOwnedObjects, {
   request: struct('ACLRoleByIDRequest', { RoleID: str, ...queryOptions }),
   reply: oneRole,
 });
-export const ACL_GetRoleByName = method('ACL.GetRoleByName', readsHeld, {
+export const ACL_GetRoleByName = method('ACL.GetRoleByName', readsOwnedObjects, {
   request: struct('ACLRoleByNameRequest', { RoleName: str, ...queryOptions }),
   reply: oneRole,
 });
 /** Returns several ACL roles by ID, omitting those that don't exist. */
-export const ACL_GetRolesByID = method('ACL.GetRolesByID', readsHeld, {
+export const ACL_GetRolesByID = method('ACL.GetRolesByID', readsOwnedObjects, {
   request: struct('ACLRolesByIDRequest', { ACLRoleIDs: list(str), ...queryOptions }),
   reply: struct('ACLRolesByIDResponse', { ACLRoles: map(ACLRole), ...queryMeta }),
 });
-export const ACL_UpsertRoles = method('ACL.UpsertRoles', managesAll, {
+export const ACL_UpsertRoles = method('ACL.UpsertRoles', globalManagementWrite, {
   request: struct('ACLRolesUpsertRequest', { ACLRoles: list(ACLRole), ...writeRequest }),
   reply: struct('ACLRolesUpsertResponse', { ACLRoles: list(ACLRole), ...writeMeta }),
 });
-export const ACL_DeleteRolesByID = method('ACL.DeleteRolesByID', managesAll, {
+export const ACL_DeleteRolesByID = method('ACL.DeleteRolesByID', globalManagementWrite, {
   request: struct('ACLRolesDeleteByIDRequest', { ACLRoleIDs: list(str), ...writeRequest }),
   reply: GenericResponse,
 });

@@ -2,7 +2,7 @@
 // Namespace.* and NodePool.*: RPCs for namespaces and node pools.
 
 import { Namespace, NodePool } from '../objects/node.ts';
-import { lists, managesAll, reads, readsShared, readsWithClients, writes } from '../permissions/access.ts';
+import { lists, globalManagementWrite, reads, readsShared, readsWithClients, writes } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { JobListResponse, JobStubFields } from './job.ts';
@@ -27,12 +27,12 @@ export const Namespace_GetNamespace = method(
     reply: struct('SingleNamespaceResponse', { Namespace: ptr(Namespace), ...queryMeta }),
   },
 );
-export const Namespace_UpsertNamespaces = method('Namespace.UpsertNamespaces', managesAll, {
+export const Namespace_UpsertNamespaces = method('Namespace.UpsertNamespaces', globalManagementWrite, {
   request: struct('NamespaceUpsertRequest', { Namespaces: list(Namespace), ...writeRequest }),
   reply: GenericResponse,
 });
 /** Deletes namespaces by name. */
-export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', managesAll, {
+export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', globalManagementWrite, {
   request: struct('NamespaceDeleteRequest', { Namespaces: list(str), ...writeRequest }),
   reply: GenericResponse,
 });

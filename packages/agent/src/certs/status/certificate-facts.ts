@@ -2,13 +2,13 @@
 // Describes a certificate for the API.
 
 import type { X509Certificate } from 'node:crypto';
-import { make, TlsCertificateFacts } from '@serai/api';
+import { make, TlsCertificateDetails } from '@serai/api';
 import { altNames, oneLine, peerIdentity } from '#pki';
 
 /** Returns a certificate's serial, names, validity and fingerprint, as the API reports them. */
-export function certificateFacts(certificate: X509Certificate): TlsCertificateFacts {
+export function certificateFacts(certificate: X509Certificate): TlsCertificateDetails {
   const { certified } = peerIdentity(certificate);
-  return make(TlsCertificateFacts, {
+  return make(TlsCertificateDetails, {
     Serial: certificate.serialNumber,
     Subject: oneLine(certificate.subject),
     Issuer: oneLine(certificate.issuer),

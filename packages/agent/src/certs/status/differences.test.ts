@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AgentTlsStatus, make, TlsCertificateFacts, TlsPortStatus } from '@serai/api';
+import { AgentTlsStatus, make, TlsCertificateDetails, TlsPortStatus } from '@serai/api';
 import { tlsProblems } from './differences.ts';
 
 const nowMs = Date.parse('2026-06-01T00:00:00Z');
-const facts = (over: Partial<TlsCertificateFacts> = {}): TlsCertificateFacts =>
-  make(TlsCertificateFacts, {
+const facts = (over: Partial<TlsCertificateDetails> = {}): TlsCertificateDetails =>
+  make(TlsCertificateDetails, {
     Serial: 'AA',
     Fingerprint: 'aa',
     Names: ['server.global.nomad', 'localhost'],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds inconsistencies among an agent's served certificates, its files and the time. Pure.
 
-import type { AgentTlsStatus, TlsCertificateFacts } from '@serai/api';
+import type { AgentTlsStatus, TlsCertificateDetails } from '@serai/api';
 import { backdateMs, expiryLevel } from '#pki';
 
 type Known = Omit<AgentTlsStatus, 'Problems'>;
@@ -27,7 +27,7 @@ function portProblems(status: Known, nowMs: number): string[] {
   });
 }
 
-function nameProblem(where: string, status: Known, served: TlsCertificateFacts): string[] {
+function nameProblem(where: string, status: Known, served: TlsCertificateDetails): string[] {
   const wanted = ['server', ...(status.Server ? [] : ['client'])].map(
     (role) => `${role}.${status.Region}.nomad`,
   );
@@ -52,7 +52,7 @@ function fileProblems(status: Known, nowMs: number): string[] {
   return found;
 }
 
-function timeProblem({ NotBefore, NotAfter, Holder }: TlsCertificateFacts, nowMs: number): string[] {
+function timeProblem({ NotBefore, NotAfter, Holder }: TlsCertificateDetails, nowMs: number): string[] {
   const notAfterMs = Date.parse(NotAfter);
   if (nowMs < Date.parse(NotBefore)) return [`is not valid before ${NotBefore}`];
   // The built-in CA backdates certificates by a few minutes.

@@ -3,7 +3,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { AgentTlsStatus, make, type TlsCertificateFacts, TlsPortStatus, zeroTime } from '@serai/api';
+import { AgentTlsStatus, make, type TlsCertificateDetails, TlsPortStatus, zeroTime } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { pemText, readCertificates } from '#pki';
 import { tlsSelector } from '#rpc';
@@ -84,8 +84,8 @@ async function portStatus(
 }
 
 interface Files {
-  readonly certificate: TlsCertificateFacts | null;
-  readonly cas: readonly TlsCertificateFacts[];
+  readonly certificate: TlsCertificateDetails | null;
+  readonly cas: readonly TlsCertificateDetails[];
   readonly errors: readonly string[];
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of TLS, certificates and keys.
 
-import type { AgentFacts, TlsCertificateFacts } from '@serai/api';
+import type { AgentFacts, TlsCertificateDetails } from '@serai/api';
 import { type Check, dayMs, ofAgents } from '../check.ts';
 
 const migrate = 'serai tls migrate';
-const served = ({ TLS }: AgentFacts): TlsCertificateFacts | null => TLS?.OnDisk ?? null;
+const served = ({ TLS }: AgentFacts): TlsCertificateDetails | null => TLS?.OnDisk ?? null;
 const msUntil = (time: string | undefined, nowMs: number): number => Date.parse(time ?? '') - nowMs;
 /** Whether the operator provides the agent's certificate, so that it is not renewed automatically. */
 const isManual = (agent: AgentFacts): boolean => served(agent) !== null && agent.TLS?.Auto === false;

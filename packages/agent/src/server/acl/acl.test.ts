@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { ACLPolicy, ACLPolicyListStub, ACLRole, ACLTokenAnswer, ACLTokenListStub } from '@serai/api';
+import type { ACLPolicy, ACLPolicyListStub, ACLRole, ACLTokenResponse, ACLTokenListStub } from '@serai/api';
 import { aclCluster } from '#testing';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
@@ -25,7 +25,7 @@ test('the first token is made once, with a secret of the operator if he likes', 
   const bad = await ask('', 'PUT /v1/acl/bootstrap', { BootstrapSecret: 'short' });
   assert.deepEqual([bad.status, bad.text], [400, 'invalid acl token']);
   const secret = '2b778dd9-f5f1-6f29-b4b4-9a5fa948757a';
-  const root = await value<ACLTokenAnswer>('', 'PUT /v1/acl/bootstrap', { BootstrapSecret: secret });
+  const root = await value<ACLTokenResponse>('', 'PUT /v1/acl/bootstrap', { BootstrapSecret: secret });
   assert.deepEqual(
     [root.SecretID, root.Name, root.Type, root.Global, root.ExpirationTime, root.ExpirationTTL],
     [secret, 'Bootstrap Token', 'management', true, null, ''],
@@ -50,7 +50,7 @@ test('who can write to the data directory may bootstrap again, once for each ind
   await writeFile(resetFile, 'garbage');
   assert.match((await ask('', 'PUT /v1/acl/bootstrap')).text, /already done/);
   await writeFile(resetFile, `${index}\n`);
-  const second = (await ask('', 'PUT /v1/acl/bootstrap')).json<ACLTokenAnswer>();
+  const second = (await ask('', 'PUT /v1/acl/bootstrap')).json<ACLTokenResponse>();
   assert.notEqual(second.SecretID, root);
   assert.match((await ask('', 'PUT /v1/acl/bootstrap')).text, /Invalid bootstrap reset index/);
   assert.equal((await ask(root, 'GET /v1/acl/tokens')).status, 200, 'the first one stays');
@@ -100,7 +100,7 @@ test('a secret is told once, and is nowhere in the state', async (t) => {
   const { cluster, value, root, token } = await aclCluster(t);
   const made = await token('dev');
   assert.match(made.SecretID, uuid);
-  const read = (as: string, line: string) => value<ACLTokenAnswer>(as, line);
+  const read = (as: string, line: string) => value<ACLTokenResponse>(as, line);
   assert.equal((await read(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
   assert.equal((await read(made.SecretID, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, made.SecretID);
   assert.equal((await read(made.SecretID, 'GET /v1/acl/token/self')).SecretID, made.SecretID);
@@ -152,7 +152,7 @@ test('tokens are refused with the reason', async (t) => {
 
 test('an expired token is refused at once and gone later', async (t) => {
   const { cluster, ask, value, root } = await aclCluster(t);
-  const made = await value<ACLTokenAnswer>(root, 'PUT /v1/acl/token', {
+  const made = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
     Type: 'management',
     ExpirationTTL: '1h',
   });
@@ -178,13 +178,13 @@ test('roles give their policies, under their present names', async (t) => {
   assert.match(role.ID, uuid);
   assert.match((await put('role', { Name: 'devs', Policies: [{ Name: 'dev' }] })).text, /already exists/);
   assert.equal((await put('role/x', { ID: 'y' })).text, 'ACL role ID does not match request path');
-  const made = await value<ACLTokenAnswer>(root, 'PUT /v1/acl/token', {
+  const made = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
     Type: 'client',
     Roles: [{ Name: 'devs' }],
   });
   const renamed = await put(`role/${role.ID}`, { ...role, Name: 'people' });
   assert.equal(renamed.status, 200, renamed.text);
-  const self = await value<ACLTokenAnswer>(made.SecretID, 'GET /v1/acl/token/self');
+  const self = await value<ACLTokenResponse>(made.SecretID, 'GET /v1/acl/token/self');
   assert.deepEqual(self.Roles, [{ ID: role.ID, Name: 'people' }]);
   assert.equal((await value<ACLPolicyListStub[]>(made.SecretID, 'GET /v1/acl/policies')).length, 1);
   assert.equal((await value<ACLRole[]>(made.SecretID, 'GET /v1/acl/roles')).length, 1);
@@ -206,7 +206,7 @@ test('a one-time token is exchanged for the token itself, once and in time', asy
   const first = await make();
   const stored = JSON.stringify([...cluster.state.list('aclOneTimeTokens')]);
   assert.ok(!stored.includes(first) && !stored.includes(secret));
-  assert.equal((await exchange(first)).json<{ Token: ACLTokenAnswer }>().Token.SecretID, secret);
+  assert.equal((await exchange(first)).json<{ Token: ACLTokenResponse }>().Token.SecretID, secret);
   const again = await exchange(first);
   assert.deepEqual([again.status, again.text], [403, 'Permission denied']);
   const late = await make();

@@ -3,14 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ACLTokenAnswer } from '@serai/api';
+import type { ACLTokenResponse } from '@serai/api';
 import { aclCluster } from '#testing';
 import { isKeyInUse } from '../keyring/sealed-fields.ts';
 
 test('a secret is told once and kept nowhere, unless the configuration says otherwise', async (t) => {
   const { cluster, token, value, root } = await aclCluster(t);
   const made = await token('dev');
-  assert.equal((await value<ACLTokenAnswer>(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
+  assert.equal((await value<ACLTokenResponse>(root, `GET /v1/acl/token/${made.AccessorID}`)).SecretID, '');
   assert.equal(cluster.state.get('aclTokens', made.AccessorID)?.SealedSecret, undefined);
 });
 
@@ -19,9 +19,9 @@ test('with acl.token_secrets_readable management tokens read it again, and nobod
   const made = await token('dev');
   const other = await token('dev');
   const path = `GET /v1/acl/token/${made.AccessorID}`;
-  assert.equal((await value<ACLTokenAnswer>(root, path)).SecretID, made.SecretID);
+  assert.equal((await value<ACLTokenResponse>(root, path)).SecretID, made.SecretID);
   assert.equal((await ask(other.SecretID, path)).status, 403);
-  const { AccessorID: first } = await value<ACLTokenAnswer>(root, 'GET /v1/acl/token/self');
+  const { AccessorID: first } = await value<ACLTokenResponse>(root, 'GET /v1/acl/token/self');
   assert.ok(cluster.state.get('aclTokens', first)?.SealedSecret, 'the first token is no exception');
   const list = await ask(root, 'GET /v1/acl/tokens');
   assert.ok(!list.text.includes(made.SecretID) && !list.text.includes('Sealed'));
@@ -32,6 +32,6 @@ test('with acl.token_secrets_readable management tokens read it again, and nobod
 
   // As Terraform changes it: the secret stays what it was.
   await value(root, `PUT /v1/acl/token/${made.AccessorID}`, { ...made, Name: 'renamed' });
-  const again = await value<ACLTokenAnswer>(root, path);
+  const again = await value<ACLTokenResponse>(root, path);
   assert.deepEqual([again.Name, again.SecretID], ['renamed', made.SecretID]);
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { ACLTokenAnswer, UISession } from '@serai/api';
+import type { ACLTokenResponse, UISession } from '@serai/api';
 import { type AclCluster, aclCluster, type TestHttp, testHttp } from '#testing';
 
 type Headers = Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ test('a token becomes a cookie that no script reads, and that is told in no answ
   assert.ok(!answer.text.includes(secret) && !answer.text.includes(root));
   assert.equal(await status(cookieOf(answer)), 200);
   const self = await http.ask('GET /v1/acl/token/self', { headers: { Cookie: cookieOf(answer), ...own } });
-  const shown = JSON.parse(self.text) as ACLTokenAnswer;
+  const shown = JSON.parse(self.text) as ACLTokenResponse;
   assert.deepEqual([shown.SecretID, shown.Type], ['', 'management']);
   assert.equal(shown.ExpirationTime, (JSON.parse(answer.text) as UISession).Expires);
   const read = await http.ask(`GET /v1/acl/token/${shown.AccessorID}`, {
@@ -118,7 +118,7 @@ test('it ends after its time, with its token, and when somebody ends it', async 
   const third = cookieOf(await signIn({ SecretID: user.SecretID }));
   await value(root, `DELETE /v1/acl/token/${user.AccessorID}`);
   assert.equal(await status(third, own, line), 404);
-  const short = await value<ACLTokenAnswer>(root, 'PUT /v1/acl/token', {
+  const short = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
     Type: 'management',
     ExpirationTTL: '1m',
   });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks an ACL against the permissions that an RPC method declares.
 
-import type { Requirement, Right } from '@serai/api';
+import type { Requirement, Permission } from '@serai/api';
 import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 
 /** Permissions that depend on the object, which only the handler knows. */
@@ -14,7 +14,7 @@ export function needsHandler(requirement: Requirement): boolean {
 }
 
 /** Converts a declared permission to an ACL action. Returns undefined if there is none or it depends on the object. */
-export function actionOf(right: Right, namespace: string): Action | undefined {
+export function actionOf(right: Permission, namespace: string): Action | undefined {
   if (right === 'none' || byHandler.test(right)) return undefined;
   if (right === 'management') return { on: 'management' };
   if (right === 'any') return { on: 'any-of-namespace', namespace };

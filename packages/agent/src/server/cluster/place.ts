@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which server handles a call.
 
-import type { Place, RpcMethod, StreamMethod } from '@serai/api';
+import type { ServingServer, RpcMethod, StreamMethod } from '@serai/api';
 
 /** Returns where a method is served: as declared, or else on the leader for writes and from local tables for reads. */
-export function placeOf(method: RpcMethod | StreamMethod): Place {
+export function placeOf(method: RpcMethod | StreamMethod): ServingServer {
   const { place, rate, audit } = method.access;
   if (place) return place;
   // Some writes have the shape of reads: garbage collection, a restore.

@@ -20,7 +20,7 @@ import {
   removeService,
   runTransaction,
   type StateReader,
-  TxnRefused,
+  TxnRolledBackError,
 } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
@@ -117,7 +117,7 @@ function transactions(context: CatalogContext): Endpoint {
       const Results = result.filter((each) => maySee(each, authorizer));
       return { Results, Errors: null, Index: index };
     } catch (error) {
-      if (error instanceof TxnRefused) return { Results: null, Errors: error.errors, Index: state.index };
+      if (error instanceof TxnRolledBackError) return { Results: null, Errors: error.errors, Index: state.index };
       throw error;
     }
   });

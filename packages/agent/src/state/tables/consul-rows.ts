@@ -34,7 +34,7 @@ export interface ServiceIndexRow {
 }
 
 /** Tombstone of a KV key. It advances the index of prefix listings and enforces the lock delay. */
-export interface KvTraceRow {
+export interface KvTombstoneRow {
   readonly Key: string;
   /** everything below it was deleted */
   readonly Tree: boolean;

@@ -28,7 +28,7 @@ import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
   CatalogServiceRow,
-  KvTraceRow,
+  KvTombstoneRow,
   ServiceChecksRow,
   ServiceIndexRow,
   UserEventRow,
@@ -284,10 +284,10 @@ export const definitions = {
     indexes: { session: (pair: KvPair) => text(pair.Session ?? '') },
   },
   kvTraces: {
-    key: (trace: KvTraceRow) => trace.Key,
+    key: (trace: KvTombstoneRow) => trace.Key,
     indexes: {
       /** value `yes` for those of whole trees */
-      tree: (trace: KvTraceRow) => (trace.Tree ? 'yes' : undefined),
+      tree: (trace: KvTombstoneRow) => (trace.Tree ? 'yes' : undefined),
     },
   },
   preparedQueries: {

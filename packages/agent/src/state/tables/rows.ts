@@ -37,7 +37,7 @@ import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
   CatalogServiceRow,
-  KvTraceRow,
+  KvTombstoneRow,
   ServiceChecksRow,
   ServiceIndexRow,
   UserEventRow,
@@ -177,7 +177,7 @@ export interface Rows {
   serviceChecks: ServiceChecksRow;
   catalogSessions: CatalogSession;
   kvPairs: KvPair;
-  kvTraces: KvTraceRow;
+  kvTraces: KvTombstoneRow;
   preparedQueries: PreparedQuery;
   nodeCoordinates: NodeCoordinate;
   userEvents: UserEventRow;

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { ACLTokenAnswer } from '@serai/api';
+import type { ACLTokenResponse } from '@serai/api';
 import { systemClock } from '#base';
 import { type AclCluster, aclCluster, FakeTerminal, freePort } from '#testing';
 import { dispatch } from '../../../src/cli/run.ts';
@@ -79,7 +79,7 @@ test('a user logs in with a browser and gets a token that works', async (t) => {
   const page = await browse(address);
   assert.match(page.text, /You are logged in/);
   assert.equal(await done, 0, ui.err);
-  const token = JSON.parse(ui.out) as ACLTokenAnswer;
+  const token = JSON.parse(ui.out) as ACLTokenResponse;
   assert.deepEqual(
     [token.Name, token.Type, token.Policies, token.ExpirationTTL],
     ['login of anna@example.com', 'client', ['ops'], '1h0m0s'],

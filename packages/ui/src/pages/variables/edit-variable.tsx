@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The variable form.
 
-import { ApiError, make, routes, Variable, type VariableAnswer } from '@serai/api';
+import { ApiError, make, routes, Variable, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useActor } from '../../app/index.ts';
@@ -10,8 +10,8 @@ import { variableTexts as texts } from '../../strings/security.ts';
 
 interface EditProps {
   /** Undefined creates a new variable. */
-  readonly variable: VariableAnswer | undefined;
-  readonly onSaved: (variable: VariableAnswer) => void;
+  readonly variable: VariableResponse | undefined;
+  readonly onSaved: (variable: VariableResponse) => void;
 }
 
 type Pair = readonly [key: string, value: string];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The variable page.
 
-import { routes, type VariableAnswer } from '@serai/api';
+import { routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, go, type PageProps, segment, to, useActor, useMay, useTitle } from '../../app/index.ts';
@@ -37,7 +37,7 @@ export function Page({ params }: PageProps): JSX.Element {
 
 function Variable({ place }: { readonly place: Place }): JSX.Element {
   const { path, namespace } = place;
-  const [shown, setShown] = useState<VariableAnswer | undefined>();
+  const [shown, setShown] = useState<VariableResponse | undefined>();
   const [mode, setMode] = useState<'look' | 'edit' | 'delete'>('look');
   const { act } = useActor();
   const object = `variable ${JSON.stringify(path)} of namespace ${JSON.stringify(namespace)}`;

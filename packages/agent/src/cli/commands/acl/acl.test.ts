@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ACLAuthMethodAnswer, decode } from '@serai/api';
+import { ACLAuthMethodResponse, decode } from '@serai/api';
 import { aclCluster, FakeTerminal } from '#testing';
 import { dispatch } from '../../run.ts';
 import { authMethodText } from './show.ts';
@@ -182,7 +182,7 @@ test('of an auth method only what it has is shown, under readable names', () => 
     AllowedRedirectURIs: ['http://a'],
     OIDCDiscoveryURL: 'https://b',
   };
-  const method = decode(ACLAuthMethodAnswer, { Name: 'x', Config });
+  const method = decode(ACLAuthMethodResponse, { Name: 'x', Config });
   const text = authMethodText(method, { color: false });
   assert.match(text, /^Allowed Redirect URIs += http:\/\/a$/m);
   assert.match(text, /^OIDC Discovery URL += https:\/\/b$/m);

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { ACLTokenAnswer } from '@serai/api';
+import type { ACLTokenResponse } from '@serai/api';
 import { AuditLog, FileSink } from '#audit';
 import { nullLogger, nullMetrics, seededRandom, systemClock } from '#base';
 import type { Authenticator } from '#http';
@@ -15,7 +15,7 @@ import { dispatch } from '../../run.ts';
 
 interface Stage {
   readonly root: string;
-  readonly reader: ACLTokenAnswer;
+  readonly reader: ACLTokenResponse;
   run(line: string): Promise<{ readonly code: number; readonly out: string; readonly err: string }>;
   /** writes out what the audit log has */
   closeLog(): Promise<string>;

@@ -2,11 +2,11 @@
 // Formats ACL tokens, roles, policies, binding rules and auth methods for the terminal.
 
 import {
-  type ACLAuthMethodAnswer,
+  type ACLAuthMethodResponse,
   type ACLBindingRule,
   type ACLPolicy,
   type ACLRole,
-  type ACLTokenAnswer,
+  type ACLTokenResponse,
   zeroTime,
 } from '@serai/api';
 import { formatTime } from '../../output/format.ts';
@@ -26,7 +26,7 @@ export const indexRows = (object: {
 export const isoTime = (time: string | null): string =>
   time === null || time === zeroTime ? '' : formatTime(Date.parse(time));
 
-export function tokenText(token: ACLTokenAnswer, ui: Pick<Ui, 'color'>): string {
+export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): string {
   const management = token.Type === 'management';
   const rows = formatKeyValue([
     ['Accessor ID', token.AccessorID],
@@ -95,7 +95,7 @@ export function bindingRuleText(rule: ACLBindingRule): string {
   ]);
 }
 
-export function authMethodText(method: ACLAuthMethodAnswer, ui: Pick<Ui, 'color'>): string {
+export function authMethodText(method: ACLAuthMethodResponse, ui: Pick<Ui, 'color'>): string {
   const rows = formatKeyValue([
     ['Name', method.Name],
     ['Type', method.Type],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ACLTokenAnswer, hasApiReason, routes } from '@serai/api';
+import { type ACLTokenResponse, hasApiReason, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -58,7 +58,7 @@ async function policiesOrOff(api: Api): Promise<readonly { readonly Name: string
 
 async function holdings(
   { client }: Api,
-  token: ACLTokenAnswer,
+  token: ACLTokenResponse,
   policies: readonly { readonly Name: string }[],
 ): Promise<(readonly [string, string])[]> {
   const roles = (await client.value(routes.aclRoles.list, {})) ?? [];

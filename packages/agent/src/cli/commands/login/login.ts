@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ACLAuthMethodStub, type ACLTokenAnswer, routes } from '@serai/api';
+import { type ACLAuthMethodStub, type ACLTokenResponse, routes } from '@serai/api';
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -36,7 +36,7 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
     if (method.Type === 'JWT' && given === '') {
       throw new UsageError(`the auth method ${method.Name} needs a token: -login-token`);
     }
-    const token: ACLTokenAnswer = await attempting(
+    const token: ACLTokenResponse = await attempting(
       'Error performing login',
       method.Type === 'JWT'
         ? api.client.value(routes.login.jwt, { body: { AuthMethodName: method.Name, LoginToken: given } })

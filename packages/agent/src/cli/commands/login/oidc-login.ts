@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The CLI side of the OIDC authorization code flow.
 
-import { type ACLTokenAnswer, routes } from '@serai/api';
+import { type ACLTokenResponse, routes } from '@serai/api';
 import { systemRandom } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
@@ -15,7 +15,7 @@ const clientNonceBytes = 32;
 export async function oidcLogin(
   { context, api }: { readonly context: CommandContext; readonly api: Api },
   options: { readonly method: string; readonly callbackAddress: string },
-): Promise<ACLTokenAnswer> {
+): Promise<ACLTokenResponse> {
   const callback = await OidcCallback.listen(options.callbackAddress);
   try {
     const common = {

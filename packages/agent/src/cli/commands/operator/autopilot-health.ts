@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, decode, OperatorHealthAnswer, routes, type Static } from '@serai/api';
+import { ApiError, decode, OperatorHealthResponse, routes, type Static } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -8,7 +8,7 @@ import { dataFlags, printData } from '../../output/data.ts';
 import { yesNo } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 
-type Health = Static<typeof OperatorHealthAnswer>;
+type Health = Static<typeof OperatorHealthResponse>;
 
 export const command: Command = {
   usage: 'operator autopilot health [options]',
@@ -18,7 +18,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const health = await read(connect(context, flags));
-    if (!(await printData(context, flags, { value: health, schema: OperatorHealthAnswer })))
+    if (!(await printData(context, flags, { value: health, schema: OperatorHealthResponse })))
       context.ui.output(text(health));
     return health.Healthy ? 0 : 2;
   },
@@ -30,7 +30,7 @@ async function read({ client }: Api): Promise<Health> {
     return await client.value(routes.operator.autopilotHealth, {});
   } catch (error) {
     if (error instanceof ApiError && error.status === 429 && error.text.startsWith('{'))
-      return decode(OperatorHealthAnswer, JSON.parse(error.text));
+      return decode(OperatorHealthResponse, JSON.parse(error.text));
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, decode, routes, VariableAnswer } from '@serai/api';
+import { ApiError, decode, routes, VariableResponse } from '@serai/api';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
@@ -80,7 +80,7 @@ export function tellConflict(
   { text }: ApiError,
   cas: number | undefined,
 ): void {
-  const variable = decode(VariableAnswer, JSON.parse(text));
+  const variable = decode(VariableResponse, JSON.parse(text));
   if (variable.Lock) {
     ui.error(`Check-and-Set conflict: the variable is locked, and only the lock holder can change it.`);
     return;

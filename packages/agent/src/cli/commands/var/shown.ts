@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Output formats of the `var` commands.
 
-import { routes, type VariableAnswer } from '@serai/api';
+import { routes, type VariableResponse } from '@serai/api';
 import { type CommandContext, UsageError } from '../../command.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { schemaOf } from '../../output/data.ts';
@@ -36,7 +36,7 @@ export function outOf({ ui }: Pick<CommandContext, 'ui'>, flags: Flags, known = 
 export async function printVariable(
   context: Pick<CommandContext, 'ui'>,
   flags: Flags,
-  of: { readonly out: string; readonly variable: VariableAnswer },
+  of: { readonly out: string; readonly variable: VariableResponse },
 ): Promise<void> {
   const { ui } = context;
   const { out, variable } = of;
@@ -57,7 +57,7 @@ export async function filled(
   return GoTemplate.parse('format', template).run(toTemplateValue(value, schema));
 }
 
-function tableOf(ui: Ui, variable: VariableAnswer): string {
+function tableOf(ui: Ui, variable: VariableResponse): string {
   const { Lock: lock } = variable;
   const facts: [string, string][] = [
     ['Namespace', variable.Namespace],
@@ -73,7 +73,7 @@ function tableOf(ui: Ui, variable: VariableAnswer): string {
 }
 
 /** Formats a variable as an HCL file that `var put` accepts. */
-function hclOf(variable: VariableAnswer): string {
+function hclOf(variable: VariableResponse): string {
   const text = (value: string): string =>
     JSON.stringify(value).replaceAll('${', '$${').replaceAll('%{', '%%{');
   const items = Object.entries(variable.Items ?? {}).map(([key, value]) => `  ${text(key)} = ${text(value)}`);

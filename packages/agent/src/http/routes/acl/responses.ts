@@ -3,20 +3,20 @@
 
 import {
   type ACLAuthMethod,
-  type ACLAuthMethodAnswer,
+  type ACLAuthMethodResponse,
   type ACLToken,
-  type ACLTokenAnswer,
+  type ACLTokenResponse,
   formatDuration,
 } from '@serai/api';
 
 /** Converts an ACL token to its HTTP API form. */
-export function tokenResponse(token: ACLToken): ACLTokenAnswer {
+export function tokenResponse(token: ACLToken): ACLTokenResponse {
   const { ExpirationTTL: ttl } = token;
   return { ...token, ExpirationTTL: ttl === 0 ? '' : formatDuration(ttl) };
 }
 
 /** Converts an auth method to its HTTP API form. */
-export function authMethodResponse(method: ACLAuthMethod): ACLAuthMethodAnswer {
+export function authMethodResponse(method: ACLAuthMethod): ACLAuthMethodResponse {
   const { Config: config } = method;
   return {
     ...method,

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import type { ACLAuthMethodAnswer, ACLTokenAnswer } from '@serai/api';
+import type { ACLAuthMethodResponse, ACLTokenResponse } from '@serai/api';
 import { SignJWT } from 'jose';
 import { type AclCluster, aclCluster } from '#testing';
 
@@ -60,16 +60,16 @@ test('a login gives what the matching rules bind, for a while', async (t) => {
   await rule({ BindName: 'read' });
   await rule({ BindName: 'deploy', Selector: '"admins" in list.groups and value.login == anna' });
   await rule({ BindName: 'gone' });
-  const plain = (await login(await token())).json<ACLTokenAnswer>();
+  const plain = (await login(await token())).json<ACLTokenResponse>();
   assert.deepEqual(
     [plain.Name, plain.Type, plain.Policies, plain.Global, plain.ExpirationTTL],
     ['JWT-ci', 'client', ['read'], false, '30m0s'],
   );
   const claims = { groups: ['admins'], user: { login: 'anna' } };
-  const admin = (await login(await token({ claims }))).json<ACLTokenAnswer>();
+  const admin = (await login(await token({ claims }))).json<ACLTokenResponse>();
   assert.deepEqual(admin.Policies?.toSorted(), ['deploy', 'read']);
   await rule({ BindType: 'management', Selector: 'value.project == "infra"' });
-  const boss = (await login(await token({ claims: { project: 'infra' } }))).json<ACLTokenAnswer>();
+  const boss = (await login(await token({ claims: { project: 'infra' } }))).json<ACLTokenResponse>();
   assert.deepEqual([boss.Type, boss.Policies], ['management', []]);
 });
 
@@ -109,7 +109,7 @@ test('claims are data', async (t) => {
   assert.equal((await rule({ BindName: 'team-${value.project}' })).status, 200);
   const as = async (project: unknown) => {
     const answer = await login(await token({ claims: { project } }));
-    return answer.status === 200 ? answer.json<ACLTokenAnswer>().Policies : answer.text;
+    return answer.status === 200 ? answer.json<ACLTokenResponse>().Policies : answer.text;
   };
   const none = 'no role or policy bindings matched';
   assert.deepEqual(await as('A'), ['team-a']);
@@ -198,7 +198,7 @@ test('the client secret of an auth method is sealed, and shown to nobody', async
       AllowedRedirectURIs: ['http://localhost:4649/oidc/callback'],
     },
   };
-  const made = await value<ACLAuthMethodAnswer>(root, 'PUT /v1/acl/auth-method', oidc);
+  const made = await value<ACLAuthMethodResponse>(root, 'PUT /v1/acl/auth-method', oidc);
   assert.equal(made.Config?.OIDCClientSecret, '');
   const stored = () => cluster.state.get('aclAuthMethods', 'ci')?.Config?.OIDCClientSecret ?? '';
   const before = stored();

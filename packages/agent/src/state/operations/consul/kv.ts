@@ -5,7 +5,7 @@
 import type { KvPair } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
-import type { KvTraceRow } from '../../tables/consul-rows.ts';
+import type { KvTombstoneRow } from '../../tables/consul-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** The fields of a KV pair that a write sets. */
@@ -139,7 +139,7 @@ export function delayLock(tx: Tx, key: string, { untilMs, nowMs }: { untilMs: nu
   leaveTrace(tx, key, { DelayUntil: untilMs, Time: nowMs });
 }
 
-function leaveTrace(tx: Tx, Key: string, change: Partial<KvTraceRow>): void {
+function leaveTrace(tx: Tx, Key: string, change: Partial<KvTombstoneRow>): void {
   const known = tx.get('kvTraces', Key) ?? { Key, Tree: false, DeletedIndex: 0, DelayUntil: 0, Time: 0 };
   tx.put('kvTraces', { ...known, ...change });
 }

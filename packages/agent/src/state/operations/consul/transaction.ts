@@ -20,7 +20,7 @@ import {
 import { putCheck, putNode, putService } from './register.ts';
 
 /** Error for a transaction that was rolled back. `errors` has a `TxnError` for each operation that failed. */
-export class TxnRefused extends AppError {
+export class TxnRolledBackError extends AppError {
   readonly errors: readonly TxnError[];
   constructor(errors: readonly TxnError[]) {
     super('conflict', 'the transaction was rolled back');
@@ -35,7 +35,7 @@ export class TxnRefused extends AppError {
 const maxTxnResultBytes = 32 * 1024 * 1024;
 
 /**
- * Runs KV and catalog operations atomically and returns their results. @throws TxnRefused, or AppError `limit` if the
+ * Runs KV and catalog operations atomically and returns their results. @throws TxnRolledBackError, or AppError `limit` if the
  * results exceed `maxTxnResultBytes`
  */
 export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): TxnResult[] {
@@ -64,7 +64,7 @@ export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): Tx
       { status: 413 },
     );
   });
-  if (errors.length > 0) throw new TxnRefused(errors);
+  if (errors.length > 0) throw new TxnRolledBackError(errors);
   return results;
 }
 

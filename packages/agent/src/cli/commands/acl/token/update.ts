@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ACLToken, type ACLTokenAnswer, routes } from '@serai/api';
+import { type ACLToken, type ACLTokenResponse, routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
@@ -43,7 +43,7 @@ secret and the expiry cannot be changed.`,
   },
 };
 
-function changed(known: ACLTokenAnswer, flags: Flags): ACLToken {
+function changed(known: ACLTokenResponse, flags: Flags): ACLToken {
   const Type = flags.has('type') ? flags.text('type') : known.Type;
   // A management token cannot have policies or roles.
   const none = Type === 'management' && known.Type !== 'management';

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// docs/reference/configuration.md: every key of the agent's configuration with type, default and what this version does
-// with it.
+// Generates docs/reference/configuration.md: every agent configuration key with its type, default and effect.
 
 import { withoutEffect } from '../../packages/agent/src/config/compile/without-effect.ts';
 import { type AnyField, agentShape, type Shape } from '../../packages/agent/src/config/index.ts';
@@ -9,6 +8,7 @@ import { keyNotes } from './key-notes.ts';
 import { bytesText, durationText, type Sections, table } from './page.ts';
 import { findKeyUse, type KeyUse } from './used-keys.ts';
 
+/** One row of the configuration reference. */
 export interface KeyRow {
   /** `client.host_volume.<name>.path` */
   readonly key: string;
@@ -20,11 +20,12 @@ export interface KeyRow {
 
 interface Place {
   readonly key: string;
-  /** in the compiled configuration */
+  /** The path in the compiled configuration. */
   readonly path: string;
   readonly use: KeyUse;
 }
 
+/** Returns a row for each key of the agent's configuration schema. */
 export function configurationRows(): KeyRow[] {
   return rowsOf(agentShape, { key: '', path: '', use: findKeyUse() });
 }
@@ -42,7 +43,7 @@ function fieldRows(field: AnyField, at: Place): KeyRow[] {
       return rowsOf(field.shape, { ...at, key: `${at.key}.`, path: `${at.path}.` });
     case 'named': {
       if (field.hidden) return [];
-      // Entries have names of the user, so their reads can't be told apart: those with a note are used.
+      // Users name these entries, so their reads cannot be tracked. A key counts as used if it has a description.
       const inside = { ...at, key: `${at.key}.<name>.`, path: `${at.path}.*.` };
       const rows = rowsOf(field.shape, inside);
       const isUsed = at.use.used.has(at.path);
@@ -87,13 +88,14 @@ function defaultText(suffix: string, initial: unknown): string {
   return `\`${String(initial)}\``;
 }
 
-/** What a check says about a value that is surely wrong is the rule in words. */
+/** Derives a description of a key's constraint from the error that its validator returns for an invalid value. */
 function boundsOf(field: Extract<AnyField, { kind: 'value' }>): string {
   const wrong = { number: -1, string: '?' }[typeof field.default as string];
   const said = wrong === undefined ? undefined : field.check?.(wrong as never);
   return said !== undefined && /^must (be|not)/.test(said) ? `${said.replace(/^m/, 'M')}.` : '';
 }
 
+/** Returns the generated sections of the configuration reference. */
 export function configurationSections(): Sections {
   const groups = new Map<string, KeyRow[]>();
   for (const row of configurationRows()) {

@@ -26,19 +26,19 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   scaling: 'Scaling',
   services: 'Services',
   volumes: 'Volumes',
-  csi: 'Volumes of plugins (CSI)',
-  pki: "The cluster's CA",
+  csi: 'CSI volumes',
+  pki: 'Cluster CA',
   aclPolicies: 'ACL policies',
   aclTokens: 'ACL tokens',
   aclRoles: 'ACL roles',
-  aclExplain: 'Why something is allowed or refused',
+  aclExplain: 'ACL decisions',
   aclAuthMethods: 'ACL auth methods',
   aclBindingRules: 'ACL binding rules',
-  sessions: 'Sessions of the web UI',
+  sessions: 'Web UI sessions',
   login: 'Logins',
   variables: 'Variables',
   keyring: 'Root keys',
-  wellKnown: 'Keys for who checks workload identities',
+  wellKnown: 'Workload identity discovery',
 };
 
 function querySpec(route: Route): string {
@@ -71,8 +71,9 @@ function row(route: Route): string[] {
   ];
 }
 
-const head = ['methods', 'path', 'parameters', 'body', 'answer', 'who; capability; rate; audit'];
+const head = ['Methods', 'Path', 'Parameters', 'Body', 'Response', 'Callers; capability; rate; audit'];
 
+/** Returns the generated sections of the HTTP API reference. */
 export function httpApiSections(): Sections {
   const groups = Object.entries(routes) as [keyof typeof routes, Readonly<Record<string, Route>>][];
   const parts = groups.map(

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// docs/reference/limits.md: the constants that bound something. By convention such a constant stands at the top level
-// of a file, is named max…, …Limit(s), …TimeoutMs or …BodyBytes or stands in a file limits.ts, and its comment says what
-// happens beyond it.
+// Generates docs/reference/limits.md from the limit constants in the source. By convention, a limit is a top-level
+// constant that is named max…, …Limit(s), …TimeoutMs or …BodyBytes, or is declared in a file limits.ts. Its comment says
+// what happens when it is exceeded.
 
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { bytesText, durationText, plainNumber, root, type Sections, table } from './page.ts';
 
+/** A limit constant found in the source. */
 export interface Limit {
   readonly name: string;
   readonly value: number;
-  /** '' : none was written */
+  /** The constant's doc comment, or '' if it has none. */
   readonly comment: string;
-  /** relative to the root */
+  /** The path relative to the repository root. */
   readonly file: string;
 }
 
@@ -22,6 +23,7 @@ const named = /^(default)?[mM]ax[A-Z]|(Limits?|TimeoutMs|BodyBytes|Pool)$/;
 const defaultsFiles = ['rpc/server/rpc-listener.ts', 'server/evals/eval-broker.ts'];
 const declaration = /^(?:export )?const (\w+)(?:: [\w<>., ]+)? = (.+)$/;
 
+/** Finds all limits in the non-test source files. */
 export function findLimits(): Limit[] {
   const files = globSync('packages/{agent,api}/src/**/*.ts', { cwd: root }).sort();
   return files
@@ -29,6 +31,7 @@ export function findLimits(): Limit[] {
     .flatMap((file) => limitsIn(file, readFileSync(join(root, file), 'utf8')));
 }
 
+/** Finds the limits in the text of one source file. */
 export function limitsIn(file: string, text: string): Limit[] {
   const lines = text.split('\n');
   const found: Limit[] = [];
@@ -54,7 +57,7 @@ interface Place {
   readonly text: string;
 }
 
-/** The numbers of an object: `name.member`. What a member means stands in the interface of the object. */
+/** Returns an object's numeric members as `name.member`, described by the comments of the object's interface. */
 function membersOf(of: Omit<Limit, 'value'>, place: Place): Limit[] {
   let source = '';
   for (let at = place.at; at < place.lines.length; at++) {
@@ -92,7 +95,7 @@ function commentAbove(lines: readonly string[], at: number): string {
     .trim();
 }
 
-/** Products and powers of plain numbers; everything else is no limit of ours. */
+/** Evaluates products and powers of number literals. Other expressions are not treated as limits. */
 function numberOf(text: string): number | undefined {
   const plain = text.replace(/ as const$/, '').trim();
   if (!/^[\d(][\d_\s.*+()-]*$/.test(plain)) return undefined;
@@ -109,6 +112,7 @@ function valueText({ name, value, comment }: Limit): string {
     : plainNumber(value);
 }
 
+/** Returns the generated sections of the limits reference. */
 export function limitSections(): Sections {
   const limits = findLimits();
   if (limits.length === 0) throw new Error('no limit was found');
@@ -124,7 +128,7 @@ export function limitSections(): Sections {
       limit.comment,
       `\`${limit.file.replace(/^packages\/(agent\/src\/|)/, '').replace(/^api\/src\//, 'api/')}\``,
     ]);
-    return `### ${module}\n\n${table(['name', 'value', 'meaning', 'file'], rows)}\n`;
+    return `### ${module}\n\n${table(['Name', 'Value', 'Description', 'File'], rows)}\n`;
   });
   return { limits: `\n${parts.join('\n')}\n` };
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Generated parts of a page, tables and numbers as people read them.
+// Helpers for generated pages: section markers, Markdown tables and human-readable numbers.
 
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+/** The repository root. */
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** Content by name of the part. */
+/** Generated content by section name. */
 export type Sections = Readonly<Record<string, string>>;
 
-/** Replaces what stands between the marks of each part; a part without marks is a mistake of the page. */
+/** Replaces the text between each section's markers. Throws if the page lacks the markers of a section. */
 export function fillSections(page: string, sections: Sections): string {
   let text = page;
   for (const [name, content] of Object.entries(sections)) {
@@ -17,12 +18,13 @@ export function fillSections(page: string, sections: Sections): string {
     const end = `<!-- end ${name} -->`;
     const from = text.indexOf(begin);
     const to = text.indexOf(end);
-    if (from < 0 || to < from) throw new Error(`the page has no marks for the part "${name}"`);
+    if (from < 0 || to < from) throw new Error(`the page has no markers for the section "${name}"`);
     text = `${text.slice(0, from + begin.length)}${content.trimEnd()}\n${text.slice(to)}`;
   }
   return text;
 }
 
+/** Formats a Markdown table. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map(cell).join(' | ')} |`;
   return [line(head), `|${head.map(() => '---|').join('')}`, ...rows.map(line)].join('\n');
@@ -39,7 +41,7 @@ const binary: readonly [name: string, bytes: number][] = [
   ['KiB', 2 ** 10],
 ];
 
-/** `4 MiB`; what is no round number of any unit stays a number of bytes. */
+/** Formats a size such as `4 MiB`, or in bytes if it is not a whole number of a larger unit. */
 export function bytesText(bytes: number): string {
   const unit = binary.find(([, size]) => bytes >= size && Number.isInteger(bytes / size));
   return unit ? `${bytes / unit[1]} ${unit[0]}` : `${plainNumber(bytes)} bytes`;
@@ -51,12 +53,13 @@ const spans: readonly [name: string, ms: number][] = [
   ['s', 1_000],
 ];
 
+/** Formats a duration in the largest unit that divides it evenly. */
 export function durationText(ms: number): string {
   const unit = spans.find(([, size]) => ms >= size && Number.isInteger(ms / size));
   return unit ? `${ms / unit[1]} ${unit[0]}` : `${plainNumber(ms)} ms`;
 }
 
-/** `16,384` */
+/** Formats a number with thousands separators, such as `16,384`. */
 export function plainNumber(value: number): string {
   return value.toLocaleString('en-US', { maximumFractionDigits: 20 });
 }

@@ -4,10 +4,11 @@
 import { postureChecks, severities } from '../../packages/agent/src/posture/index.ts';
 import { type Sections, table } from './page.ts';
 
+/** Returns the generated table of posture checks. */
 export function postureSections(): Sections {
   const sorted = postureChecks.toSorted(
     (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
   );
   const rows = sorted.map(({ id, severity, title, why }) => [`\`${id}\``, severity, title, why]);
-  return { checks: table(['check', 'severity', 'nothing is found when', 'else'], rows) };
+  return { checks: table(['Check', 'Severity', 'Passes when', 'Remedy'], rows) };
 }

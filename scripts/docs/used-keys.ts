@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which configuration keys this version acts on: found by letting the agent read a configuration that notes each read.
+// Determines which configuration keys have an effect, by giving the agent a configuration that records each read.
 
 import { agentOptions } from '../../packages/agent/src/agent/from-config.ts';
 import { externalOptions, managedOptions } from '../../packages/agent/src/agent/servers/state-engine.ts';
@@ -14,7 +14,7 @@ import {
 
 const network: NetworkInfo = { hostName: 'host', addresses: [], defaultInterface: '' };
 
-/** What the compiled configuration holds instead of single keys, and the keys it is made of. */
+/** Derived values of the compiled configuration, and the keys that each is computed from. */
 const derived: Readonly<Record<string, readonly string[]>> = {
   'bind.http': ['addresses.http', 'bindAddr'],
   'bind.rpc': ['addresses.rpc', 'bindAddr'],
@@ -29,17 +29,18 @@ const derived: Readonly<Record<string, readonly string[]>> = {
   'join.server.retryJoin': ['server.serverJoin.retryJoin', 'server.retryJoin'],
 };
 
+/** The configuration keys that the agent reads. */
 export interface KeyUse {
   readonly used: ReadonlySet<string>;
 }
 
-/** Paths of compiled names: `server.heartbeatGraceMs`. */
+/** Finds the keys that the agent reads, as compiled paths such as `server.heartbeatGraceMs`. */
 export function findKeyUse(): KeyUse {
   const config = sampleConfig();
   const all = readsOf(config, (recorded) =>
     agentOptions(recorded, { version: { serai: '', nomad: '' }, random: systemRandom, cpus: 1 }),
   );
-  // Only one of three engines is asked for.
+  // A single run reads the keys of only one of the three engines.
   for (const options of [managedOptions, externalOptions]) {
     for (const [path, count] of readsOf(config, options)) all.set(path, (all.get(path) ?? 0) + count);
   }
@@ -89,7 +90,7 @@ function readsOf(config: CompiledConfig, run: (recorded: CompiledConfig) => unkn
   return counts;
 }
 
-/** Notes reads by name. Walks over all keys (what shows the configuration) don't count. */
+/** Records reads by name. Enumerating all keys, as when printing the configuration, does not count. */
 function recording<T extends object>(target: T, prefix: string, note: (path: string) => void): T {
   let walkedKey: string | symbol | undefined;
   return new Proxy(target, {

@@ -26,6 +26,7 @@ export interface Schema<T = unknown> {
   readonly _type?: T;
 }
 
+/** The kinds of value that a schema can describe. */
 export type Kind =
   | 'string'
   | 'bool'
@@ -45,6 +46,7 @@ export type Kind =
   | 'pointer'
   | 'struct';
 
+/** The TypeScript type that a schema describes. */
 export type Static<S> = S extends Schema<infer T> ? T : never;
 
 /** The type of an API object as a user writes it: any field may be missing or null. */
@@ -62,24 +64,30 @@ type StructType<F> = { readonly [K in Exclude<keyof F, OptionalKeys<F>>]: Static
 /** Go's zero time.Time, formatted as RFC 3339. */
 export const zeroTime = '0001-01-01T00:00:00Z';
 
+/** Schema of Go's string. */
 export const str: Schema<string> = { kind: 'string' };
+/** Schema of Go's bool. */
 export const bool: Schema<boolean> = { kind: 'bool' };
 /** Schema of Go's signed integers: int and int8 to int64. */
 export const int: Schema<number> = { kind: 'int', signed: true };
 /** Schema of Go's unsigned integers: uint8 to uint64. */
 export const uint: Schema<number> = { kind: 'int', signed: false };
+/** Schema of Go's floating-point numbers. */
 export const float: Schema<number> = { kind: 'float' };
 /** Schema of Go's time.Duration: integer nanoseconds. Input may also be a string such as "30s". */
 export const duration: Schema<number> = { kind: 'duration', signed: true };
+/** Schema of Go's time.Time: an RFC 3339 string. */
 export const time: Schema<string> = { kind: 'time' };
 /** Schema of Go's []byte: a base64 string, or null for nil. */
 export const bytes: Schema<string | null> = { kind: 'bytes' };
 /** Schema of Go's interface{}: any JSON value. */
 export const any: Schema<unknown> = { kind: 'any' };
 
+/** Schema of a Go slice, which is null when nil. */
 export function list<S extends Schema>(of: S): Schema<readonly Static<S>[] | null> {
   return { kind: 'list', of: () => of };
 }
+/** Schema of a Go map with string keys, which is null when nil. */
 export function map<S extends Schema>(of: S): Schema<Readonly<Record<string, Static<S>>> | null> {
   return { kind: 'map', of: () => of };
 }
@@ -99,11 +107,13 @@ export function lazy<T>(kind: 'list' | 'map' | 'pointer', of: () => Schema): Sch
 export function opt<S extends Schema>(schema: S): S & { readonly optional: true } {
   return { ...schema, optional: true };
 }
+/** The schema of a struct, with access to the schemas of its fields. */
 export interface StructSchema<F> extends Schema<StructType<F>> {
   readonly kind: 'struct';
   readonly name: string;
   readonly fields: F & Readonly<Record<string, Schema>>;
 }
+/** Schema of a Go struct. The name appears in error messages. */
 export function struct<F extends Readonly<Record<string, Schema>>>(
   name: string,
   fields: F,

@@ -11,7 +11,7 @@ export const SentinelPolicy = struct('SentinelPolicy', {
   Scope: str,
   /** `advisory`, `soft-mandatory` or `hard-mandatory` */
   EnforcementLevel: str,
-  /** Ours: it is asked about jobs of this namespace alone; '' for all. */
+  /** Serai extension: the namespace whose jobs the policy applies to, or empty for all. */
   Namespace: opt(str),
   /** text; not in lists */
   Policy: opt(str),

@@ -38,7 +38,7 @@ import {
 
 export const ACLLoginBody = struct('', { AuthMethodName: str, LoginToken: str });
 export const OIDCAuthURLBody = struct('', { AuthMethodName: str, RedirectURI: str, ClientNonce: str });
-export const OIDCAuthURLAnswer = struct('ACLOIDCAuthURLResponse', { AuthURL: str });
+export const OIDCAuthURLResponse = struct('ACLOIDCAuthURLResponse', { AuthURL: str });
 export const OIDCCompleteAuthBody = struct('', {
   AuthMethodName: str,
   ClientNonce: str,
@@ -180,7 +180,7 @@ export const loginRoutes = {
     by: ACL_OIDCAuthURL,
     path: '/v1/acl/oidc/auth-url',
     request: body(OIDCAuthURLBody),
-    response: json(OIDCAuthURLAnswer),
+    response: json(OIDCAuthURLResponse),
     security: logsIn,
   }),
   oidcCompleteAuth: route({

@@ -57,11 +57,11 @@ export const policyBodyBytes = 256 * 1024;
 export const PolicyWarnings = struct('', { Warnings: list(str) });
 export const ACLBootstrapBody = struct('', { BootstrapSecret: str });
 export const OneTimeExchangeBody = struct('', { OneTimeSecretID: str });
-export const OneTimeTokenAnswer = struct('OneTimeTokenUpsertResponse', {
+export const OneTimeTokenResponse = struct('OneTimeTokenUpsertResponse', {
   OneTimeToken: ptr(OneTimeToken),
   Index: uint,
 });
-export const OneTimeExchangeAnswer = struct('OneTimeTokenExchangeResponse', {
+export const OneTimeExchangeResponse = struct('OneTimeTokenExchangeResponse', {
   Token: ptr(ACLTokenResponse),
   Index: uint,
 });
@@ -184,7 +184,7 @@ export const aclTokenRoutes = {
     by: ACL_UpsertOneTimeToken,
     path: '/v1/acl/token/onetime',
     request: noBody,
-    response: json(OneTimeTokenAnswer),
+    response: json(OneTimeTokenResponse),
     security: deletes,
   }),
   exchange: route({
@@ -193,7 +193,7 @@ export const aclTokenRoutes = {
     by: ACL_ExchangeOneTimeToken,
     path: '/v1/acl/token/onetime/exchange',
     request: body(OneTimeExchangeBody),
-    response: json(OneTimeExchangeAnswer),
+    response: json(OneTimeExchangeResponse),
     security: { ...manages, callers: 'anyone' },
   }),
   get: route({
@@ -223,7 +223,7 @@ export const ACLMayBody = struct('', { Actions: list(str) });
 export const ACLPolicyCheckBody = struct('', { Rules: str, Actions: list(str) });
 
 export const aclExplainRoutes = {
-  /** Ours: whether the caller may do each of these, with the rule that decides. */
+  /** Serai extension: reports whether the caller may perform each action, and which rule decides. */
   may: route({
     ...changing,
     name: 'acl.may',
@@ -233,7 +233,7 @@ export const aclExplainRoutes = {
     response: json(ACL_May.reply),
     security: { callers: 'anyone', bodyLimitBytes: smallBodyBytes, rate: 'read', audit: 'none' },
   }),
-  /** Ours: what a policy would allow, before it is stored. */
+  /** Serai extension: reports what a policy would allow, without storing it. */
   check: route({
     ...changing,
     name: 'acl.check',
@@ -243,7 +243,7 @@ export const aclExplainRoutes = {
     response: json(ACLPolicyCheck),
     security: { ...reads, bodyLimitBytes: policyBodyBytes },
   }),
-  /** Ours: who may do it. */
+  /** Serai extension: lists who may perform an action. */
   who: route({
     ...reading,
     name: 'acl.who',

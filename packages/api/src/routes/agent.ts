@@ -64,7 +64,7 @@ export const GossipKeyring = struct('KeyringResponse', {
   Messages: map(str),
   Keys: map(int),
   NumNodes: int,
-  /** Ours: by key, the servers that encrypt with it. */
+  /** Serai extension: for each key, the servers that encrypt with it. */
   PrimaryKeys: map(int),
 });
 export interface GossipKeyring extends Static<typeof GossipKeyring> {}
@@ -270,7 +270,7 @@ export const agentRoutes = {
     response: json(any),
     security: { ...readAgent, rate: 'expensive' },
   }),
-  /** Ours: what each port of an agent serves, and what its files hold. Without an id: of the agent that is asked. */
+  /** Serai extension: reports the certificates that an agent serves and has on disk. Defaults to the receiving agent. */
   tlsStatus: route({
     ...reading,
     name: 'agent.tls-status',

@@ -14,7 +14,7 @@ export * from './nodes.ts';
 export * from './pki.ts';
 export type { QueryInput, QueryKind, QueryOf, QueryParam, QuerySpec } from './query.ts';
 export type {
-  AgentRight,
+  AgentPermission,
   BodyOf,
   HttpMethod,
   ParamsOf,

@@ -44,7 +44,7 @@ import {
 } from './route.ts';
 
 /** A node as the HTTP API returns it: without its secret, and with the `Drain` field that older tools read. */
-export const NodeAnswer = struct('Node', { ...Node.fields, Drain: bool });
+export const NodeResponse = struct('Node', { ...Node.fields, Drain: bool });
 
 /**
  * Body of a node drain request. Deadline is in nanoseconds: 0 means none, and a negative value forces the drain. A null
@@ -103,7 +103,7 @@ export const nodeRoutes = {
     by: Node_GetNode,
     path: '/v1/node/:id',
     query: {},
-    response: json(NodeAnswer),
+    response: json(NodeResponse),
   }),
   introduce: route({
     ...changing,

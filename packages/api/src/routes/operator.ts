@@ -88,7 +88,7 @@ export const operatorRoutes = {
     paginated: false,
     security: { ...writeOperator, bodyLimitBytes: 0, audit: 'rescue' },
   }),
-  /** Ours: weak places of the region. Asks every agent. */
+  /** Serai extension: reports the region's security weaknesses. Queries every agent. */
   posture: route({
     name: 'operator.posture',
     by: Posture_Report,

@@ -33,7 +33,7 @@ const question = {
 } as const;
 
 export const overviewRoutes = {
-  /** Ours: what needs somebody, worst first. */
+  /** Serai extension: lists problems that need an operator's attention, most severe first. */
   attention: route({
     ...question,
     name: 'overview.attention',
@@ -41,7 +41,7 @@ export const overviewRoutes = {
     path: '/v1/operator/attention',
     response: json(Attention),
   }),
-  /** Ours: why allocations wait, and whether there is room for `more`. */
+  /** Serai extension: explains why allocations are not placed, and whether there is capacity for `more`. */
   placement: route({
     ...question,
     name: 'overview.placement',
@@ -52,7 +52,7 @@ export const overviewRoutes = {
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
   }),
-  /** Ours: jobs with their health, sorted and filtered. */
+  /** Serai extension: lists jobs with their health, sorted and filtered. */
   jobs: route({
     ...question,
     name: 'overview.jobs',
@@ -62,7 +62,7 @@ export const overviewRoutes = {
     response: json(JobOverviewPage),
     paginated: true,
   }),
-  /** Ours: when periodic jobs are launched, between two Unix times in seconds. */
+  /** Serai extension: lists the launch times of periodic jobs between two Unix times in seconds. */
   launchTimes: route({
     ...question,
     name: 'overview.launch-times',
@@ -71,7 +71,7 @@ export const overviewRoutes = {
     query: { job: text, from: whole, until: whole },
     response: json(list(JobLaunchTimes)),
   }),
-  /** Ours: all nodes as columns; with `since` those that changed after this index. */
+  /** Serai extension: lists all nodes in columnar form, or with `since`, those that changed after that index. */
   nodeMap: route({
     ...question,
     name: 'overview.node-map',
@@ -80,7 +80,7 @@ export const overviewRoutes = {
     query: { since: wholeOr(0) },
     response: json(NodeMap),
   }),
-  /** Ours: what a drain, a stop or a restart would hit. */
+  /** Serai extension: reports what a drain, stop or restart would affect. */
   impact: route({
     ...question,
     name: 'overview.impact',
@@ -91,7 +91,7 @@ export const overviewRoutes = {
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
   }),
-  /** Ours: who changed what, newest first; `since` in Unix nanoseconds. */
+  /** Serai extension: lists who changed what, newest first. `since` is in Unix nanoseconds. */
   changes: route({
     ...question,
     name: 'overview.changes',
@@ -102,7 +102,7 @@ export const overviewRoutes = {
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
   }),
-  /** Ours: what the servers remember of their audit logs. */
+  /** Serai extension: returns the recent audit log entries that the servers retain. */
   calls: route({
     ...question,
     name: 'overview.calls',
@@ -113,7 +113,7 @@ export const overviewRoutes = {
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
   }),
-  /** Ours: the output of all allocations of a job as one stream of JSON lines. */
+  /** Serai extension: streams the output of all allocations of a job as JSON lines. */
   logs: route({
     ...question,
     name: 'overview.job-logs',

@@ -7,6 +7,7 @@
  */
 export type QueryKind = 'string' | 'bool' | 'int' | 'uint' | 'time' | 'strings';
 
+/** The declaration of one query parameter. */
 export interface QueryParam<K extends QueryKind = QueryKind> {
   readonly kind: K;
   /** Value when the parameter is missing or empty; without one the parameter stays undefined. */
@@ -15,6 +16,7 @@ export interface QueryParam<K extends QueryKind = QueryKind> {
   readonly bare?: true;
 }
 
+/** A route's query parameters by name. */
 export type QuerySpec = Readonly<Record<string, QueryParam>>;
 
 interface QueryTypes {
@@ -39,21 +41,31 @@ export type QueryOf<Q> = { readonly [K in DefaultedKeys<Q>]: ValueOf<Q[K]> } & {
 /** The query parameters that a caller passes to a route, all optional. */
 export type QueryInput<Q> = { readonly [K in keyof Q]?: ValueOf<Q[K]> | undefined };
 
+/** A string parameter. */
 export const text: QueryParam<'string'> = { kind: 'string' };
+/** A string parameter that may be repeated. */
 export const texts: QueryParam<'strings'> = { kind: 'strings' };
+/** A non-negative integer parameter. */
 export const whole: QueryParam<'uint'> = { kind: 'uint' };
+/** A time parameter in Unix nanoseconds. */
 export const time: QueryParam<'time'> = { kind: 'time' };
+/** A signed integer parameter. */
 export const signedWhole: QueryParam<'int'> = { kind: 'int' };
+/** A boolean parameter that defaults to false. */
 export const flag: QueryParam<'bool'> & { readonly fallback: boolean } = { kind: 'bool', fallback: false };
+/** A boolean parameter that defaults to false and is true when given without a value. */
 export const bareFlag: QueryParam<'bool'> & { readonly fallback: boolean } = {
   kind: 'bool',
   fallback: false,
   bare: true,
 };
+/** A boolean parameter that defaults to true. */
 export const flagOn: QueryParam<'bool'> & { readonly fallback: boolean } = { kind: 'bool', fallback: true };
+/** Declares a string parameter with a default. */
 export function textOr(fallback: string): QueryParam<'string'> & { readonly fallback: string } {
   return { kind: 'string', fallback };
 }
+/** Declares a non-negative integer parameter with a default. */
 export function wholeOr(fallback: number): QueryParam<'uint'> & { readonly fallback: number } {
   return { kind: 'uint', fallback };
 }

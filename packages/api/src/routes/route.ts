@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a route declares about itself. A missing field does not compile: who may call it, how large its body may be and
-// how it is recorded are part of the declaration, not of a handler.
+// The declaration of an HTTP route. Allowed callers, body size limit and audit level are required fields, so a route
+// that omits them does not compile.
 
 import { anyOf, type Requirement } from '../permissions/requirement.ts';
 import type { RpcMethod, StreamMethod } from '../rpc/method.ts';
 import type { Input, Schema } from '../schema.ts';
 import type { QuerySpec } from './query.ts';
 
+/** The HTTP methods that routes use. */
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 /**
@@ -14,8 +15,11 @@ export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
  * first.
  */
 export const write: readonly HttpMethod[] = ['PUT', 'POST'];
+/** The HTTP methods of a read route. */
 export const read: readonly HttpMethod[] = ['GET'];
+/** The HTTP methods of a delete route. */
 export const remove: readonly HttpMethod[] = ['DELETE'];
+/** The HTTP methods of a write route that does not accept POST. */
 export const putOnly: readonly HttpMethod[] = ['PUT'];
 
 /** The permissions that an agent checks itself, for routes that it serves without forwarding to a server. */
@@ -33,20 +37,21 @@ export const agentPermissions = {
     'read-job',
   ),
 } as const satisfies Readonly<Record<string, Requirement>>;
-export type AgentRight = keyof typeof agentPermissions;
+export type AgentPermission = keyof typeof agentPermissions;
 
+/** A route's access control, size limit, rate class and audit level. */
 export interface Security {
   /** `anyone`: no identity needed. `user`: a token, or the anonymous identity where ACLs are off. */
   readonly callers: 'anyone' | 'user';
-  /** The agent that is asked needs this right of the caller before it answers; missing: servers decide alone. */
-  readonly here?: AgentRight;
-  /** Largest request body in bytes; 0: a body is not read. */
+  /** The permission that the receiving agent checks before it responds. If absent, only the servers authorize. */
+  readonly here?: AgentPermission;
+  /** The maximum request body size in bytes. With 0, the body is not read. */
   readonly bodyLimitBytes: number;
-  /** `read` and `write` are cheap, `expensive` are those that work long or much, `stream` those that stay open. */
+  /** The rate class: `read` and `write` are cheap, `expensive` calls do a lot of work, `stream` calls stay open. */
   readonly rate: 'read' | 'write' | 'expensive' | 'stream';
   /**
-   * How the call is recorded: not at all, as a read, as a change, as a change that must be recorded first; `rescue`: by it operators
-   * find out what is wrong and help, so that it works also while nothing can be recorded.
+   * The audit level: not recorded, a read, a change, or a change that must be recorded before it runs. `rescue` marks
+   * calls that operators need for troubleshooting, which keep working while the audit log is unavailable.
    */
   readonly audit: 'none' | 'read' | 'write' | 'critical' | 'rescue';
 }
@@ -76,45 +81,48 @@ export const jobBodyBytes = 4 * 1024 * 1024;
  */
 export const snapshotBodyBytes = 4 * 1024 * 1024 * 1024;
 
+/** Describes a route's response body. */
 export type ResponseSpec<R = unknown> =
   | { readonly kind: 'json'; readonly schema: Schema<R> }
   | { readonly kind: 'empty' | 'text' | 'bytes' | 'stream' | 'websocket' };
 
+/** Describes a route's request body. */
 export type RequestSpec<B = unknown> =
   | { readonly kind: 'none' }
   | {
       readonly kind: 'json';
       readonly schema: Schema;
-      /** an empty body is as good as none */
+      /** Whether the body may be empty. */
       readonly optional?: boolean;
-      /** only the fields that were given, instead of zero values for the rest */
+      /** Whether to pass on only the given fields, instead of filling the rest with zero values. */
       readonly sparse?: boolean;
       /** Phantom: never present at run time. */
       readonly _type?: B;
     }
-  /** the raw body as it arrives */
+  /** The raw body, passed on as it arrives. */
   | { readonly kind: 'stream' };
 
+/** The declaration of an HTTP route, shared by the agent, the API client and the reference. */
 export interface Route<P extends string = string, Q extends QuerySpec = QuerySpec, B = unknown, R = unknown> {
-  /** `jobs.list`: unique, also the label in metrics. */
+  /** A unique name such as `jobs.list`, also used as the metrics label. */
   readonly name: string;
-  /** What answers it, and says what its caller needs; missing: the agent itself, which asks for `security.here`. */
+  /** The RPC method that serves and authorizes the route. If absent, the agent serves it and checks `security.here`. */
   readonly by?: RpcMethod | StreamMethod;
-  /** Where `by` does several things. */
+  /** The required permissions, if they are more specific than those of `by`. */
   readonly needs?: Requirement;
   readonly methods: readonly HttpMethod[];
-  /** `/v1/job/:id/plan`. An id may hold '/': the end of the path picks the action. */
+  /** A pattern such as `/v1/job/:id/plan`. An ID may contain '/', so the end of the path selects the action. */
   readonly path: P;
-  /** Own parameters; the common ones (region, namespace, …) belong to every route. */
+  /** The route's own query parameters. Every route also accepts the common ones, such as region and namespace. */
   readonly query: Q;
   readonly request: RequestSpec<B>;
   readonly response: ResponseSpec<R>;
-  /** Takes `index` and `wait`. */
+  /** Whether the route supports blocking queries with `index` and `wait`. */
   readonly blocking: boolean;
-  /** Takes `per_page`, `next_token`, `filter`. */
+  /** Whether the route accepts `per_page`, `next_token` and `filter`. */
   readonly paginated: boolean;
   readonly security: Security;
-  /** Extra methods that browsers of other origins may use (GET and HEAD are implied); undefined: none at all. */
+  /** The methods allowed for cross-origin requests besides GET and HEAD. If undefined, CORS is disabled. */
   readonly cors?: boolean;
 }
 
@@ -126,6 +134,7 @@ export function needsOf({ by, needs, security }: Pick<Route, 'by' | 'needs' | 's
   return needs ?? by?.access.capability ?? (security.here ? agentPermissions[security.here] : 'none');
 }
 
+/** Declares a route and infers the types of its path, query, body and response. */
 export function route<const P extends string, const Q extends QuerySpec, B = undefined, R = undefined>(
   declaration: Route<P, Q, B, R>,
 ): Route<P, Q, B, R> {
@@ -139,30 +148,43 @@ export type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${i
     ? { readonly [K in Name]: string }
     : Readonly<Record<never, string>>;
 
+/** The path pattern of a route. */
 export type PathOf<R> = R extends Route<infer P, QuerySpec, unknown, unknown> ? P : never;
+/** The query parameter declarations of a route. */
 export type QuerySpecOf<R> = R extends Route<string, infer Q, unknown, unknown> ? Q : never;
+/** The request body type of a route. */
 export type BodyOf<R> = R extends Route<string, QuerySpec, infer B, unknown> ? B : never;
+/** The response body type of a route. */
 export type ResponseOf<R> = R extends Route<string, QuerySpec, infer _B, infer T> ? T : never;
 
+/** Declares that a route has no request body. */
 export const noBody: RequestSpec<undefined> = { kind: 'none' };
 /** Declares a route's request body as a stream of bytes. */
 export const streamBody: RequestSpec<AsyncIterable<Uint8Array>> = { kind: 'stream' };
+/** Declares that a route has no response body. */
 export const emptyResponse: ResponseSpec<undefined> = { kind: 'empty' };
+/** Declares a plain text response. */
 export const textResponse: ResponseSpec<string> = { kind: 'text' };
+/** Declares a binary response. */
 export const byteResponse: ResponseSpec<Uint8Array> = { kind: 'bytes' };
 /** Declares that a route upgrades the connection to a WebSocket. */
 export const webSocketResponse: ResponseSpec<undefined> = { kind: 'websocket' };
+/** Declares a streaming response. */
 export const streamResponse: ResponseSpec<undefined> = { kind: 'stream' };
 
+/** Declares a JSON response. */
 export function json<T>(schema: Schema<T>): ResponseSpec<T> {
   return { kind: 'json', schema };
 }
+/** Declares a required JSON request body. Missing fields get their zero value. */
 export function body<T>(schema: Schema<T>): RequestSpec<T> {
   return { kind: 'json', schema };
 }
+/** Declares a JSON request body that may be empty. */
 export function optionalBody<T>(schema: Schema<T>): RequestSpec<T | undefined> {
   return { kind: 'json', schema, optional: true };
 }
+/** Declares a JSON request body whose missing fields stay absent. */
 export function sparseBody<T>(schema: Schema<T>): RequestSpec<Input<T>> {
   return { kind: 'json', schema, sparse: true };
 }

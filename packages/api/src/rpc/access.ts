@@ -6,7 +6,7 @@ import { any, bool, int, list, ptr, type Static, str, struct, time } from '../sc
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /**
- * Authorizes a request that an agent serves itself. `Right` is an `AgentRight`, or '' to only identify the caller.
+ * Authorizes a request that an agent serves itself. `Right` is an `AgentPermission`, or '' to only identify the caller.
  * `Operation` is the name under which a denial is recorded. A denial is the error "Permission denied".
  */
 export const ACL_Authorize = method('ACL.Authorize', open, {

@@ -40,22 +40,29 @@ export const writeRequest = {
  * the leader.
  */
 export const queryMeta = { Index: uint, LastContact: duration, KnownLeader: bool, NextToken: str } as const;
+/** The metadata fields of a write's reply. */
 export const writeMeta = { Index: uint } as const;
 
 /** The request field that selects a list's sort order by name. The reply's Total then counts the rows of all pages. */
 export const sortedRequest = { Sort: str } as const;
 export const sortedMeta = { Total: opt(int) } as const;
 
+/** The fields common to all read requests. */
 export const QueryOptions = struct('QueryOptions', queryOptions);
 export interface QueryOptions extends Static<typeof QueryOptions> {}
+/** The fields common to all read replies. */
 export const QueryMeta = struct('QueryMeta', queryMeta);
 export interface QueryMeta extends Static<typeof QueryMeta> {}
+/** The fields common to all write requests. */
 export const WriteRequest = struct('WriteRequest', writeRequest);
 export interface WriteRequest extends Static<typeof WriteRequest> {}
+/** The fields common to all write replies. */
 export const WriteMeta = struct('WriteMeta', writeMeta);
 export interface WriteMeta extends Static<typeof WriteMeta> {}
 
+/** A read request without fields of its own. */
 export const GenericRequest = struct('GenericRequest', { ...queryOptions });
+/** A write reply without fields of its own. */
 export const GenericResponse = struct('GenericResponse', { ...writeMeta });
 /** A read that takes nothing but the options of every read. */
 export interface GenericRequest extends Static<typeof GenericRequest> {}
@@ -63,6 +70,7 @@ export interface GenericRequest extends Static<typeof GenericRequest> {}
 /** Finds the node of an allocation; undefined: there is none. */
 export type NodeOfAlloc = (allocId: string) => string | undefined;
 
+/** The declaration of an RPC method with one request and one reply. */
 export interface RpcMethod<
   Request extends Schema = Schema,
   Reply extends Schema = Schema,
@@ -73,17 +81,20 @@ export interface RpcMethod<
   readonly access: Access;
   readonly request: Request;
   readonly reply: Reply;
-  /** Nodes that a client speaks for with this call; missing: for none in particular. '' is none. */
+  /** Returns the nodes on whose behalf a client makes this call. Empty IDs are ignored. */
   actsFor?(args: Static<Request>, nodeOf: NodeOfAlloc): readonly string[];
-  /** Large and frequent: fields with their zero value are left out of request and reply. */
+  /** Whether zero-valued fields are omitted from request and reply. Used for large, frequent calls. */
   readonly sparse?: true;
-  /** A read may be sent again after the connection broke; a write may not. */
+  /** A read may be retried after a connection failure. A write may not. */
   readonly effect: 'read' | 'write';
 }
 
+/** The request type of an RPC method. */
 export type RequestOf<M extends { readonly request: Schema }> = Static<M['request']>;
+/** The reply type of an RPC method. */
 export type ReplyOf<M extends { readonly reply: Schema }> = Static<M['reply']>;
 
+/** Declares an RPC method. */
 export function method<const Name extends string, Request extends Schema, Reply extends Schema>(
   name: Name,
   access: Access,
@@ -116,6 +127,7 @@ export interface StreamMethod<Request extends Schema = Schema, Name extends stri
   readonly failure: 'wrapper' | 'message';
 }
 
+/** Declares a streaming RPC method. */
 export function streamMethod<const Name extends string, Request extends Schema>(
   name: Name,
   access: Access,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // ACL.Authorize, for agents that have no state, and ACL.GetRefusal, which explains a denied request.
 
-import { ACL_Authorize, ACL_GetRefusal, type ACLRefusal, type AgentRight, agentPermissions } from '@serai/api';
+import { ACL_Authorize, ACL_GetRefusal, type ACLRefusal, type AgentPermission, agentPermissions } from '@serai/api';
 import { describeAction } from '#acl';
 import { AppError } from '#base';
 import { authorize } from '../authz/authorize.ts';
@@ -70,8 +70,8 @@ async function refusalElsewhere(
   return answers.find((each) => each?.Refusal)?.Refusal ?? null;
 }
 
-function rightOf(text: string): AgentRight | '' {
-  const known = text === '' ? '' : (Object.keys(agentPermissions) as AgentRight[]).find((right) => right === text);
+function rightOf(text: string): AgentPermission | '' {
+  const known = text === '' ? '' : (Object.keys(agentPermissions) as AgentPermission[]).find((right) => right === text);
   if (known === undefined)
     throw new AppError('invalid', `unknown right ${JSON.stringify(text.slice(0, 64))}`);
   return known;

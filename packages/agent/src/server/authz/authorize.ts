@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Authorizes requests that an agent serves itself, without a server RPC method.
 
-import { type Access, type AgentRight, agentPermissions, reads } from '@serai/api';
+import { type Access, type AgentPermission, agentPermissions, reads } from '@serai/api';
 import type { Caller } from './caller.ts';
 import { Guard, type GuardDependencies } from './guard.ts';
 
@@ -9,7 +9,7 @@ import { Guard, type GuardDependencies } from './guard.ts';
 export interface AgentRequest {
   readonly token: string;
   /** The required permission, or '' to only identify the caller. */
-  readonly right: AgentRight | '';
+  readonly right: AgentPermission | '';
   /** The name under which a denial is recorded. */
   readonly operation: string;
   readonly namespace: string;

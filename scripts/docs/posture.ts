@@ -10,5 +10,5 @@ export function postureSections(): Sections {
     (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
   );
   const rows = sorted.map(({ id, severity, title, why }) => [`\`${id}\``, severity, title, why]);
-  return { checks: table(['Check', 'Severity', 'Passes when', 'Remedy'], rows) };
+  return { checks: table(['Check', 'Severity', 'Passes when', 'Risk otherwise'], rows) };
 }

@@ -128,5 +128,5 @@ test('numbers are shown as people read them', () => {
     fillSections('<!-- begin x -->\nold\n<!-- end x -->', { x: 'new' }),
     '<!-- begin x -->\nnew\n<!-- end x -->',
   );
-  assert.throws(() => fillSections('', { x: '' }), /no marks/);
+  assert.throws(() => fillSections('', { x: '' }), /no markers/);
 });

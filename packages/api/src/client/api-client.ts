@@ -75,7 +75,7 @@ export class ApiClient {
       * consumer stops iterating.
    */
   async *follow<R extends Route>(route: R, input: RouteInput<R>): AsyncGenerator<ApiReply<ResponseOf<R>>> {
-    if (!route.blocking) throw new Error(`${route.name} does not wait for changes`);
+    if (!route.blocking) throw new Error(`${route.name} does not support blocking queries`);
     let index = 0;
     for (;;) {
       const options = { ...input.options, ...(index > 0 ? { index } : {}) };
@@ -168,7 +168,7 @@ function decodeAnswer(route: Route, text: string): unknown {
   try {
     parsed = JSON.parse(text);
   } catch {
-    throw new Error(`the agent's answer to ${route.name} is no JSON: ${text.slice(0, 100)}`);
+    throw new Error(`the response to ${route.name} is not valid JSON: ${text.slice(0, 100)}`);
   }
   return decode(response.schema, parsed);
 }

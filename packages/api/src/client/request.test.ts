@@ -125,6 +125,6 @@ test('what is followed is asked for again with the index of the last answer', as
     ['wait=1s', 'index=1&wait=1s', 'index=1&wait=1s', 'index=7&wait=1s', 'index=7&wait=1s', 'wait=1s'],
   );
   await assert.rejects(client.follow(routes.jobs.plan, { params: { id: 'a' }, body: {} }).next(), {
-    message: 'jobs.plan does not wait for changes',
+    message: 'jobs.plan does not support blocking queries',
   });
 });

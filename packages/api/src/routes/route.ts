@@ -37,6 +37,7 @@ export const agentPermissions = {
     'read-job',
   ),
 } as const satisfies Readonly<Record<string, Requirement>>;
+/** The name of a permission that an agent checks itself. */
 export type AgentPermission = keyof typeof agentPermissions;
 
 /** A route's access control, size limit, rate class and audit level. */

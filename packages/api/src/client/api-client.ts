@@ -62,7 +62,7 @@ export class ApiClient {
   async request<R extends Route>(route: R, input: RouteInput<R>): Promise<ApiReply<ResponseOf<R>>> {
     const response = await this.open(route, input);
     const text = await response.text();
-    return { value: decodeAnswer(route, text) as ResponseOf<R>, meta: readMeta(response.headers) };
+    return { value: decodeResponse(route, text) as ResponseOf<R>, meta: readMeta(response.headers) };
   }
 
   /** Calls a route and returns only the response body. */
@@ -159,7 +159,7 @@ function encodeBody(
   return route.request.kind === 'json' ? JSON.stringify(body) : (body as AsyncIterable<Uint8Array>);
 }
 
-function decodeAnswer(route: Route, text: string): unknown {
+function decodeResponse(route: Route, text: string): unknown {
   const { response } = route;
   if (response.kind === 'text') return text;
   // Success without an object is an empty body: "no deployment yet".

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog permissions that requests without a token should never have.
+// The catalog ruleSets that requests without a token should never have.
 
 import type { Resource, ConsulRuleSet } from './rule.ts';
 
@@ -7,8 +7,8 @@ import type { Resource, ConsulRuleSet } from './rule.ts';
 const sensitive: readonly Resource[] = ['keyring', 'acl', 'operator'];
 
 /** Lists every write and every sensitive read that the rules grant, such as `key:write` and `keyring:read`. */
-export function privilegesOf(permissions: readonly ConsulRuleSet[]): string[] {
-  const granted = permissions
+export function privilegesOf(ruleSets: readonly ConsulRuleSet[]): string[] {
+  const granted = ruleSets
     .flatMap(({ rules }) => rules)
     .flatMap(({ on, level, intentions }) => [
       ...(level === 'write' || (level !== 'deny' && sensitive.includes(on)) ? [`${on}:${level}`] : []),

@@ -31,7 +31,7 @@ export function catalogFacts(state: StateReader, authority: CatalogTokenResolver
   const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
   const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
   return {
-    anonymousPrivileges: anonymous ? privilegesOf(authority.ofToken(state, anonymous).rights) : [],
+    anonymousPrivileges: anonymous ? privilegesOf(authority.ofToken(state, anonymous).ruleSets) : [],
     openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,
     privilegedTokens: tokens
       .filter((token) => token !== anonymous && !(isOpen && token === first) && isPrivileged(token))

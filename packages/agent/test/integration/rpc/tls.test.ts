@@ -124,9 +124,9 @@ async function firstBytes(stage: Stage, bytes: Buffer): Promise<void> {
 test('what is no TLS is named in the log: plain RPC, HTTP, TLS without its byte, TLS twice', async (t) => {
   const stage = await serve(t, await ca.setup());
   const cases: readonly (readonly [Buffer, RegExp])[] = [
-    [Buffer.from([6]), /plain RPC, and tls\.rpc is on/],
+    [Buffer.from([6]), /plain RPC, but tls\.rpc is enabled/],
     [Buffer.from('GET / HTTP/1.1\r\n\r\n'), /HTTP to the RPC port/],
-    [Buffer.from([0x16, 3, 1, 0, 5]), /TLS without the byte/],
+    [Buffer.from([0x16, 3, 1, 0, 5]), /TLS without the RPC protocol byte/],
     [Buffer.from([4, 71, 69, 84, 32, 47, 32, 72, 84, 84, 80, 47, 49, 46, 49, 13, 10]), /plain HTTP/],
     [Buffer.from([4, 4, 4, 4, 4, 4]), /does not speak TLS|closed|record/],
   ];

@@ -10,8 +10,8 @@ export interface CallOptions {
   /** Default: none, the call waits for the answer or for the end of the connection. */
   readonly timeoutMs?: number;
   /**
-    * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many
-    * milliseconds or is unresponsive. Reads fail over from an unresponsive server anyway.
+   * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many
+   * milliseconds or is unresponsive. Reads fail over from an unresponsive server anyway.
    */
   readonly failoverAfterMs?: number;
   /** Receives each permission that the call used, in policy terms. Only a server in this process reports them. */

@@ -9,11 +9,11 @@ import { isShared } from '#engine';
 import {
   JoinLimiter,
   LocalCaller,
-  serverStoppingMessage,
   NodeConnections,
   Router,
   type RpcCaller,
   RpcListener,
+  serverStoppingMessage,
 } from '#rpc';
 import type { NodeIntroduction } from '#secrets';
 import { StateStore, WriteLoop } from '#state';

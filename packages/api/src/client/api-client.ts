@@ -71,8 +71,8 @@ export class ApiClient {
   }
 
   /**
-      * Yields a blocking route's response now and after each change, or at the latest after `options.wait`, until the
-      * consumer stops iterating.
+   * Yields a blocking route's response now and after each change, or at the latest after `options.wait`, until the
+   * consumer stops iterating.
    */
   async *follow<R extends Route>(route: R, input: RouteInput<R>): AsyncGenerator<ApiReply<ResponseOf<R>>> {
     if (!route.blocking) throw new Error(`${route.name} does not support blocking queries`);

@@ -19,8 +19,8 @@ export interface Access {
   /** what a user's token must allow; `none` where the call reveals nothing worth protecting */
   readonly capability: Requirement;
   /**
-      * The namespace that the permission applies to: the request's, the loaded object's, or none. The handler checks an
-      * object's namespace with `guard.own`.
+   * The namespace that the permission applies to: the request's, the loaded object's, or none. The handler checks an
+   * object's namespace with `guard.own`.
    */
   readonly namespace: 'request' | 'object' | 'none';
   /** `*` stands for all namespaces, and the handler filters with `guard.listed`; else `*` is for management tokens only */

@@ -6,8 +6,8 @@ import {
   ACLPolicyListStub,
   ACLRole,
   ACLToken,
-  ACLTokenResponse,
   ACLTokenListStub,
+  ACLTokenResponse,
   OneTimeToken,
 } from '../objects/acl.ts';
 import { ACL_Explain, ACL_GetRefusal, ACLExplanation, ACLRefusal } from '../rpc/access.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Routes for variables, root keys and the verification of workload identities.
 
-import { RootKeyMeta, Variable, VariableResponse, VariableMetadataResponse } from '../objects/variable.ts';
+import { RootKeyMeta, Variable, VariableMetadataResponse, VariableResponse } from '../objects/variable.ts';
 import {
   Keyring_Delete,
   Keyring_GetConfig,

@@ -10,8 +10,8 @@ import {
   OneTimeToken,
 } from '../objects/acl.ts';
 import {
-  manages,
   globalManagementWrite,
+  manages,
   open,
   openWrites,
   readsOwnedObjects,

@@ -2,7 +2,14 @@
 // Namespace.* and NodePool.*: RPCs for namespaces and node pools.
 
 import { Namespace, NodePool } from '../objects/node.ts';
-import { lists, globalManagementWrite, reads, readsShared, readsWithClients, writes } from '../permissions/access.ts';
+import {
+  globalManagementWrite,
+  lists,
+  reads,
+  readsShared,
+  readsWithClients,
+  writes,
+} from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
 import { list, ptr, str, struct } from '../schema.ts';
 import { JobListResponse, JobStubFields } from './job.ts';

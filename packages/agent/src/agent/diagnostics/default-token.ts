@@ -3,7 +3,7 @@
 
 import { CatalogACL_Rights, make } from '@serai/api';
 import { AppError } from '#base';
-import { privilegesOf, type ConsulRuleSet } from '#consul';
+import { type ConsulRuleSet, privilegesOf } from '#consul';
 import type { RpcCaller } from '#rpc';
 
 /** Asks a server for the token's writes and sensitive reads. An unknown token has none. */
@@ -17,7 +17,9 @@ export async function defaultTokenPrivileges(
     const { Enabled, Management, Rights } = await rpc.call(CatalogACL_Rights, args, { signal });
     // A server without catalog ACLs ignores tokens, and is reported itself.
     if (!Enabled) return [];
-    return Management ? ['management'] : privilegesOf(Array.isArray(Rights) ? (Rights as ConsulRuleSet[]) : []);
+    return Management
+      ? ['management']
+      : privilegesOf(Array.isArray(Rights) ? (Rights as ConsulRuleSet[]) : []);
   } catch (error) {
     if (['denied', 'unsupported'].includes(AppError.from(error).code)) return [];
     throw error;

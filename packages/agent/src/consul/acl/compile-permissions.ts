@@ -3,7 +3,7 @@
 // identical rules in several policies, the precedence is deny, write, list, read.
 
 import { type AccessLevel, type Authorizer, denyAll } from './authorizer.ts';
-import type { NamedResource, Resource, ConsulRuleSet, Rule } from './rule.ts';
+import type { ConsulRuleSet, NamedResource, Resource, Rule } from './rule.ts';
 
 /** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
 export interface Decision {

@@ -2,7 +2,7 @@
 // Service and node identities, which are predefined sets of catalog ACL rules.
 
 import type { AccessLevel } from './authorizer.ts';
-import type { NamedResource, ConsulRuleSet, Rule } from './rule.ts';
+import type { ConsulRuleSet, NamedResource, Rule } from './rule.ts';
 
 const rule = (
   on: NamedResource,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The catalog ruleSets that requests without a token should never have.
+// The catalog permissions that requests without a token should never have.
 
-import type { Resource, ConsulRuleSet } from './rule.ts';
+import type { ConsulRuleSet, Resource } from './rule.ts';
 
 /** Resources whose reads reveal keys, tokens or the cluster's setup. */
 const sensitive: readonly Resource[] = ['keyring', 'acl', 'operator'];

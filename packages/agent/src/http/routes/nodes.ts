@@ -108,8 +108,8 @@ function checkId(bodyId: string, pathId: string): void {
 }
 
 /**
-  * Removes a node's secret and adds the legacy `Drain` field. Nomad's CLI sends its token to a node's address, so a TLS
-  * caller gets no plaintext address and goes through the servers instead.
+ * Removes a node's secret and adds the legacy `Drain` field. Nomad's CLI sends its token to a node's address, so a TLS
+ * caller gets no plaintext address and goes through the servers instead.
  */
 function publicNode(node: Node, secure: boolean): Node & { readonly Drain: boolean } {
   const HTTPAddr = secure && !node.TLSEnabled ? '' : node.HTTPAddr;

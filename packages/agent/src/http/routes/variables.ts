@@ -50,7 +50,8 @@ export const variableHandlers: HandlersOf<typeof routes.variables> = {
     if (call.body.Path !== '' && call.body.Path !== path)
       throw new AppError('invalid', 'variable path does not match request path');
     const given = [acquire, renew, release, cas !== undefined].filter(Boolean).length;
-    if (given > 1) throw new AppError('invalid', 'specify at most one of: cas, lock-acquire, lock-renew, lock-release');
+    if (given > 1)
+      throw new AppError('invalid', 'specify at most one of: cas, lock-acquire, lock-renew, lock-release');
     if (renew) return await renewLock(call, path);
     if (acquire) return await apply(call, { op: 'lock-acquire', variable: call.body, path });
     if (release) return await apply(call, { op: 'lock-release', variable: call.body, path });

@@ -83,7 +83,10 @@ export async function serveProfile(
 }
 
 /** Serves Agent.Host. @throws AppError `denied` if debugging is disabled */
-export async function serveHost(diagnostics: AgentDiagnostics, agentId: string): Promise<ReplyOf<typeof Agent_Host>> {
+export async function serveHost(
+  diagnostics: AgentDiagnostics,
+  agentId: string,
+): Promise<ReplyOf<typeof Agent_Host>> {
   if (!diagnostics.debug) throw denied();
   return { AgentID: agentId, HostData: await diagnostics.host() };
 }

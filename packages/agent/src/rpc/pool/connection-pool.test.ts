@@ -265,6 +265,9 @@ test('who can ask another server does not wait long for a connection, which a la
   await server.clock.advance(2_000);
   await failed;
   dialled.resolve(server.accept());
-  assert.equal(await server.pool.call('s', { method: Status_Leader, args: query }, { canFailOver: true }), 'x');
+  assert.equal(
+    await server.pool.call('s', { method: Status_Leader, args: query }, { canFailOver: true }),
+    'x',
+  );
   await server.pool.stop();
 });

@@ -10,7 +10,7 @@ import { Router } from '../router.ts';
 import { CallCounter } from '../server/call-counter.ts';
 import { serveStream } from '../server/serve-stream.ts';
 import { ByteBudget } from '../wire/byte-budget.ts';
-import { SequenceNumbers, MuxConnection, type PooledCallOptions } from '../wire/mux-connection.ts';
+import { MuxConnection, type PooledCallOptions, SequenceNumbers } from '../wire/mux-connection.ts';
 import { connectionError, connectionFailure } from '../wire-error.ts';
 import type { YamuxLimits } from '../yamux/limits.ts';
 import { YamuxSession } from '../yamux/session.ts';
@@ -161,7 +161,9 @@ export class ConnectionPool {
     { connection }: Pooled,
     { signal, timeoutMs, canFailOver = false }: PooledCallOptions = {},
   ): Promise<MuxConnection> {
-    const waitMs = canFailOver ? Math.min(failoverConnectTimeoutMs, timeoutMs ?? failoverConnectTimeoutMs) : timeoutMs;
+    const waitMs = canFailOver
+      ? Math.min(failoverConnectTimeoutMs, timeoutMs ?? failoverConnectTimeoutMs)
+      : timeoutMs;
     const limit = deadline(
       this.#dependencies.clock,
       { ...(signal ? { signal } : {}), ...(waitMs === undefined ? {} : { timeoutMs: waitMs }) },

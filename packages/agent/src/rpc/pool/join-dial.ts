@@ -7,7 +7,7 @@ import { AppError, type Clock, type Logger } from '#base';
 import { channelBinding, type JoinTrust, joinConnect, type PeerIdentity } from '#pki';
 import type { RpcCaller } from '../caller.ts';
 import { defaultMessageLimits, selector } from '../limits.ts';
-import { SequenceNumbers, MuxConnection } from '../wire/mux-connection.ts';
+import { MuxConnection, SequenceNumbers } from '../wire/mux-connection.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import { dialTimeoutMs, tcpDial } from './dial.ts';
 

@@ -8,7 +8,7 @@ import type { RpcContext } from '../context.ts';
 import { type MessageLimits, selector } from '../limits.ts';
 import type { NodeConnections } from '../node-connections.ts';
 import { ByteBudget } from '../wire/byte-budget.ts';
-import { type SequenceNumbers, MuxConnection } from '../wire/mux-connection.ts';
+import { MuxConnection, type SequenceNumbers } from '../wire/mux-connection.ts';
 import type { YamuxLimits } from '../yamux/limits.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import type { YamuxStream } from '../yamux/stream.ts';

@@ -18,7 +18,10 @@ export class RpcTlsAcceptor {
   readonly #acceptor: TlsAcceptor;
   readonly #joiners: TlsAcceptor;
 
-  constructor(options: RpcTlsAcceptorOptions, dependencies: { readonly store: TlsStore; readonly log: Logger }) {
+  constructor(
+    options: RpcTlsAcceptorOptions,
+    dependencies: { readonly store: TlsStore; readonly log: Logger },
+  ) {
     this.store = dependencies.store;
     this.#region = options.region;
     this.#acceptor = new TlsAcceptor(
@@ -36,7 +39,7 @@ export class RpcTlsAcceptor {
   }
 
   /**
-      * Accepts a joining agent, which has no certificate and stays unauthenticated. It is sent all CA certificates.
+   * Accepts a joining agent, which has no certificate and stays unauthenticated. It is sent all CA certificates.
    * @throws AppError `denied`; the socket is closed then.
    */
   async acceptJoiner(raw: Socket): Promise<TlsAccepted> {

@@ -71,8 +71,8 @@ export class CallChannel {
   async #answer<M extends RpcMethod>(method: M, seq: number): Promise<ReplyOf<M>> {
     const header = decodeMsgpack(ResponseHeader, ...bytesOf(await this.#object()));
     if (header.Seq !== seq) {
-    this.close();
-    throw new AppError('internal', `answer ${header.Seq} to call ${seq}`);
+      this.close();
+      throw new AppError('internal', `answer ${header.Seq} to call ${seq}`);
     }
     const body = await this.#object();
     if (header.Error !== '') {

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // ACL.Authorize, for agents that have no state, and ACL.GetRefusal, which explains a denied request.
 
-import { ACL_Authorize, ACL_GetRefusal, type ACLRefusal, type AgentPermission, agentPermissions } from '@serai/api';
+import {
+  ACL_Authorize,
+  ACL_GetRefusal,
+  type ACLRefusal,
+  type AgentPermission,
+  agentPermissions,
+} from '@serai/api';
 import { describeAction } from '#acl';
 import { AppError } from '#base';
 import { authorize } from '../authz/authorize.ts';
@@ -71,7 +77,8 @@ async function refusalElsewhere(
 }
 
 function rightOf(text: string): AgentPermission | '' {
-  const known = text === '' ? '' : (Object.keys(agentPermissions) as AgentPermission[]).find((right) => right === text);
+  const known =
+    text === '' ? '' : (Object.keys(agentPermissions) as AgentPermission[]).find((right) => right === text);
   if (known === undefined)
     throw new AppError('invalid', `unknown right ${JSON.stringify(text.slice(0, 64))}`);
   return known;

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { ACLPolicy, ACLPolicyListStub, ACLRole, ACLTokenResponse, ACLTokenListStub } from '@serai/api';
+import type { ACLPolicy, ACLPolicyListStub, ACLRole, ACLTokenListStub, ACLTokenResponse } from '@serai/api';
 import { aclCluster } from '#testing';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

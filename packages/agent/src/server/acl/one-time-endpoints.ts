@@ -8,7 +8,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import { denied, holderOf } from './holder.ts';
-import { currentRoles, catalogTokenResponse } from './token.ts';
+import { catalogTokenResponse, currentRoles } from './token.ts';
 
 /** Lifetime of a one-time token, in milliseconds. */
 export const oneTimeTokenTtlMs = 600_000;

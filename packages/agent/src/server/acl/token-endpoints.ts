@@ -28,7 +28,7 @@ import { aclEndpoint, someOf } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
 import { holderOf } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
-import { admitToken, currentRoles, readableSecret, catalogTokenResponse } from './token.ts';
+import { admitToken, catalogTokenResponse, currentRoles, readableSecret } from './token.ts';
 
 /** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
@@ -106,7 +106,9 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         if (!own) rpc.guard.demand({ on: 'management' });
         const row = aclToken(snapshot, args.AccessorID);
         const secret = own ? shownSecret(args.AuthToken) : row && readableSecret(row, context);
-        const Token = row ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
+        const Token = row
+          ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, secret)
+          : null;
         return { index: row?.ModifyIndex ?? snapshot.tableIndex('aclTokens'), value: { Token } };
       }),
     ),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks an ACL against the permissions that an RPC method declares.
 
-import type { Requirement, Permission } from '@serai/api';
+import type { Permission, Requirement } from '@serai/api';
 import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 
 /** Permissions that depend on the object, which only the handler knows. */

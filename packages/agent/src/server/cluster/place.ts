@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which server handles a call.
 
-import type { ServingServer, RpcMethod, StreamMethod } from '@serai/api';
+import type { RpcMethod, ServingServer, StreamMethod } from '@serai/api';
 
 /** Returns where a method is served: as declared, or else on the leader for writes and from local tables for reads. */
 export function placeOf(method: RpcMethod | StreamMethod): ServingServer {

@@ -66,7 +66,10 @@ function instancesIn(state: StateReader, index: 'name' | 'mesh', name: string): 
 }
 
 /** Tags are compared without regard to case. */
-function select(all: readonly CatalogInstance[], { tags, passing }: InstanceFilter): readonly CatalogInstance[] {
+function select(
+  all: readonly CatalogInstance[],
+  { tags, passing }: InstanceFilter,
+): readonly CatalogInstance[] {
   const wanted = tags.map((tag) => tag.toLowerCase());
   return all.filter(({ Service, Checks }) => {
     const own = wanted.length > 0 ? (Service.Tags ?? []).map((tag) => tag.toLowerCase()) : [];

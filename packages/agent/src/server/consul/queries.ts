@@ -34,7 +34,8 @@ function applies(context: CatalogContext): Endpoint {
     const known = context.store.snapshot().get('preparedQueries', given.ID);
     if (op === 'create' && given.ID !== '')
       throw invalidRequest('ID must be empty when creating a new prepared query');
-    if (op !== 'create' && !known) throw invalidRequest(`Cannot modify non-existent prepared query: '${given.ID}'`);
+    if (op !== 'create' && !known)
+      throw invalidRequest(`Cannot modify non-existent prepared query: '${given.ID}'`);
     // An unnamed query needs no permission: its ID is the secret.
     for (const name of [known?.Name ?? '', op === 'delete' ? '' : given.Name])
       if (name !== '') requirePermission(authorizer, 'query:write', name);

@@ -55,7 +55,8 @@ export function sessionEndpoints(context: CatalogContext): readonly Endpoint[] {
 
 function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }: CatalogSession): void {
   if (node === '') throw invalidRequest('Must provide Node');
-  if (behavior !== 'release' && behavior !== 'delete') throw invalidRequest(`Invalid Behavior setting '${behavior}'`);
+  if (behavior !== 'release' && behavior !== 'delete')
+    throw invalidRequest(`Invalid Behavior setting '${behavior}'`);
   if (delay < 0 || delay / 1e6 > maxLockDelayMs)
     throw invalidRequest(`Invalid LockDelay: it must be between 0s and ${maxLockDelayMs / 1000}s`);
   if (TTL === '') return;

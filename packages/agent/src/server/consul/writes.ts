@@ -117,7 +117,8 @@ function transactions(context: CatalogContext): Endpoint {
       const Results = result.filter((each) => maySee(each, authorizer));
       return { Results, Errors: null, Index: index };
     } catch (error) {
-      if (error instanceof TxnRolledBackError) return { Results: null, Errors: error.errors, Index: state.index };
+      if (error instanceof TxnRolledBackError)
+        return { Results: null, Errors: error.errors, Index: state.index };
       throw error;
     }
   });

@@ -254,7 +254,10 @@ test('an answer that is no JSON, or of a wrong shape, is an error that names the
   const transport = new NodeTransport({ address: `http://127.0.0.1:${port}` });
   t.after(() => transport.close());
   const client = new ApiClient({}, { transport: transport.send });
-  await assert.rejects(client.value(routes.jobs.list, {}), /response to jobs.list is not valid JSON: <html>proxy/);
+  await assert.rejects(
+    client.value(routes.jobs.list, {}),
+    /response to jobs.list is not valid JSON: <html>proxy/,
+  );
   await assert.rejects(client.value(routes.jobs.list, {}), /cannot use object as array/);
 });
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Maps an operation as the audit log names it, such as `job.register on namespace prod`, to the ACL actions it requires.
 
-import { allRoutes, needsOf, type Requirement, type Permission } from '@serai/api';
+import { allRoutes, needsOf, type Permission, type Requirement } from '@serai/api';
 import type { Action } from '#acl';
 import { operationName } from '#audit';
 import { AppError } from '#base';

@@ -21,7 +21,7 @@ import { metaAt, query } from '../../core/query.ts';
 import { workloadIdentity } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { currentRoles, readableSecret, catalogTokenResponse } from '../token.ts';
+import { catalogTokenResponse, currentRoles, readableSecret } from '../token.ts';
 import { withOpenSecrets } from './replicated-secrets.ts';
 
 /** Returns the ACL endpoints that exist only for Nomad clients and federated Nomad servers. */
@@ -58,7 +58,9 @@ function identityOf(
   if (caller.kind === 'node') return { ...nothing, ClientID: caller.id };
   const state = context.store.snapshot();
   const row = caller.kind === 'token' ? aclToken(state, caller.id) : undefined;
-  const ACLToken = row ? catalogTokenResponse({ ...row, Roles: currentRoles(state, row) }, secret) : anonymous;
+  const ACLToken = row
+    ? catalogTokenResponse({ ...row, Roles: currentRoles(state, row) }, secret)
+    : anonymous;
   return { ...nothing, ACLToken };
 }
 

@@ -13,12 +13,12 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { builtInPolicy } from './built-in.ts';
 import {
-  validateGrants,
   checkAuthMethod,
   checkBindingRule,
   checkPolicy,
   checkRole,
   invalidRequest,
+  validateGrants,
 } from './validate.ts';
 
 type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;

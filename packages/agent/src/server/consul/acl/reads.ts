@@ -22,8 +22,8 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
-import { requireAclPermission, type CatalogAuthContext } from './require-permission.ts';
-import { hiddenSecret, readableSecret, catalogTokenResponse } from './token-writes.ts';
+import { type CatalogAuthContext, requireAclPermission } from './require-permission.ts';
+import { catalogTokenResponse, hiddenSecret, readableSecret } from './token-writes.ts';
 
 /** Returns the endpoints that read, list and explain Consul ACL objects. */
 export function catalogAclReads(context: CatalogContext & CatalogAuthContext): readonly Endpoint[] {
@@ -74,7 +74,10 @@ function one(
     case 'token': {
       const row = tokenById(state, id);
       const secret = row && (allows(level, 'write') ? readableSecret(context, row) : hiddenSecret);
-      return { ...nothing, Token: row ? catalogTokenResponse(withNames(state, row), secret ?? hiddenSecret) : null };
+      return {
+        ...nothing,
+        Token: row ? catalogTokenResponse(withNames(state, row), secret ?? hiddenSecret) : null,
+      };
     }
     case 'policy':
       return { ...nothing, Policy: (id === '' ? policyByName(state, name) : policyById(state, id)) ?? null };
@@ -129,7 +132,10 @@ function listed(
           links(each.Roles, role) &&
           (method === '' || each.AuthMethod === method),
       );
-      return { ...empty, Tokens: found.map((each) => catalogTokenResponse(withNames(state, each), hiddenSecret)) };
+      return {
+        ...empty,
+        Tokens: found.map((each) => catalogTokenResponse(withNames(state, each), hiddenSecret)),
+      };
     }
     case 'policy':
       return { ...empty, Policies: [...builtInPolicies, ...catalogGrantsOf(state, 'policy')] };
@@ -171,7 +177,9 @@ function explain(
   if (accessor !== '') requireAclPermission(context, args.AuthToken, 'read');
   const row = accessor === '' ? undefined : tokenById(state, accessor);
   if (accessor !== '' && !row) throw new AppError('denied', 'token does not exist: ACL not found');
-  const caller = row ? catalogTokenResolver.ofToken(state, row) : catalogTokenResolver.resolve(args.AuthToken);
+  const caller = row
+    ? catalogTokenResolver.ofToken(state, row)
+    : catalogTokenResolver.resolve(args.AuthToken);
   const { level, rule } = caller.management
     ? { level: 'write' as const, rule: undefined }
     : caller.authorizer.decide(resource as Resource, name);

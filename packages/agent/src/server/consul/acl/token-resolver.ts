@@ -8,11 +8,11 @@ import {
   type Authorizer,
   allowAll,
   type CompiledAuthorizer,
+  type ConsulRuleSet,
   compileAuthorizer,
   denyAll,
   nodeIdentity,
   parseRules,
-  type ConsulRuleSet,
   serviceIdentity,
 } from '#consul';
 import type { Sealer } from '#secrets';

@@ -16,7 +16,7 @@ import {
 import { contentHash } from '../../core/content-hash.ts';
 import type { CatalogContext } from '../context.ts';
 import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
-import { validateGrants, invalidRequest, uuid } from './validate.ts';
+import { invalidRequest, uuid, validateGrants } from './validate.ts';
 
 /** Minimum lifetime in milliseconds of an expiring Consul ACL token. Shorter ones are rejected. */
 export const minCatalogTokenTtlMs = 60_000;
@@ -63,22 +63,26 @@ export async function setToken(context: Context, given: CatalogToken, ttl: strin
       ...(expires === undefined ? {} : { ExpirationTime: expires }),
     });
   }
-  if (given.Local !== existing.Local) throw invalidRequest(`Cannot toggle local mode of ${existing.AccessorID}`);
+  if (given.Local !== existing.Local)
+    throw invalidRequest(`Cannot toggle local mode of ${existing.AccessorID}`);
   const { Policies: _p, Roles: _r, ServiceIdentities: _s, NodeIdentities: _n, ...kept } = existing;
   const row = { ...kept, ...common };
   return await write(context, { ...row, Hash: contentHash(common) }, '');
 }
 
 function checkNew({ AccessorID: accessor, SecretID: secret }: CatalogToken): void {
-  if (accessor !== '' && !uuid.test(accessor)) throw invalidRequest('Invalid Token: AccessorID is not a valid UUID');
-  if (secret !== '' && !uuid.test(secret)) throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
+  if (accessor !== '' && !uuid.test(accessor))
+    throw invalidRequest('Invalid Token: AccessorID is not a valid UUID');
+  if (secret !== '' && !uuid.test(secret))
+    throw invalidRequest('Invalid Token: SecretID is not a valid UUID');
 }
 
 function expiryOf(time: string | undefined, ttl: string, nowMs: number): string | undefined {
   if (ttl !== '' && time !== undefined)
     throw invalidRequest('Token Expiration TTL and Expiration Time cannot both be set');
   const lifeNs = ttl === '' ? undefined : parseDuration(ttl);
-  if (ttl !== '' && lifeNs === undefined) throw invalidRequest(`Token Expiration TTL '${ttl}' is not a duration`);
+  if (ttl !== '' && lifeNs === undefined)
+    throw invalidRequest(`Token Expiration TTL '${ttl}' is not a duration`);
   if (lifeNs !== undefined && lifeNs < 0) throw invalidRequest(`Token Expiration TTL '${ttl}' should be > 0`);
   const atMs = lifeNs ? nowMs + lifeNs / 1e6 : time === undefined ? undefined : Date.parse(time);
   if (atMs === undefined) return undefined;
@@ -121,7 +125,10 @@ async function write(context: Context, row: NewCatalogToken, secret: string): Pr
   const { index, result } = await context.writes.write('catalog token', (tx) =>
     putCatalogToken(tx, row, nowMs),
   );
-  return { token: catalogTokenResponse(result, secret === '' ? readableSecret(context, result) : secret), index };
+  return {
+    token: catalogTokenResponse(result, secret === '' ? readableSecret(context, result) : secret),
+    index,
+  };
 }
 
 /** Returns a Consul token's secret if secrets are readable, and otherwise the placeholder. */
@@ -138,7 +145,8 @@ export function readableSecret(
 export async function cloneToken(context: Context, given: CatalogToken): Promise<StoredToken> {
   const existing = tokenById(context.store.snapshot(), given.AccessorID);
   if (!existing) throw tokenMissing();
-  if (existing.AuthMethod !== undefined) throw invalidRequest('Cannot clone a token created from an auth method');
+  if (existing.AuthMethod !== undefined)
+    throw invalidRequest('Cannot clone a token created from an auth method');
   const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = existing;
   const defined = { Policies, Roles, ServiceIdentities, NodeIdentities, ExpirationTime };
   const kept = Object.fromEntries(Object.entries(defined).filter(([, value]) => value !== undefined));
@@ -156,8 +164,10 @@ export async function removeToken(
   callerId: string,
 ): Promise<{ readonly index: number }> {
   if (!uuid.test(accessorId)) throw invalidRequest('Accessor ID is missing or an invalid UUID');
-  if (accessorId === anonymousId) throw invalidRequest('Delete operation not permitted on the anonymous token');
-  if (accessorId === callerId) throw invalidRequest("Deletion of the request's authorization token is not permitted");
+  if (accessorId === anonymousId)
+    throw invalidRequest('Delete operation not permitted on the anonymous token');
+  if (accessorId === callerId)
+    throw invalidRequest("Deletion of the request's authorization token is not permitted");
   return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
 }
 

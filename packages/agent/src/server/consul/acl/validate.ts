@@ -37,7 +37,9 @@ export function validateGrants(state: StateReader, grants: CatalogGrants): Catal
     0,
   );
   if (count > maxGrantsPerTokenOrRole)
-    throw invalidRequest(`${count} policies, roles and identities: at most ${maxGrantsPerTokenOrRole} are allowed`);
+    throw invalidRequest(
+      `${count} policies, roles and identities: at most ${maxGrantsPerTokenOrRole} are allowed`,
+    );
   for (const { ServiceName } of ServiceIdentities ?? [])
     if (!/^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$/.test(ServiceName))
       throw invalidRequest(
@@ -93,7 +95,9 @@ function checkName(what: 'Policy' | 'Role', object: Named, other: Named | undefi
   if (object.Name === '') throw invalidRequest(`Invalid ${what}: no Name is set`);
   if (!name.test(object.Name)) throw invalidRequest(`Invalid ${what}: invalid Name. ${onlyThese}`);
   if (other && other.ID !== object.ID)
-    throw invalidRequest(`Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`);
+    throw invalidRequest(
+      `Invalid ${what}: A ${what} with Name ${JSON.stringify(object.Name)} already exists`,
+    );
 }
 
 /** Validates a Consul ACL policy, and returns its lint warnings. @throws AppError if it is invalid */
@@ -120,7 +124,9 @@ export function checkAuthMethod(method: CatalogAuthMethod): void {
   if (!['', 'local', 'global'].includes(method.TokenLocality ?? ''))
     throw invalidRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
   if (method.MaxTokenTTL && parseDuration(method.MaxTokenTTL) === undefined)
-    throw invalidRequest(`Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`);
+    throw invalidRequest(
+      `Invalid Auth Method: MaxTokenTTL ${JSON.stringify(method.MaxTokenTTL)} is not a duration`,
+    );
   jwtConfig(method);
 }
 

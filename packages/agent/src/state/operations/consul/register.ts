@@ -54,7 +54,9 @@ const failure = (text: string): AppError => new AppError('invalid', text, { stat
  * overwritten or would silently diverge.
  */
 export const mirroredEntryError = (what: string): AppError =>
-  failure(`${what} belongs to this region: it mirrors a job or node and cannot be changed through the catalog`);
+  failure(
+    `${what} belongs to this region: it mirrors a job or node and cannot be changed through the catalog`,
+  );
 
 /** Creates or updates a catalog node. A known ID with a new name replaces the old entry. */
 export function putNode(tx: Tx, node: CatalogNode, stamp: CatalogStamp): CatalogNode {

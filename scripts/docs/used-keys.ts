@@ -2,7 +2,7 @@
 // Determines which configuration keys have an effect, by giving the agent a configuration that records each read.
 
 import { agentOptions } from '../../packages/agent/src/agent/from-config.ts';
-import { externalOptions, managedOptions } from '../../packages/agent/src/agent/servers/state-engine.ts';
+import { externalEtcdOptions, managedEtcdOptions } from '../../packages/agent/src/agent/servers/state-engine.ts';
 import { Secret, systemRandom } from '../../packages/agent/src/base/index.ts';
 import {
   type CompiledConfig,
@@ -41,7 +41,7 @@ export function findKeyUse(): KeyUse {
     agentOptions(recorded, { version: { serai: '', nomad: '' }, random: systemRandom, cpus: 1 }),
   );
   // A single run reads the keys of only one of the three engines.
-  for (const options of [managedOptions, externalOptions]) {
+  for (const options of [managedEtcdOptions, externalEtcdOptions]) {
     for (const [path, count] of readsOf(config, options)) all.set(path, (all.get(path) ?? 0) + count);
   }
   const used = new Set<string>();

@@ -12,7 +12,7 @@ import type { AgentOptions } from './options.ts';
 import type { RunningConfig } from './reload/running-config.ts';
 
 /** The running components that `agentInfo` reports on. */
-export interface AgentParts {
+export interface AgentInfoSources {
   readonly options: AgentOptions;
   readonly config: RunningConfig;
   readonly metrics: MetricsRegistry;
@@ -32,7 +32,7 @@ export interface AgentParts {
 type Stats = Record<string, Record<string, string>>;
 
 /** Creates the backend of the `/v1/agent` routes. */
-export function agentInfo(parts: AgentParts): AgentInfo {
+export function agentInfo(parts: AgentInfoSources): AgentInfo {
   const { options, metrics } = parts;
   const runtime = new RuntimeMetrics();
   runtime.start();
@@ -78,7 +78,7 @@ export function agentInfo(parts: AgentParts): AgentInfo {
   };
 }
 
-function knownServers(parts: AgentParts): readonly string[] {
+function knownServers(parts: AgentInfoSources): readonly string[] {
   const server = parts.server;
   if (server) return [server.context.rpcAddress()];
   return parts.remoteServers?.servers.addresses ?? [];
@@ -100,7 +100,7 @@ function clientHealth(client: Client | undefined): { ok: boolean; message?: stri
   return { ok: true, message: 'ok' };
 }
 
-function member(parts: AgentParts): AgentMember {
+function member(parts: AgentInfoSources): AgentMember {
   const server = parts.server;
   if (server) return selfMember(server.context);
   return {
@@ -118,7 +118,7 @@ function member(parts: AgentParts): AgentMember {
   };
 }
 
-function stats(parts: AgentParts): Stats {
+function stats(parts: AgentInfoSources): Stats {
   const out: Stats = { runtime: runtimeStats(parts) };
   const server = parts.server;
   if (server) {
@@ -162,7 +162,7 @@ function since(timeMs: number | undefined, nowMs: number): string {
   return timeMs === undefined ? 'never' : formatDuration(Math.max(0, nowMs - timeMs) * millisecond);
 }
 
-function runtimeStats({ options }: AgentParts): Record<string, string> {
+function runtimeStats({ options }: AgentInfoSources): Record<string, string> {
   return {
     version: process.version,
     arch: process.arch,

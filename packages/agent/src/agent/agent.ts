@@ -4,9 +4,9 @@
 import { AppError, type Logger, must } from '#base';
 import type { HttpServer, ReloadOverrides } from '#http';
 import type { RpcCaller } from '#rpc';
-import { takeLeave } from '#storage';
+import { consumeLeaveMarker } from '#storage';
 import { type AgentBase, agentBase } from './build/agent-base.ts';
-import { buildAgent, type RunningAgent, type StartReason } from './build/build-agent.ts';
+import { buildAgent, type RunningAgent, type RestartReason } from './build/build-agent.ts';
 import type { StartOptions } from './build/certificates.ts';
 import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
@@ -24,7 +24,7 @@ export interface StopOptions {
 /** A Serai agent: a server, a client or both, with the HTTP API. */
 export class Agent {
   readonly #base: AgentBase;
-  readonly #again = Promise.withResolvers<StartReason>();
+  readonly #again = Promise.withResolvers<RestartReason>();
   readonly #leave: (() => void) | undefined;
   #running: RunningAgent | undefined;
 
@@ -62,7 +62,7 @@ export class Agent {
     const { options, lifecycle } = this.#base;
     const { interrupt, terminate } = options.leaveOn;
     const bySignal = (signal === 'SIGINT' && interrupt) || (signal === 'SIGTERM' && terminate);
-    const leaves = (await takeLeave(options.dataDir)) || bySignal || told;
+    const leaves = (await consumeLeaveMarker(options.dataDir)) || bySignal || told;
     const { client, side } = this.#running ?? {};
     if (tasks) client?.endTasksOnStop();
     if (leaves) {
@@ -92,7 +92,7 @@ export class Agent {
   }
 
   /** Resolves when the agent must be restarted. */
-  get mustStartAgain(): Promise<StartReason> {
+  get mustStartAgain(): Promise<RestartReason> {
     return this.#again.promise;
   }
 

@@ -16,7 +16,7 @@ import type { CompiledConfig } from '#config';
 import { DatagramSocket } from '#supervisor';
 
 /** One destination of the audit log: a file, syslog or standard output. */
-export interface SinkOptions {
+export interface AuditSinkOptions {
   readonly type: string;
   /** Rejects requests that cannot be recorded. */
   readonly enforced: boolean;
@@ -33,7 +33,7 @@ export interface SinkOptions {
 
 /** The sinks and filters of the audit log. */
 export interface AuditOptions {
-  readonly sinks: readonly SinkOptions[];
+  readonly sinks: readonly AuditSinkOptions[];
   readonly filters: readonly AuditFilter[];
 }
 
@@ -46,7 +46,7 @@ const dayMs = 24 * 3_600_000;
 export function auditOptions({ audit }: CompiledConfig, dataDir: string): AuditOptions | null {
   if (!audit.enabled) return null;
   const usual = join(auditDirectory(dataDir), 'audit.log');
-  const sinks = Object.values(audit.sink).map((sink): SinkOptions => {
+  const sinks = Object.values(audit.sink).map((sink): AuditSinkOptions => {
     // Syslog does not confirm delivery, so enforcement must be requested explicitly.
     const delivery = sink.deliveryGuarantee || (sink.type === 'syslog' ? 'best-effort' : 'enforced');
     return {
@@ -74,7 +74,7 @@ export function auditOptions({ audit }: CompiledConfig, dataDir: string): AuditO
   };
 }
 
-const defaultSink: SinkOptions = {
+const defaultSink: AuditSinkOptions = {
   type: 'file',
   enforced: true,
   path: '',
@@ -104,7 +104,7 @@ export function makeAuditLog(
   );
 }
 
-function makeSink(options: SinkOptions, dataDir: string, { clock }: AuditLogDependencies): AuditSink {
+function makeSink(options: AuditSinkOptions, dataDir: string, { clock }: AuditLogDependencies): AuditSink {
   const { type, enforced, path } = options;
   switch (type) {
     case 'syslog': {

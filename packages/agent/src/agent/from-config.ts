@@ -7,7 +7,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { make, SchedulerConfiguration } from '@serai/api';
 import { AppError, installPaths, type LogLevel, type Random } from '#base';
-import { heldPaths, type TlsOptions, tlsRules } from '#certs';
+import { certificatePaths, type TlsOptions, tlsRules } from '#certs';
 import { type CompiledConfig, splitHostPort } from '#config';
 import { catalogOptions } from '#consul';
 import type { HttpOptions, RateOptions } from '#http';
@@ -22,16 +22,16 @@ import {
 import { auditOptions } from './audit-trail.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
-import { clientConsul } from './client-options/consul-options.ts';
+import { clientConsulOptions } from './client-options/consul-options.ts';
 import { keyringOptions } from './keyring/keyring-options.ts';
 import type { AgentOptions } from './options.ts';
 import { plainObject } from './plain-value.ts';
-import { shownConfig } from './redacted-config.ts';
+import { redactedConfig } from './redacted-config.ts';
 import { engineOptions } from './servers/state-engine.ts';
 import { serverVaults } from './vault/vault-options.ts';
 
 /** What `agentOptions` needs besides the configuration. */
-export interface FromConfig {
+export interface AgentEnvironment {
   readonly version: { readonly serai: string; readonly nomad: string };
   readonly random: Random;
   /** The number of CPUs, which sets the default number of schedulers. */
@@ -53,7 +53,7 @@ function privatePaths({ client, tls, files }: CompiledConfig, dataDir: string): 
 }
 
 /** Converts the compiled configuration into the agent's options. @throws AppError if it can't run on this machine */
-export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOptions {
+export function agentOptions(config: CompiledConfig, from: AgentEnvironment): AgentOptions {
   if (!config.server.enabled && !config.client.enabled) {
     throw new AppError('invalid', 'Must specify either server, client or dev mode for the agent.');
   }
@@ -105,7 +105,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
     },
     http: httpOptions(config),
     catalog: catalogOptions(config),
-    consul: clientConsul(config),
+    consul: clientConsulOptions(config),
     tls,
     allowedDowngrades: config.allowSecurityDowngrade,
     log: {
@@ -124,7 +124,7 @@ export function agentOptions(config: CompiledConfig, from: FromConfig): AgentOpt
       intervalMs: config.telemetry.inMemoryCollectionIntervalMs,
     },
     version: from.version,
-    shownConfig: shownConfig(config, from.version),
+    shownConfig: redactedConfig(config, from.version),
   };
 }
 
@@ -158,7 +158,7 @@ function schedulerConfig(config: CompiledConfig['server']['defaultSchedulerConfi
 
 function serverOptions(
   config: CompiledConfig,
-  from: FromConfig & { readonly dataDir: string; readonly tls: TlsOptions },
+  from: AgentEnvironment & { readonly dataDir: string; readonly tls: TlsOptions },
 ): ServerOptions {
   const { server } = config;
   return {
@@ -303,7 +303,7 @@ function tlsOptions(config: CompiledConfig, dataDir: string): TlsOptions {
   const { tls, server } = config;
   const path = (file: string): string => (file === '' ? '' : resolve(file));
   const files = tls.auto
-    ? heldPaths(join(dataDir, server.enabled ? 'server' : 'client', 'pki'))
+    ? certificatePaths(join(dataDir, server.enabled ? 'server' : 'client', 'pki'))
     : { ca: path(tls.caFile), certificate: path(tls.certFile), key: path(tls.keyFile) };
   return {
     http: tls.http,

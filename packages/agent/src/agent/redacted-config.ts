@@ -65,7 +65,7 @@ const left: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the configuration for /v1/agent/self, with Nomad's field names and secrets redacted. */
-export function shownConfig(config: CompiledConfig, version: { serai: string; nomad: string }): Shown {
+export function redactedConfig(config: CompiledConfig, version: { serai: string; nomad: string }): Shown {
   const entries = Object.entries(config).filter(([key]) => !left.has(key));
   const shown = Object.fromEntries(entries.map(([key, value]) => shownEntry(key, value)));
   return {

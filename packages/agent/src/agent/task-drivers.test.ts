@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { machineCoreMhz } from './task-drivers.ts';
+import { hostCoreMhz } from './task-drivers.ts';
 
 test('drivers get a clock also where Node knows none', () => {
-  assert.equal(machineCoreMhz(2_400), 2_400);
-  assert.ok(machineCoreMhz(0) > 0);
+  assert.equal(hostCoreMhz(2_400), 2_400);
+  assert.ok(hostCoreMhz(0) > 0);
 });

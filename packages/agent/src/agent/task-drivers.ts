@@ -13,7 +13,7 @@ import { Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
 /** The data directory and services that task drivers are created with. */
-export interface TaskParent {
+export interface TaskDriverContext {
   /** The agent's data directory. */
   readonly dataDir: string;
   /** Returns the node's ID. */
@@ -23,9 +23,9 @@ export interface TaskParent {
 }
 
 /** Creates a client's supervisor, task drivers, artifact downloader and device detector. */
-export function taskParts(
+export function createTaskServices(
   { drivers, artifacts, client }: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
-  { random, ...place }: TaskParent & { readonly random: Random },
+  { random, ...place }: TaskDriverContext & { readonly random: Random },
 ): Required<Pick<ClientDependencies, 'supervisor' | 'artifacts' | 'devices'>> & {
   readonly drivers: DriverRegistry;
 } {
@@ -54,7 +54,7 @@ export function checkPlugins({ drivers, dataDir }: AgentOptions, clock: Clock): 
 /**
  * Returns the host's CPU clock speed in MHz, falling back to /proc/cpuinfo because Node reports 0 in virtual machines.
  */
-export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number {
+export function hostCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number {
   const file = '/proc/cpuinfo';
   return toldMhz || coreMhzOf(parseCpuInfo(existsSync(file) ? readFileSync(file, 'utf8') : ''));
 }
@@ -62,20 +62,20 @@ export function machineCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number 
 function registryOf(
   options: AgentOptions['drivers'],
   supervisor: Supervisor,
-  { dataDir, clock, log, nodeId }: TaskParent,
+  { dataDir, clock, log, nodeId }: TaskDriverContext,
 ): DriverRegistry {
   return new DriverRegistry(options, {
     supervisor,
     clock,
     log: log.child('driver'),
-    coreMhz: machineCoreMhz(),
+    coreMhz: hostCoreMhz(),
     stateDir: join(dataDir, 'client'),
     ...(nodeId ? { nodeId } : {}),
   });
 }
 
 /** Stops the tasks that a stopped agent left in its data directory, and returns their number. */
-export async function endLeftTasks({ dataDir, clock, log }: TaskParent): Promise<number> {
+export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverContext): Promise<number> {
   const root = join(dataDir, 'client', 'tasks');
   if (!existsSync(root)) return 0;
   const nodeId = (): Promise<string> => nodeIdOf(dirname(root), systemRandom);
@@ -97,12 +97,12 @@ async function takeDownNetworks(stateDir: string, drivers: DriverRegistry, log: 
   await networks.sweep(() => false);
 }
 
-function supervisorOf({ dataDir, clock, log }: TaskParent, cgroupParent = ''): Supervisor {
+function supervisorOf({ dataDir, clock, log }: TaskDriverContext, cgroupParent = ''): Supervisor {
   const options = { cacheDir: join(dataDir, 'helper'), ...(cgroupParent === '' ? {} : { cgroupParent }) };
   return new Supervisor(options, { clock, log: log.child('supervisor') });
 }
 
 /** Creates the task drivers for a command that works on a client's tasks while its agent is stopped. */
 export function offlineDrivers(options: AgentOptions, dataDir: string, clock: Clock): DriverRegistry {
-  return taskParts(options, { dataDir, clock, log: nullLogger, random: systemRandom }).drivers;
+  return createTaskServices(options, { dataDir, clock, log: nullLogger, random: systemRandom }).drivers;
 }

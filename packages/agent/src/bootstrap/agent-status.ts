@@ -8,8 +8,8 @@ import { rm } from 'node:fs/promises';
 import { decode, int, str, struct } from '@serai/api';
 import { type AppError, readBuildInfo, Secret, writeFileAtomic } from '#base';
 import type { AgentFlags, CompiledConfig } from '#config';
-import { type Layout, layoutOf } from './layout.ts';
-import { type KnownProcess, runningProcess } from './process/pid-file.ts';
+import { type DataDirLayout, dataDirLayout } from './layout.ts';
+import { type IdentifiedProcess, runningProcess } from './process/pid-file.ts';
 import { processIdentity } from './process/process-identity.ts';
 
 /** The arguments of `serai agent`, with which another process can load the same configuration. */
@@ -25,7 +25,7 @@ export interface ConfigOrigin {
 /** What a running agent publishes in its status file. */
 export interface AgentStatus {
   readonly origin?: ConfigOrigin | undefined;
-  readonly process: KnownProcess;
+  readonly process: IdentifiedProcess;
   readonly version: string;
   /** Secrets are replaced by their digests. */
   readonly config: CompiledConfig;
@@ -36,7 +36,7 @@ export interface AgentStatus {
 }
 
 /** Writes the file in which a running agent publishes its configuration and the result of its last reload. */
-export class StatusFile {
+export class AgentStatusFile {
   readonly #path: string;
   readonly #origin: ConfigOrigin | undefined;
   readonly #onError: (error: unknown) => void;
@@ -47,7 +47,7 @@ export class StatusFile {
   /** A failed write is only reported: a full disk must not keep the agent from running. */
   constructor(dataDir: string, origin: ConfigOrigin | undefined, onError: (error: unknown) => void) {
     this.#origin = origin;
-    this.#path = layoutOf(dataDir).statusFile;
+    this.#path = dataDirLayout(dataDir).statusFile;
     this.#onError = onError;
   }
 
@@ -88,7 +88,7 @@ const StatusWriter = struct('AgentStatus', {
 });
 
 /** Reads an agent's status file. Returns undefined if no agent of this version runs there, or it is still starting. */
-export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
+export function readAgentStatus({ statusFile }: DataDirLayout): AgentStatus | undefined {
   try {
     const stored = parseWithSecrets(readFileSync(statusFile, 'utf8'));
     const {
@@ -106,12 +106,12 @@ export function readStatus({ statusFile }: Layout): AgentStatus | undefined {
 }
 
 /** The agent that runs in the directory. One started by `serai agent` has no pid file. */
-export async function agentProcess(layout: Layout): Promise<KnownProcess | undefined> {
-  return (await runningProcess(layout.pidFile)) ?? readStatus(layout)?.process;
+export async function agentProcess(layout: DataDirLayout): Promise<IdentifiedProcess | undefined> {
+  return (await runningProcess(layout.pidFile)) ?? readAgentStatus(layout)?.process;
 }
 
-/** The configuration in the form that `readStatus` returns, so that the two can be compared. */
-export function withDigests(config: CompiledConfig): CompiledConfig {
+/** The configuration in the form that `readAgentStatus` returns, so that the two can be compared. */
+export function withSecretDigests(config: CompiledConfig): CompiledConfig {
   return parseWithSecrets(encode(config)) as CompiledConfig;
 }
 
@@ -132,6 +132,6 @@ function parseWithSecrets(text: string): unknown {
 }
 
 /** Whether the agent was started with the data directory's serai.hcl and no other file. */
-export function runsOwnFile({ files }: CompiledConfig, { configFile }: Layout): boolean {
+export function runsOwnFile({ files }: CompiledConfig, { configFile }: DataDirLayout): boolean {
   return files.length === 1 && files[0] === configFile;
 }

@@ -5,17 +5,17 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { beginAttempt } from './attempt.ts';
-import { layoutOf } from './layout.ts';
+import { prepareFirstStartCleanup } from './attempt.ts';
+import { dataDirLayout } from './layout.ts';
 
 test('a failed first start leaves what was there, and its log', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-attempt-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
-  const layout = layoutOf(join(directory, 'data'));
-  const nothing = await beginAttempt(layout);
+  const layout = dataDirLayout(join(directory, 'data'));
+  const nothing = await prepareFirstStartCleanup(layout);
   await nothing();
   await mkdir(join(layout.dataDir, 'mine'), { recursive: true });
-  const forget = await beginAttempt(layout);
+  const forget = await prepareFirstStartCleanup(layout);
   await mkdir(join(layout.dataDir, 'server', 'pki'), { recursive: true });
   await mkdir(join(layout.dataDir, 'log'));
   await writeFile(join(layout.dataDir, 'mine', 'new'), '');

@@ -3,13 +3,13 @@
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Layout } from './layout.ts';
+import type { DataDirLayout } from './layout.ts';
 
 /** The log directory is kept for troubleshooting. */
 const kept = 'log';
 
 /** Records the contents of the data directory, and returns a function that removes everything added later. */
-export async function beginAttempt({ dataDir }: Layout): Promise<() => Promise<void>> {
+export async function prepareFirstStartCleanup({ dataDir }: DataDirLayout): Promise<() => Promise<void>> {
   const before = new Set(await entries(dataDir));
   return async () => {
     for (const name of await entries(dataDir)) {

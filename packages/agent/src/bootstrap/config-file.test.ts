@@ -6,18 +6,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Secret, writeFileAtomic } from '#base';
-import { type AgentPlace, clientFileText, makeDataDirectory, serverFileText } from './config-file.ts';
-import { dataDirectory, type Layout, layoutOf, ownDataDirectory } from './layout.ts';
-import { agentEnvironment, readAgent, warningText } from './local-agent.ts';
+import { type AgentSettings, clientConfigHcl, makeDataDirectory, serverConfigHcl } from './config-file.ts';
+import { dataDirectory, type DataDirLayout, dataDirLayout, currentDataDirectory } from './layout.ts';
+import { agentEnvironment, readLocalAgent, warningText } from './local-agent.ts';
 import { systemdUnit } from './systemd-unit.ts';
 
-async function layout(t: TestContext): Promise<Layout> {
+async function layout(t: TestContext): Promise<DataDirLayout> {
   const directory = await mkdtemp(join(tmpdir(), 'serai-up-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
-  return layoutOf(join(directory, 'data'));
+  return dataDirLayout(join(directory, 'data'));
 }
 
-const place: AgentPlace = {
+const place: AgentSettings = {
   region: 'eu',
   datacenter: 'dc2',
   name: 'one',
@@ -32,9 +32,9 @@ const gossipKey = new Secret(Buffer.alloc(32, 7).toString('base64'));
 test('the file of "up" is a configuration in which everything is on', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
+  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
   await writeFileAtomic(at.configFile, text);
-  const agent = readAgent(at, {});
+  const agent = readLocalAgent(at, {});
   const { config } = agent;
   assert.deepEqual(agent.warnings, []);
   assert.equal(agent.address, 'https://127.0.0.9:14646');
@@ -63,8 +63,8 @@ test('the file of "up" is a configuration in which everything is on', async (t) 
 test('the file of "join" names the server and the token’s file', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  await writeFileAtomic(at.configFile, clientFileText({ ...place, server: '10.0.0.1:4647' }, at));
-  const { config, role, serverName, files } = readAgent(at, {});
+  await writeFileAtomic(at.configFile, clientConfigHcl({ ...place, server: '10.0.0.1:4647' }, at));
+  const { config, role, serverName, files } = readLocalAgent(at, {});
   assert.equal(role, 'client');
   assert.equal(serverName, 'client.eu.nomad');
   assert.deepEqual(config.client.servers, ['10.0.0.1:4647']);
@@ -74,14 +74,14 @@ test('the file of "join" names the server and the token’s file', async (t) => 
 });
 
 test('without a client there is none, and text that HCL would read is not read', async (t) => {
-  const at = layoutOf((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
+  const at = dataDirLayout((await layout(t)).dataDir.replace(/data$/, '$' + '{odd} "%{dir}'));
   await makeDataDirectory(at);
   const bare = { ...place, name: '', nodePool: '', bind: '0.0.0.0', advertise: '10.1.2.3' };
   await writeFileAtomic(
     at.configFile,
-    serverFileText({ ...bare, client: false, gossipKey, uiAddress: '' }, at),
+    serverConfigHcl({ ...bare, client: false, gossipKey, uiAddress: '' }, at),
   );
-  const { config, address } = readAgent(at, {});
+  const { config, address } = readLocalAgent(at, {});
   assert.equal(config.client.enabled, false);
   assert.equal(config.dataDir, at.dataDir);
   assert.equal(address, 'https://127.0.0.1:14646', 'this machine asks itself on loopback');
@@ -91,9 +91,9 @@ test('without a client there is none, and text that HCL would read is not read',
 test('who changed the file is told about what is not secure any more', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);
-  const text = serverFileText({ ...place, client: true, gossipKey, uiAddress: '' }, at);
+  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '' }, at);
   await writeFileAtomic(at.configFile, text.replace(/auto = true/, 'auto = false'));
-  const { address, files, ownCa } = readAgent(at, {});
+  const { address, files, ownCa } = readLocalAgent(at, {});
   assert.deepEqual([address, files, ownCa], ['http://127.0.0.9:14646', undefined, false]);
 });
 
@@ -110,19 +110,19 @@ test('the data directory is the machine’s for root, the user’s for others', 
 test('up and down mean the agent that commands go to, where one of them made it', async (t) => {
   const { dataDir, configFile } = await layout(t);
   const of = { cwd: '/w', env: {}, isRoot: true };
-  assert.equal(ownDataDirectory('', of, dataDir), '/var/lib/serai', 'it is gone, or was started otherwise');
-  await makeDataDirectory(layoutOf(dataDir));
+  assert.equal(currentDataDirectory('', of, dataDir), '/var/lib/serai', 'it is gone, or was started otherwise');
+  await makeDataDirectory(dataDirLayout(dataDir));
   await writeFileAtomic(configFile, '');
-  assert.equal(ownDataDirectory('', of, dataDir), dataDir);
-  assert.equal(ownDataDirectory('x', of, dataDir), '/w/x');
-  assert.equal(ownDataDirectory('', of, ''), '/var/lib/serai');
+  assert.equal(currentDataDirectory('', of, dataDir), dataDir);
+  assert.equal(currentDataDirectory('x', of, dataDir), '/w/x');
+  assert.equal(currentDataDirectory('', of, ''), '/var/lib/serai');
 });
 
 test('the unit runs the agent of this directory and leaves its tasks alone', () => {
-  const unit = systemdUnit(layoutOf('/var/lib/serai'), '/opt/serai/serai');
+  const unit = systemdUnit(dataDirLayout('/var/lib/serai'), '/opt/serai/serai');
   assert.match(unit, /^ExecStart=\/opt\/serai\/serai up -foreground -data-dir=\/var\/lib\/serai$/m);
   assert.match(unit, /^KillMode=process$/m);
-  const odd = systemdUnit(layoutOf('/data/50% of "$HOME"'), '/opt/serai');
+  const odd = systemdUnit(dataDirLayout('/data/50% of "$HOME"'), '/opt/serai');
   assert.match(odd, /^ExecStart=\/opt\/serai up -foreground "-data-dir=\/data\/50%% of \\"\$\$HOME\\""$/m);
 });
 
@@ -142,7 +142,7 @@ test('a warning says what it is about once', () => {
 
 test('the catalog of "up" keeps the token of its DNS over a restart', async (t) => {
   const at = await layout(t);
-  const text = serverFileText(
+  const text = serverConfigHcl(
     { ...place, catalog: true, client: true, gossipKey, uiAddress: '127.0.0.1:14649' },
     at,
   );

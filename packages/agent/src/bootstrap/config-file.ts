@@ -2,10 +2,10 @@
 // Generates the secure-by-default configuration file that "serai up" and "serai join" write.
 
 import { makeDurableDirectory, type Secret } from '#base';
-import type { Layout } from './layout.ts';
+import type { DataDirLayout } from './layout.ts';
 
 /** The settings that "serai up" and "serai join" write into any agent's configuration file. */
-export interface AgentPlace {
+export interface AgentSettings {
   readonly region: string;
   readonly datacenter: string;
   /** Empty for the hostname. */
@@ -21,7 +21,7 @@ export interface AgentPlace {
 }
 
 /** The settings for the configuration file of a cluster's first server. */
-export interface ServerFile extends AgentPlace {
+export interface ServerSettings extends AgentSettings {
   /** The loopback `host:port` of the web UI; empty for none. */
   readonly uiAddress: string;
   readonly client: boolean;
@@ -30,13 +30,13 @@ export interface ServerFile extends AgentPlace {
 }
 
 /** The settings for the configuration file of a joining client. */
-export interface ClientFile extends AgentPlace {
+export interface ClientSettings extends AgentSettings {
   /** `host:port` */
   readonly server: string;
 }
 
 /** The settings for the configuration file of a joining server. */
-export interface JoinedServerFile extends ClientFile {
+export interface JoinedServerSettings extends ClientSettings {
   /** The server also runs tasks. */
   readonly client: boolean;
 }
@@ -49,7 +49,7 @@ const auditBytes = 50 * 1024 * 1024;
 const auditFiles = 11;
 
 /** Generates the HCL configuration that "serai up" writes. */
-export function serverFileText(file: ServerFile, layout: Layout): string {
+export function serverConfigHcl(file: ServerSettings, layout: DataDirLayout): string {
   return [
     head('serai up'),
     place(file, layout),
@@ -69,7 +69,7 @@ export function serverFileText(file: ServerFile, layout: Layout): string {
 }
 
 /** Generates the HCL configuration that "serai join -server" writes. Gossip keys and peers are fetched at startup. */
-export function joinedServerFileText(file: JoinedServerFile, layout: Layout): string {
+export function joinedServerConfigHcl(file: JoinedServerSettings, layout: DataDirLayout): string {
   const servers = [['servers', `[${quoted(file.server)}]`]] as const;
   return [
     head('serai join -server'),
@@ -95,7 +95,7 @@ server {
 }
 
 /** Generates the HCL configuration that "serai join" writes for a client. */
-export function clientFileText(file: ClientFile, layout: Layout): string {
+export function clientConfigHcl(file: ClientSettings, layout: DataDirLayout): string {
   return [
     head('serai join'),
     place(file, layout),
@@ -151,7 +151,7 @@ const head = (command: string): string => `# Written once by "${command}". You c
 # With tls.auto, all ports use TLS with certificates from the cluster's built-in CA.
 `;
 
-function place(file: AgentPlace, layout: Layout): string {
+function place(file: AgentSettings, layout: DataDirLayout): string {
   const { advertise } = file;
   return [
     lines([
@@ -182,7 +182,7 @@ function place(file: AgentPlace, layout: Layout): string {
   ].join('\n');
 }
 
-function clientBlocks(file: AgentPlace, more: readonly Setting[]): string[] {
+function clientBlocks(file: AgentSettings, more: readonly Setting[]): string[] {
   return [
     block('client', [
       ['enabled', 'true'],
@@ -223,6 +223,6 @@ function quoted(text: string): string {
 }
 
 /** Creates the data directory with the agent's mode 0711: other users can traverse it but not list it. */
-export async function makeDataDirectory({ dataDir }: Layout): Promise<void> {
+export async function makeDataDirectory({ dataDir }: DataDirLayout): Promise<void> {
   await makeDurableDirectory(dataDir, 0o711);
 }

@@ -4,10 +4,10 @@
 import { chown, readFile, stat } from 'node:fs/promises';
 import { AppError, writeFileAtomic } from '#base';
 import type { CompiledConfig } from '#config';
-import { type AgentStatus, readStatus, runsOwnFile } from './agent-status.ts';
+import { type AgentStatus, readAgentStatus, runsOwnFile } from './agent-status.ts';
 import type { BootstrapDependencies } from './dependencies.ts';
-import type { Layout } from './layout.ts';
-import { readAgent } from './local-agent.ts';
+import type { DataDirLayout } from './layout.ts';
+import { readLocalAgent } from './local-agent.ts';
 import { runningProcess } from './process/pid-file.ts';
 
 /** Maximum wait for the agent to finish a reload, in milliseconds. */
@@ -27,8 +27,8 @@ export function runsRawExec({ client, plugin }: CompiledConfig): boolean {
 }
 
 /** Disables raw_exec in serai.hcl and in the running agent. @throws AppError if it is still enabled in either */
-export async function turnRawExecOff(context: BootstrapDependencies, layout: Layout): Promise<void> {
-  const status = readStatus(layout);
+export async function disableRawExecDriver(context: BootstrapDependencies, layout: DataDirLayout): Promise<void> {
+  const status = readAgentStatus(layout);
   if (status && !runsOwnFile(status.config, layout)) {
     if (!runsRawExec(status.config)) return;
     throw stillOn(`the agent uses ${status.config.files.join(', ')}: disable it there and send SIGHUP`);
@@ -39,9 +39,9 @@ export async function turnRawExecOff(context: BootstrapDependencies, layout: Lay
     throw stillOn('the agent is still starting or is another version: run "serai down" and "serai up"');
 }
 
-async function editFile({ env, ui }: BootstrapDependencies, layout: Layout): Promise<void> {
+async function editFile({ env, ui }: BootstrapDependencies, layout: DataDirLayout): Promise<void> {
   const { configFile } = layout;
-  const isOn = (): boolean => runsRawExec(readAgent(layout, env).config);
+  const isOn = (): boolean => runsRawExec(readLocalAgent(layout, env).config);
   if (!isOn()) return;
   const { uid, gid, mode } = await stat(configFile);
   const text = await readFile(configFile, 'utf8');
@@ -55,14 +55,14 @@ async function editFile({ env, ui }: BootstrapDependencies, layout: Layout): Pro
 
 async function reload(
   { clock, signal }: BootstrapDependencies,
-  layout: Layout,
+  layout: DataDirLayout,
   before: AgentStatus,
 ): Promise<void> {
   process.kill(before.process.pid, 'SIGHUP');
   const deadlineMs = clock.monotonicMs() + reloadTimeoutMs;
   while (clock.monotonicMs() < deadlineMs) {
     await clock.sleep(pollMs, signal);
-    const status = readStatus(layout);
+    const status = readAgentStatus(layout);
     if (status && !runsRawExec(status.config)) return;
     if (status && status.reloads > before.reloads && status.reloadError !== '')
       throw stillOn(`the agent rejected the configuration: ${status.reloadError}`);

@@ -7,36 +7,36 @@ export {
   type AgentStatus,
   agentProcess,
   type ConfigOrigin,
-  readStatus,
+  readAgentStatus,
   runsOwnFile,
-  StatusFile,
-  withDigests,
+  AgentStatusFile,
+  withSecretDigests,
 } from './agent-status.ts';
-export { beginAttempt } from './attempt.ts';
+export { prepareFirstStartCleanup } from './attempt.ts';
 export {
-  type AgentPlace,
-  clientFileText,
-  joinedServerFileText,
+  type AgentSettings,
+  clientConfigHcl,
+  joinedServerConfigHcl,
   makeDataDirectory,
-  serverFileText,
+  serverConfigHcl,
 } from './config-file.ts';
-export { runsRawExec, turnRawExecOff } from './disable-raw-exec.ts';
+export { runsRawExec, disableRawExecDriver } from './disable-raw-exec.ts';
 export { newGossipKey } from './gossip-key.ts';
-export { dataDirectory, type Layout, layoutOf, ownDataDirectory, serviceUserDirectory } from './layout.ts';
+export { dataDirectory, type DataDirLayout, dataDirLayout, currentDataDirectory, serviceUserDirectory } from './layout.ts';
 export {
   agentEnvironment,
   describeAgent,
-  type KnownAgent,
-  readAgent,
+  type LocalAgent,
+  readLocalAgent,
   testLeafTtlMs,
   warningText,
   withoutBootstrapWarning,
 } from './local-agent.ts';
 export { operatorToken } from './operator-token.ts';
-export { type LaunchDependencies, launch, selfCommand } from './process/launch.ts';
-export { type KnownProcess, removePidFile, runningProcess, writePidFile } from './process/pid-file.ts';
+export { type LaunchDependencies, launchInBackground, selfCommand } from './process/launch.ts';
+export { type IdentifiedProcess, removePidFile, runningProcess, writePidFile } from './process/pid-file.ts';
 export { processIdentity } from './process/process-identity.ts';
-export { joinAgain } from './rejoin.ts';
-export { type RunningAgent, startAgent } from './start-agent.ts';
+export { rejoinWithToken } from './rejoin.ts';
+export { type BackgroundAgent, startAgent } from './start-agent.ts';
 export { checkNewConfig } from './stored-state.ts';
 export { systemdUnit } from './systemd-unit.ts';

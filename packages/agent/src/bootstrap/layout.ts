@@ -6,7 +6,7 @@ import { isAbsolute, join, resolve } from 'node:path';
 import { UsageError } from '#base';
 
 /** The paths of the files in an agent's data directory. */
-export interface Layout {
+export interface DataDirLayout {
   /** Absolute path. */
   readonly dataDir: string;
   /** The generated configuration, which the user may edit. */
@@ -38,7 +38,7 @@ const maxPathBytes = 200;
 const machineDirectory = '/var/lib/serai';
 
 /** Returns the paths of the files in an agent's data directory. */
-export function layoutOf(dataDir: string): Layout {
+export function dataDirLayout(dataDir: string): DataDirLayout {
   return {
     dataDir,
     configFile: join(dataDir, 'serai.hcl'),
@@ -54,7 +54,7 @@ export function layoutOf(dataDir: string): Layout {
 }
 
 /** The role of the agent whose state the directory holds; undefined if it holds none. */
-export function storedRole({ dataDir }: Layout): 'server' | 'client' | undefined {
+export function storedRole({ dataDir }: DataDirLayout): 'server' | 'client' | undefined {
   const has = (path: string): boolean => existsSync(join(dataDir, path));
   if (['server/node-id', 'server/state', 'server/etcd'].some(has)) return 'server';
   // A client with a `state_dir` elsewhere leaves only the last two here.
@@ -62,7 +62,7 @@ export function storedRole({ dataDir }: Layout): 'server' | 'client' | undefined
   return ofClient.some(has) ? 'client' : undefined;
 }
 
-const hasAgent = (layout: Layout): boolean =>
+const hasAgent = (layout: DataDirLayout): boolean =>
   existsSync(layout.configFile) || storedRole(layout) !== undefined;
 
 /** Resolves `-data-dir`. The default is /var/lib/serai for root, and a per-user directory for others. */
@@ -80,12 +80,12 @@ export function dataDirectory(
  * Resolves the data directory for "serai up" and "serai down". Without `-data-dir`, it is that of the saved context if
  * an agent exists there, or else the default.
  */
-export function ownDataDirectory(
+export function currentDataDirectory(
   given: string,
   of: { readonly cwd: string; readonly env: Environment; readonly isRoot: boolean },
   saved: string | undefined,
 ): string {
-  const known = given === '' && saved ? layoutOf(saved) : undefined;
+  const known = given === '' && saved ? dataDirLayout(saved) : undefined;
   return dataDirectory(known && hasAgent(known) ? known.dataDir : given, of);
 }
 
@@ -95,7 +95,7 @@ export function ownDataDirectory(
  */
 export function serviceUserDirectory(dataDir: string): string | undefined {
   const nested = join(dataDir, '.local', 'share', 'serai');
-  return dataDir === machineDirectory && hasAgent(layoutOf(nested)) ? nested : undefined;
+  return dataDir === machineDirectory && hasAgent(dataDirLayout(nested)) ? nested : undefined;
 }
 
 function usualDirectory({ env, isRoot }: { env: Environment; isRoot: boolean }): string {

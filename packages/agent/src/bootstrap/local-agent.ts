@@ -11,12 +11,12 @@ import {
   systemNetwork,
 } from '#config';
 import { type AgentAccess, issuedFiles } from './agent-access.ts';
-import type { Layout } from './layout.ts';
+import type { DataDirLayout } from './layout.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** An agent on this machine: its configuration, and how to reach its API. */
-export interface KnownAgent extends AgentAccess {
+export interface LocalAgent extends AgentAccess {
   readonly role: 'server' | 'client';
   readonly region: string;
   /** Its certificates come from the built-in CA. */
@@ -26,7 +26,7 @@ export interface KnownAgent extends AgentAccess {
 }
 
 /** Loads the agent configured in a data directory's serai.hcl. @throws AppError with all errors in the file */
-export function readAgent(layout: Layout, environment: Environment): KnownAgent {
+export function readLocalAgent(layout: DataDirLayout, environment: Environment): LocalAgent {
   const raw = loadConfig({
     paths: [layout.configFile],
     flags: {},
@@ -73,7 +73,7 @@ export function agentEnvironment(env: Environment): Record<string, string | unde
 }
 
 /** Derives a local agent's role, API address and TLS files from its configuration. */
-export function describeAgent(config: CompiledConfig, layout: Layout): Omit<KnownAgent, 'warnings'> {
+export function describeAgent(config: CompiledConfig, layout: DataDirLayout): Omit<LocalAgent, 'warnings'> {
   const role = config.server.enabled ? 'server' : 'client';
   const { tls, region } = config;
   // False if the configuration names certificate files, which take precedence.

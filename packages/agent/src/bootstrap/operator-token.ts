@@ -7,8 +7,8 @@ import { readFile, rm } from 'node:fs/promises';
 import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
 import { AppError, Secret, systemRandom, writeFileAtomic } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
-import type { Layout } from './layout.ts';
-import type { KnownAgent } from './local-agent.ts';
+import type { DataDirLayout } from './layout.ts';
+import type { LocalAgent } from './local-agent.ts';
 
 /** The token for the CLI context of a local server, if a valid one was found. */
 export interface OperatorToken {
@@ -23,8 +23,8 @@ export interface OperatorToken {
  * the first token that the cluster accepts among that secret and `others`.
  */
 export async function operatorToken(
-  agent: KnownAgent,
-  { operatorTokenFile: path }: Layout,
+  agent: LocalAgent,
+  { operatorTokenFile: path }: DataDirLayout,
   { others, connect }: { readonly others: readonly Secret[]; readonly connect: ConnectToAgent },
 ): Promise<OperatorToken> {
   const known = existsSync(path);

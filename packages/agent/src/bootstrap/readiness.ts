@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { ApiClient, ApiError, routes } from '@serai/api';
 import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
-import type { KnownAgent } from './local-agent.ts';
+import type { LocalAgent } from './local-agent.ts';
 
 /** What a ready agent reports about its node. */
 export interface Readiness {
@@ -20,7 +20,7 @@ export interface Readiness {
 }
 
 /** Checks that a local agent is ready. @throws AppError that says what is missing */
-export async function askReadiness(agent: KnownAgent, connect: ConnectToAgent): Promise<Readiness> {
+export async function checkReadiness(agent: LocalAgent, connect: ConnectToAgent): Promise<Readiness> {
   if (agent.ownCa && agent.files && !existsSync(agent.files.caCert))
     throw notYet('it has no certificate yet');
   // Connect each time, because the certificate files change while the agent starts.
@@ -52,7 +52,7 @@ async function serversHaveAcls(client: ApiClient): Promise<boolean> {
 }
 
 /** Reads the node ID from the client's state directory. */
-function nodeIdOf({ config }: KnownAgent): string {
+function nodeIdOf({ config }: LocalAgent): string {
   const path = join(config.client.stateDir || join(config.dataDir, 'client'), 'client-id');
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
 }

@@ -4,10 +4,10 @@
 
 import { readFile } from 'node:fs/promises';
 import { AppError, UsageError, writeFileAtomic } from '#base';
-import { isStranger, parseJoinToken } from '#pki';
+import { chainsToOtherCa, parseJoinToken } from '#pki';
 import type { BootstrapDependencies } from './dependencies.ts';
-import type { Layout } from './layout.ts';
-import { type KnownAgent, readAgent } from './local-agent.ts';
+import type { DataDirLayout } from './layout.ts';
+import { type LocalAgent, readLocalAgent } from './local-agent.ts';
 import { runningProcess } from './process/pid-file.ts';
 
 /** How long to wait for a running agent to use its new token, in milliseconds. */
@@ -15,7 +15,7 @@ const joinMs = 90_000;
 const lookMs = 500;
 
 /** A join token and the server to present it to. */
-export interface Invitation {
+export interface JoinTarget {
   readonly token: string;
   readonly role: 'client' | 'server';
   /** The server's RPC address, as `host:port`. */
@@ -26,10 +26,10 @@ export interface Invitation {
  * Gives a new join token to a client whose region has replaced its CA. If the agent is running, waits until it rejoins.
  * @throws UsageError if the data directory does not belong to such a client
  */
-export async function joinAgain(
+export async function rejoinWithToken(
   context: BootstrapDependencies,
-  layout: Layout,
-  invitation: Invitation,
+  layout: DataDirLayout,
+  invitation: JoinTarget,
 ): Promise<void> {
   const { dataDir } = layout;
   const agent = outsider(context, layout);
@@ -38,7 +38,7 @@ export async function joinAgain(
     const { caCert, clientCert } = agent?.files ?? {};
     const [caPem, certificatePem] = [await read(caCert), await read(clientCert)];
     if (caPem === '' || certificatePem === '') return false;
-    return isStranger(parseJoinToken(invitation.token), { caPem, certificatePem });
+    return chainsToOtherCa(parseJoinToken(invitation.token), { caPem, certificatePem });
   };
   if (!agent || !(await isOutside())) {
     throw new UsageError(
@@ -71,9 +71,9 @@ export async function joinAgain(
 }
 
 /** Returns the agent of the data directory if its configuration is valid and it joined with a token. */
-function outsider({ env }: BootstrapDependencies, layout: Layout): KnownAgent | undefined {
+function outsider({ env }: BootstrapDependencies, layout: DataDirLayout): LocalAgent | undefined {
   try {
-    const agent = readAgent(layout, env);
+    const agent = readLocalAgent(layout, env);
     return agent.config.tls.joinTokenFile === '' ? undefined : agent;
   } catch {
     return undefined;

@@ -7,11 +7,11 @@ import type { Clock } from '#base';
 import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import { agentProcess } from './agent-status.ts';
-import type { Layout } from './layout.ts';
-import { agentEnvironment, type KnownAgent } from './local-agent.ts';
-import { launch, selfCommand } from './process/launch.ts';
-import type { KnownProcess } from './process/pid-file.ts';
-import { askReadiness, type Readiness } from './readiness.ts';
+import type { DataDirLayout } from './layout.ts';
+import { agentEnvironment, type LocalAgent } from './local-agent.ts';
+import { launchInBackground, selfCommand } from './process/launch.ts';
+import type { IdentifiedProcess } from './process/pid-file.ts';
+import { checkReadiness, type Readiness } from './readiness.ts';
 
 /** How long to wait for an agent that may be waiting for other servers, in milliseconds. It is then left running. */
 const readyMs = 10_000;
@@ -21,8 +21,8 @@ const startMs = 30_000;
 const joinReadyMs = 60_000;
 
 /** A background agent that was started or found running. */
-export interface RunningAgent {
-  readonly process: KnownProcess;
+export interface BackgroundAgent {
+  readonly process: IdentifiedProcess;
   readonly readiness: Readiness;
   /** It was already running. */
   readonly ranBefore: boolean;
@@ -33,9 +33,9 @@ export interface RunningAgent {
 /** Starts the agent in the background unless it is running, and waits until it is ready. */
 export async function startAgent(
   context: StartAgentDependencies,
-  layout: Layout,
-  agent: KnownAgent,
-): Promise<RunningAgent> {
+  layout: DataDirLayout,
+  agent: LocalAgent,
+): Promise<BackgroundAgent> {
   const before = await agentProcess(layout);
   const waitsForOthers = holdsStateWithOthers(layout) || isClientThatReturns(layout, agent);
   if (before) {
@@ -48,7 +48,7 @@ export async function startAgent(
   }
   const isEtcd = agent.config.server.state.engine === 'etcd';
   const found: { readiness?: Readiness } = {};
-  const { process, waitsFor } = await launch(
+  const { process, waitsFor } = await launchInBackground(
     {
       argv: selfCommand(context.program, ['agent', `-config=${layout.configFile}`]),
       env: agentEnvironment(context.env),
@@ -56,7 +56,7 @@ export async function startAgent(
       errorFile: layout.errorFile,
       logFile: layout.logFile,
       ready: async () => {
-        found.readiness = await askReadiness(agent, context.connect);
+        found.readiness = await checkReadiness(agent, context.connect);
         return true;
       },
       timeoutMs: waitsForOthers ? readyMs : isEtcd ? joinReadyMs : startMs,
@@ -67,7 +67,7 @@ export async function startAgent(
   return { ...running(process, found.readiness), waitsFor };
 }
 
-function running(process: KnownProcess, readiness?: Readiness): RunningAgent {
+function running(process: IdentifiedProcess, readiness?: Readiness): BackgroundAgent {
   return {
     process,
     readiness: readiness ?? { nodeId: '', nodeName: '' },
@@ -77,11 +77,11 @@ function running(process: KnownProcess, readiness?: Readiness): RunningAgent {
 }
 
 /** Whether the server has etcd peers, so that it waits for a quorum after a power loss. A lone member has no peer URL. */
-const holdsStateWithOthers = ({ memberFile }: Layout): boolean =>
+const holdsStateWithOthers = ({ memberFile }: DataDirLayout): boolean =>
   existsSync(memberFile) && !readFileSync(memberFile, 'utf8').includes('"peerUrl":"unix://peer:0"');
 
 /** Whether the client joined before. If its certificate has expired, it must wait for the servers to return. */
-const isClientThatReturns = ({ dataDir, tokenFile }: Layout, { config }: KnownAgent): boolean =>
+const isClientThatReturns = ({ dataDir, tokenFile }: DataDirLayout, { config }: LocalAgent): boolean =>
   !config.server.enabled &&
   existsSync(join(dataDir, 'client', 'pki', 'certificate.pem')) &&
   !existsSync(tokenFile);
@@ -89,12 +89,12 @@ const isClientThatReturns = ({ dataDir, tokenFile }: Layout, { config }: KnownAg
 /** Waits for an agent that was just started or is busy. */
 async function untilReady(
   { clock, signal, connect }: StartAgentDependencies,
-  agent: KnownAgent,
+  agent: LocalAgent,
 ): Promise<Readiness> {
   const deadlineMs = clock.monotonicMs() + readyMs;
   for (;;) {
     try {
-      return await askReadiness(agent, connect);
+      return await checkReadiness(agent, connect);
     } catch (error) {
       if (clock.monotonicMs() > deadlineMs || signal.aborted) throw error;
     }

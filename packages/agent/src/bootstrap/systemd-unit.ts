@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // A systemd unit for the agent of a data directory.
 
-import type { Layout } from './layout.ts';
+import type { DataDirLayout } from './layout.ts';
 
 /** Generates a systemd unit for the agent of a data directory. `program` is the absolute path of serai. */
-export function systemdUnit(layout: Layout, program: string): string {
+export function systemdUnit(layout: DataDirLayout, program: string): string {
   return `# serai ... -systemd > /etc/systemd/system/serai.service
 # systemctl daemon-reload && systemctl enable --now serai
 [Unit]

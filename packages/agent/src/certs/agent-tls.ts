@@ -13,7 +13,7 @@ import {
   maxPemBytes,
   pemText,
   type Role,
-  readTlsTexts,
+  readTlsFileContents,
   type TlsMaterial,
   type TlsRules,
   type TlsSetup,
@@ -222,7 +222,7 @@ async function tlsSetup(
   if (!options.http && !options.rpc) return undefined;
   const files = { ca: options.caFile, certificate: options.certFile, key: options.keyFile };
   if (options.auto && !Object.values(files).every((path) => existsSync(path))) return undefined;
-  const texts = await readTlsTexts(files, readText);
+  const texts = await readTlsFileContents(files, readText);
   const roles: readonly Role[] = context.server ? ['server'] : ['client', 'server'];
   const named = options.rpc && options.verifyServerHostname;
   const material = tlsMaterial(texts, {

@@ -3,5 +3,5 @@
 
 export { AgentTls, noTls, type TlsOptions, tlsRules } from './agent-tls.ts';
 export { AgentCertificate } from './manager/agent-certificate.ts';
-export { heldPaths } from './manager/certificate-files.ts';
+export { certificatePaths } from './manager/certificate-files.ts';
 export { type AgentPort, tlsReport } from './status/report.ts';

@@ -8,14 +8,14 @@ import { keyIdOf, type TlsMaterial, type TlsSession, type TlsSetup } from '#pki'
 const maxPlainPeers = 100;
 
 /** An agent's TLS setup, its generation and its open connections. */
-export interface TlsFacts {
+export interface TlsStateInput {
   readonly setup: TlsSetup | undefined;
   readonly generation: number;
   readonly sessions: readonly TlsSession[];
 }
 
 /** Describes an agent's TLS settings, certificate and connections for the API. */
-export function tlsState({ setup, generation, sessions }: TlsFacts): AgentTlsState {
+export function tlsState({ setup, generation, sessions }: TlsStateInput): AgentTlsState {
   const plain = sessions.filter(({ encrypted }) => !encrypted);
   const kinds = [...new Set(sessions.map(({ kind }) => kind))].sort();
   return {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ApiClient } from '@serai/api';
 import { FakeTransport } from '#testing';
-import { Bundle } from './bundle.ts';
+import { DebugBundle } from './bundle.ts';
 import { Redactor } from './redact.ts';
 
 test('an agent that takes another profile just now is no failure: it can be asked again', async (t) => {
@@ -19,7 +19,7 @@ test('an agent that takes another profile just now is no failure: it can be aske
     body: 'text',
   }));
   const client = new ApiClient({}, { transport: transport.send });
-  const bundle = new Bundle(directory, { client, redactor: new Redactor([]) });
+  const bundle = new DebugBundle(directory, { client, redactor: new Redactor([]) });
   const { signal } = new AbortController();
   const outcomes: string[] = [];
   for (const file of ['heap', 'heap', 'refused', 'failed'])

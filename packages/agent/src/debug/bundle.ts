@@ -13,7 +13,7 @@ export const maxLogBytes = 64 * 1024 * 1024;
 const maxErrorLength = 300;
 
 /** A file that could not be captured for a debug bundle, and why. */
-export interface BundleError {
+export interface DebugBundleError {
   readonly file: string;
   readonly error: string;
 }
@@ -27,12 +27,12 @@ async function succeeded(response: ApiResponse): Promise<ApiResponse> {
 }
 
 /** The directory of a debug bundle. Saves API responses into it with secrets redacted. */
-export class Bundle {
+export class DebugBundle {
   readonly #directory: string;
   readonly #client: ApiClient;
   readonly #redactor: Redactor;
   readonly files: string[] = [];
-  readonly errors: BundleError[] = [];
+  readonly errors: DebugBundleError[] = [];
   /** The files that an agent denied to this caller. */
   readonly refused: string[] = [];
 

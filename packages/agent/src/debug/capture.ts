@@ -2,7 +2,7 @@
 // The schedule of a debug capture: cluster information once, lists at each interval, logs and profiles throughout.
 
 import { AppError, type Clock, type Timer } from '#base';
-import type { Bundle } from './bundle.ts';
+import type { DebugBundle } from './bundle.ts';
 
 /** Maximum number of profiling rounds per agent in a debug capture. After that, no more profiles are taken. */
 export const maxProfileRounds = 120;
@@ -11,14 +11,14 @@ export const maxProfileRounds = 120;
 const busyPauseMs = 100;
 
 /** An agent to capture: the query parameter that selects it, and its directory in the debug bundle. */
-export interface Target {
+export interface CaptureTarget {
   readonly query: string;
   readonly directory: string;
 }
 
 /** The agents, duration and intervals of a debug capture. */
-export interface CaptureOptions {
-  readonly targets: readonly Target[];
+export interface DebugCaptureOptions {
+  readonly targets: readonly CaptureTarget[];
   readonly durationMs: number;
   readonly intervalMs: number;
   readonly profileSeconds: number;
@@ -68,16 +68,16 @@ const profiles = [
 ] as const;
 
 /** Collects cluster state, logs, events and profiles into a debug bundle for a fixed time. */
-export class Capture {
-  readonly #options: CaptureOptions;
-  readonly #bundle: Bundle;
+export class DebugCapture {
+  readonly #options: DebugCaptureOptions;
+  readonly #bundle: DebugBundle;
   readonly #clock: Clock;
   readonly #progress: (text: string) => void;
 
   constructor(
-    options: CaptureOptions,
+    options: DebugCaptureOptions,
     dependencies: {
-      readonly bundle: Bundle;
+      readonly bundle: DebugBundle;
       readonly clock: Clock;
       readonly progress: (text: string) => void;
     },
@@ -142,7 +142,7 @@ export class Capture {
     );
   }
 
-  async #agent(target: Target, over: AbortSignal, signal: AbortSignal): Promise<void> {
+  async #agent(target: CaptureTarget, over: AbortSignal, signal: AbortSignal): Promise<void> {
     const { logLevel, logLocation } = this.#options;
     const { directory, query } = target;
     const log = `/v1/agent/monitor?${query}&plain=true&log_level=${encodeURIComponent(logLevel)}&log_include_location=${logLocation}`;
@@ -153,7 +153,7 @@ export class Capture {
     ]);
   }
 
-  async #profiles({ directory, query }: Target, over: AbortSignal): Promise<void> {
+  async #profiles({ directory, query }: CaptureTarget, over: AbortSignal): Promise<void> {
     const { profileSeconds: seconds, profileIntervalMs } = this.#options;
     for (let number = 0; number < maxProfileRounds && !over.aborted; number++) {
       const suffix = String(number).padStart(4, '0');

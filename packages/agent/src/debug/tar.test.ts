@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { writeArchive } from './tar.ts';
+import { writeTarGz } from './tar.ts';
 
 test('what tar reads back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-tar-'));
@@ -17,9 +17,9 @@ test('what tar reads back', async (t) => {
   const files = { 'empty.txt': '', 'a.txt': 'x'.repeat(512), [`${deep}/b.txt`]: 'y'.repeat(1000) };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(from, name), text);
   const path = join(directory, 'a.tar.gz');
-  await writeArchive(from, { path, root: 'bundle', nowMs: 1_700_000_000_000 });
+  await writeTarGz(from, { path, root: 'bundle', nowMs: 1_700_000_000_000 });
   execFileSync('tar', ['-xzf', path], { cwd: directory });
   for (const [name, text] of Object.entries(files))
     assert.equal(readFileSync(join(directory, 'bundle', name), 'utf8'), text, name);
-  await assert.rejects(writeArchive(from, { path, root: 'bundle', nowMs: 0 }), { code: 'EEXIST' });
+  await assert.rejects(writeTarGz(from, { path, root: 'bundle', nowMs: 0 }), { code: 'EEXIST' });
 });

@@ -10,7 +10,7 @@ import { createGzip } from 'node:zlib';
 import { tarEnd, tarHeader, tarPadding } from '#base';
 
 /** Archives a directory as a new .tar.gz file that only its owner can read. `root` prefixes each entry's name. */
-export async function writeArchive(
+export async function writeTarGz(
   directory: string,
   archive: { readonly path: string; readonly root: string; readonly nowMs: number },
 ): Promise<void> {

@@ -7,8 +7,8 @@ import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from './contract.ts';
 import { EmbeddedEngine } from './embedded/embedded-engine.ts';
 import { EtcdEngine } from './etcd/etcd-engine.ts';
-import type { CarryPeers } from './etcd/managed/carried-peers.ts';
-import { type FirstStart, ManagedEtcd, type PeerCertificate } from './etcd/managed/managed-etcd.ts';
+import type { TunnelPeers } from './etcd/managed/carried-peers.ts';
+import { type EtcdBootstrap, ManagedEtcd, type PeerCertificate } from './etcd/managed/managed-etcd.ts';
 import { managedRequestLimits, type RequestLimits } from './etcd/request-limits.ts';
 
 /** The choice and settings of a storage engine: embedded, an etcd that the agent manages, or an external etcd. */
@@ -23,7 +23,7 @@ export type EngineOptions =
       readonly peerUrl: string;
       /** The `https://ip:port` on which it listens for peers. */
       readonly listenUrl: string;
-      readonly first: FirstStart;
+      readonly first: EtcdBootstrap;
       /** If false, etcd exits whenever the agent does. */
       readonly outlivesAgent: boolean;
     }
@@ -52,11 +52,11 @@ export interface EngineDependencies {
   /** A managed etcd is not a member any more: this server has to join again. */
   readonly onRemoved?: () => void;
   /** See `ManagedEtcdDependencies`. */
-  readonly carryPeers?: CarryPeers;
+  readonly carryPeers?: TunnelPeers;
 }
 
 /** The server that a storage engine belongs to, and its directory. */
-export interface EnginePlace {
+export interface EngineLocation {
   readonly region: string;
   readonly serverId: string;
   /** The server's directory, in which each engine has its own. */
@@ -79,7 +79,7 @@ export const managedDirectory = 'etcd';
 /** Creates the configured storage engine, starting its managed etcd if it has one. */
 export async function openEngine(
   options: EngineOptions,
-  place: EnginePlace,
+  place: EngineLocation,
   dependencies: EngineDependencies,
 ): Promise<OpenedEngine> {
   if (options.kind === 'embedded') {
@@ -99,7 +99,7 @@ type ManagedOptions = Extract<EngineOptions, { kind: 'managed' }>;
 /** Creates a managed etcd for this server without starting it. */
 export function makeManagedEtcd(
   options: ManagedOptions,
-  { region, serverId, directory }: EnginePlace,
+  { region, serverId, directory }: EngineLocation,
   dependencies: EngineDependencies,
 ): ManagedEtcd {
   return new ManagedEtcd(
@@ -115,7 +115,7 @@ export function makeManagedEtcd(
 
 async function startManaged(
   options: ManagedOptions,
-  place: EnginePlace,
+  place: EngineLocation,
   dependencies: EngineDependencies,
 ): Promise<OpenedEngine> {
   const managed = makeManagedEtcd(options, place, dependencies);

@@ -54,17 +54,17 @@ function json(value: unknown): Buffer {
 }
 
 /** Creates the error for a damaged row stream, given the reason. */
-export type Damaged = (why: string) => AppError;
+export type DamageErrorFactory = (why: string) => AppError;
 
 /** Creates the error for a damaged snapshot. */
-export const damagedSnapshot: Damaged = (why) =>
+export const damagedSnapshot: DamageErrorFactory = (why) =>
   new AppError('invalid', `the snapshot is damaged: ${why}. Nothing was changed; use another copy of it`);
 
 /**
  * Decodes a row stream: the header immediately, and the rows on demand. Damage throws the error from `damaged`.
  * Iteration completes only after the trailer is verified.
  */
-export async function decodeRowStream(chunks: AsyncIterable<Buffer>, damaged: Damaged): Promise<RowsAt> {
+export async function decodeRowStream(chunks: AsyncIterable<Buffer>, damaged: DamageErrorFactory): Promise<RowsAt> {
   const reader = new FrameReader(chunks);
   const first = await reader.next();
   if (typeof first === 'string' || first.kind !== frameKind.header) {
@@ -75,7 +75,7 @@ export async function decodeRowStream(chunks: AsyncIterable<Buffer>, damaged: Da
   return { index: header.index, rows: rowsOf(reader, damaged) };
 }
 
-function parseHeader(frame: Frame, damaged: Damaged): { index: number } {
+function parseHeader(frame: Frame, damaged: DamageErrorFactory): { index: number } {
   const header = parseJson(frame.payload);
   if (header?.['format'] !== format) throw damaged('it is something else');
   if (header['version'] !== formatVersion) {
@@ -88,7 +88,7 @@ function parseHeader(frame: Frame, damaged: Damaged): { index: number } {
   return { index };
 }
 
-async function* rowsOf(reader: FrameReader, damaged: Damaged): AsyncGenerator<Row> {
+async function* rowsOf(reader: FrameReader, damaged: DamageErrorFactory): AsyncGenerator<Row> {
   let rows = 0;
   let crc = 0;
   try {
@@ -113,7 +113,7 @@ async function* rowsOf(reader: FrameReader, damaged: Damaged): AsyncGenerator<Ro
   }
 }
 
-function checkTrailer(frame: Frame, seen: Trailer, damaged: Damaged): void {
+function checkTrailer(frame: Frame, seen: Trailer, damaged: DamageErrorFactory): void {
   const trailer = parseJson(frame.payload);
   if (trailer?.['rows'] !== seen.rows || trailer['crc'] !== seen.crc) {
     throw damaged('blocks are missing or in another order');

@@ -7,11 +7,11 @@ import { Gossip, GossipKey, type KeyringFile, type MemberChange, parseJoinAddres
 import type { TlsStore } from '#pki';
 import type { Server, ServerGossip, ServerOptions } from '#server';
 import { clusterOf, ensureCluster } from '#state';
-import { type JoinAttempts, keepJoining } from './joiner.ts';
+import { type JoinAttempts, joinWithRetry } from './joiner.ts';
 import { openKeyring } from './keyring-source.ts';
 import { MembersFile, membersFile } from './known-members.ts';
-import { fetchHolders, fetchKeyring, type StateHolders } from './peer-queries.ts';
-import { isOnTrial, memberRefusal, serverTags } from './server-tags.ts';
+import { fetchEtcdMembers, fetchKeyring, type EtcdMemberList } from './peer-queries.ts';
+import { lacksClusterId, memberRejection, serverTags } from './server-tags.ts';
 import type { GossipSettings } from './settings.ts';
 
 /** The settings of a server's gossip. */
@@ -113,8 +113,8 @@ export class AgentGossip {
         metrics,
         keyring,
         refuses: (_name, tags) =>
-          memberRefusal(tags, { region: server.region, clusterId: this.#members.known.clusterId }),
-        onTrial: isOnTrial,
+          memberRejection(tags, { region: server.region, clusterId: this.#members.known.clusterId }),
+        onTrial: lacksClusterId,
       },
     );
     await gossip.start();
@@ -175,8 +175,8 @@ export class AgentGossip {
   }
 
   /** Fetches the region's etcd members from another server. Returns undefined if none can provide them. */
-  async askForHolders(signal: AbortSignal): Promise<StateHolders | undefined> {
-    return await fetchHolders(this.#rpcServers(), this.#deps, signal);
+  async askForHolders(signal: AbortSignal): Promise<EtcdMemberList | undefined> {
+    return await fetchEtcdMembers(this.#rpcServers(), this.#deps, signal);
   }
 
   /** Leaves the pool gracefully, so that the others do not wait for this server to return. */
@@ -209,7 +209,7 @@ export class AgentGossip {
     this.#tasks.run('join servers', async (signal) => {
       const deps = { membership: this.gossip, clock, log, afterFailure: () => this.#renewKeys(signal) };
       try {
-        await keepJoining(attempts, deps, signal);
+        await joinWithRetry(attempts, deps, signal);
       } catch (error) {
         if (signal.aborted) return;
         log.error('gave up joining', { error });

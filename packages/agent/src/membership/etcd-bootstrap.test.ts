@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sameAddress } from './etcd-bootstrap.ts';
+import { peerUrlConflict } from './etcd-bootstrap.ts';
 
 test('two servers on one machine that have left the port as it is are found', () => {
   const server = (id: string, port: number) => ({
@@ -10,7 +10,7 @@ test('two servers on one machine that have left the port as it is are found', ()
   });
   const servers = [server('a', 4650), server('b', 4651), { name: 'c.global', tags: { id: 'c' } }];
   const of = (serverId: string, port: number) =>
-    sameAddress(servers, { serverId, peerUrl: `https://127.0.0.1:${port}` });
+    peerUrlConflict(servers, { serverId, peerUrl: `https://127.0.0.1:${port}` });
   assert.equal(of('a', 4650), undefined, 'itself');
   assert.equal(of('d', 4650), 'a.global');
   assert.equal(of('d', 4652), undefined);

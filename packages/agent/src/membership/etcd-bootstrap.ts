@@ -5,12 +5,12 @@
 import { createHash } from 'node:crypto';
 import { make, ServerJoin_State } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
-import { type FirstStart, ownPort } from '#engine';
+import { type EtcdBootstrap, peerPortAdvice } from '#engine';
 import type { Member, Membership } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
 /** The identity of a server that starts its etcd for the first time. */
-export interface FirstStartOptions {
+export interface EtcdBootstrapOptions {
   readonly region: string;
   readonly serverId: string;
   /** The `https://host:port` at which peers reach this server's etcd. */
@@ -20,7 +20,7 @@ export interface FirstStartOptions {
 }
 
 /** The services needed to bootstrap a server's etcd. */
-export interface FirstStartDependencies {
+export interface EtcdBootstrapDependencies {
   readonly membership: Pick<Membership, 'members' | 'self' | 'setTags'>;
   /** Returns an RPC client for another server, authenticated by certificate. */
   readonly callerTo: (address: string) => RpcCaller;
@@ -32,7 +32,7 @@ export interface FirstStartDependencies {
  * The gossip tags with which new servers agree on a bootstrap: their etcd peer URL, and the group that they would start
  * with.
  */
-export const stateTags = { peer: 'etcd', group: 'etcd_group' } as const;
+export const etcdBootstrapTags = { peer: 'etcd', group: 'etcd_group' } as const;
 /** Interval between checks of the gossip members, in milliseconds. */
 const lookMs = 250;
 /** Interval between "waiting" log lines, in milliseconds. */
@@ -46,37 +46,37 @@ const tellMs = 2_000;
 const joinTimeoutMs = 30_000;
 
 /** Waits until this server knows how to bootstrap its etcd and with which members. */
-export async function findFirstStart(
-  options: FirstStartOptions,
-  dependencies: FirstStartDependencies,
+export async function planEtcdBootstrap(
+  options: EtcdBootstrapOptions,
+  dependencies: EtcdBootstrapDependencies,
   signal: AbortSignal,
-): Promise<FirstStart> {
+): Promise<EtcdBootstrap> {
   const { membership, clock, log } = dependencies;
   const { expect, peerUrl } = options;
   const tag = (group: string): void => {
     const { tags } = membership.self();
-    if (tags[stateTags.peer] === peerUrl && tags[stateTags.group] === group) return;
-    membership.setTags({ ...tags, [stateTags.peer]: peerUrl, [stateTags.group]: group });
+    if (tags[etcdBootstrapTags.peer] === peerUrl && tags[etcdBootstrapTags.group] === group) return;
+    membership.setTags({ ...tags, [etcdBootstrapTags.peer]: peerUrl, [etcdBootstrapTags.group]: group });
   };
   let saidMs = 0;
   for (;;) {
     signal.throwIfAborted();
     const servers = neighbours(membership, options.region);
-    const neighbour = sameAddress(servers, options);
+    const neighbour = peerUrlConflict(servers, options);
     if (neighbour !== undefined) {
       tag('');
       // Let the others see the conflict before this server exits.
       await clock.sleep(tellMs, signal);
       throw new AppError(
         'invalid',
-        `${neighbour} has the same address for its etcd as this server, ${peerUrl}: ${ownPort}`,
+        `${neighbour} has the same address for its etcd as this server, ${peerUrl}: ${peerPortAdvice}`,
       );
     }
     const joined = await joinOne(servers, options, dependencies, signal);
     if (joined) return joined;
-    const group = expect > 1 ? firstGroup(servers, expect) : undefined;
+    const group = expect > 1 ? bootstrapGroup(servers, expect) : undefined;
     tag(group === undefined ? '' : tokenOf(group));
-    if (group && agreed(neighbours(membership, options.region), group)) {
+    if (group && isGroupAgreed(neighbours(membership, options.region), group)) {
       if (!group.some(({ name }) => name === options.serverId)) {
         log.info('enough other servers are bootstrapping the region: joining them');
       } else {
@@ -96,11 +96,11 @@ export async function findFirstStart(
  * Returns the name of another server that advertises the same etcd peer URL, such as one on this machine with the
  * default port.
  */
-export function sameAddress(
+export function peerUrlConflict(
   servers: readonly Pick<Member, 'name' | 'tags'>[],
-  { serverId, peerUrl }: Pick<FirstStartOptions, 'serverId' | 'peerUrl'>,
+  { serverId, peerUrl }: Pick<EtcdBootstrapOptions, 'serverId' | 'peerUrl'>,
 ): string | undefined {
-  return servers.find(({ tags }) => tags[stateTags.peer] === peerUrl && tags['id'] !== serverId)?.name;
+  return servers.find(({ tags }) => tags[etcdBootstrapTags.peer] === peerUrl && tags['id'] !== serverId)?.name;
 }
 
 /** Returns the region's alive servers, including this one. */
@@ -112,14 +112,14 @@ function neighbours(membership: Pick<Membership, 'members'>, region: string): re
  * Chooses the servers that bootstrap a new region: the `expect` with the lowest IDs among those without a state.
  * Returns undefined until there are enough.
  */
-export function firstGroup(
+export function bootstrapGroup(
   servers: readonly Pick<Member, 'tags'>[],
   expect: number,
 ): readonly { readonly name: string; readonly peerUrl: string }[] | undefined {
   const group = servers
     .flatMap(({ tags }) => {
       const { id = '', expect: told = '' } = tags;
-      const peerUrl = tags[stateTags.peer] ?? '';
+      const peerUrl = tags[etcdBootstrapTags.peer] ?? '';
       return id !== '' && peerUrl !== '' && Number(told) === expect ? [{ name: id, peerUrl }] : [];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -134,23 +134,23 @@ const tokenOf = (group: readonly { readonly name: string; readonly peerUrl: stri
     .slice(0, 32);
 
 /** Whether every server in a bootstrap group advertises that same group. */
-export function agreed(
+export function isGroupAgreed(
   servers: readonly Pick<Member, 'tags'>[],
   group: readonly { readonly name: string; readonly peerUrl: string }[],
 ): boolean {
   const token = tokenOf(group);
   return group.every(({ name }) =>
-    servers.some(({ tags }) => tags['id'] === name && tags[stateTags.group] === token),
+    servers.some(({ tags }) => tags['id'] === name && tags[etcdBootstrapTags.group] === token),
   );
 }
 
 /** Asks each server that has a state for admission. Returns undefined if none admits this one yet. */
 async function joinOne(
   servers: readonly Member[],
-  options: FirstStartOptions,
-  { callerTo, log }: FirstStartDependencies,
+  options: EtcdBootstrapOptions,
+  { callerTo, log }: EtcdBootstrapDependencies,
   signal: AbortSignal,
-): Promise<FirstStart | undefined> {
+): Promise<EtcdBootstrap | undefined> {
   const Member = { Name: options.serverId, PeerURL: options.peerUrl };
   for (const { name, address, tags } of servers) {
     // Only a server with a state knows its cluster ID.

@@ -8,7 +8,7 @@ import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
 /** The services needed to fetch the gossip keys from another server. */
-export interface WelcomeDependencies {
+export interface GossipBootstrapDependencies {
   readonly callerTo: (address: string) => RpcCaller;
   readonly clock: Clock;
   readonly log: Logger;
@@ -23,9 +23,9 @@ const retryMs = 1_000;
  * Fetches the gossip keys from another server and stores them in the keyring file. Returns the `host:port` of members
  * to join.
  */
-export async function fetchWelcome(
+export async function bootstrapGossip(
   of: { readonly region: string; readonly servers: readonly string[]; readonly keyringFile: string },
-  { callerTo, clock, log }: WelcomeDependencies,
+  { callerTo, clock, log }: GossipBootstrapDependencies,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   for (;;) {

@@ -3,8 +3,8 @@
 // know about clients or HTTP.
 
 export { AgentGossip, startGossip } from './agent-gossip.ts';
-export { findFirstStart } from './etcd-bootstrap.ts';
-export { fetchWelcome } from './gossip-bootstrap.ts';
+export { planEtcdBootstrap } from './etcd-bootstrap.ts';
+export { bootstrapGossip } from './gossip-bootstrap.ts';
 export { MembersFile, membersFile } from './known-members.ts';
 export { hasLostState } from './lost-state.ts';
 export { type GossipSettings, gossipSettings } from './settings.ts';

@@ -17,7 +17,7 @@ export interface JoinAttempts {
   readonly isDone?: () => boolean;
 }
 
-/** The services that `keepJoining` uses. */
+/** The services that `joinWithRetry` uses. */
 export interface JoinerDependencies {
   readonly membership: Pick<Membership, 'join'>;
   readonly clock: Clock;
@@ -30,7 +30,7 @@ export interface JoinerDependencies {
  * Retries joining the gossip pool, with backoff, until it succeeds. @throws AppError of the last attempt once `max` is
  * reached
  */
-export async function keepJoining(
+export async function joinWithRetry(
   { addresses, max, intervalMs, isDone = () => false }: JoinAttempts,
   { membership, clock, log, afterFailure }: JoinerDependencies,
   signal: AbortSignal,

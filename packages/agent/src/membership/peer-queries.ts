@@ -15,7 +15,7 @@ import { ServerCalls } from '#server';
 const askTimeoutMs = 10_000;
 
 /** The services needed to query other servers over RPC. */
-export interface AskDependencies {
+export interface PeerQueryDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -30,12 +30,12 @@ interface Servers {
 
 type Welcome = ReplyOf<typeof ServerJoin_Welcome>;
 /** The members of a region's etcd cluster, as a server reports them. */
-export type StateHolders = NonNullable<Welcome['State']>;
+export type EtcdMemberList = NonNullable<Welcome['State']>;
 
 /** Fetches the gossip keyring from the first server that provides it. Returns undefined if none does. */
 export async function fetchKeyring(
   servers: Servers,
-  deps: AskDependencies,
+  deps: PeerQueryDependencies,
   signal: AbortSignal,
 ): Promise<Keyring | undefined> {
   const keys = await firstAnswer(servers, deps, { signal, pick: ({ GossipKeys }) => GossipKeys });
@@ -43,18 +43,18 @@ export async function fetchKeyring(
 }
 
 /** Fetches the current etcd members from the first server that knows them. Returns undefined if none does. */
-export async function fetchHolders(
+export async function fetchEtcdMembers(
   servers: Servers,
-  deps: AskDependencies,
+  deps: PeerQueryDependencies,
   signal: AbortSignal,
-): Promise<StateHolders | undefined> {
+): Promise<EtcdMemberList | undefined> {
   return await firstAnswer(servers, deps, { signal, pick: ({ State }) => State });
 }
 
 /** Queries all servers concurrently, since some may be down. */
 async function firstAnswer<T>(
   { region, addresses }: Servers,
-  deps: AskDependencies,
+  deps: PeerQueryDependencies,
   { signal, pick }: { readonly signal: AbortSignal; readonly pick: (reply: Welcome) => readonly T[] | null },
 ): Promise<readonly T[] | undefined> {
   const { tls, log } = deps;

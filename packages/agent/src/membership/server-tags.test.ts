@@ -4,14 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { advanceUntil, memoryServerOptions, VirtualClock } from '#testing';
-import { keepJoining } from './joiner.ts';
-import { memberRefusal, serverTags } from './server-tags.ts';
+import { joinWithRetry } from './joiner.ts';
+import { memberRejection, serverTags } from './server-tags.ts';
 
 const tags = serverTags(memoryServerOptions, { clusterId: 'c1', expect: 3, rpcPort: 4647 });
 const own = { region: 'global', clusterId: 'c1' };
 
 test('a server takes itself for one, and Nomad servers, too', () => {
-  assert.equal(memberRefusal(tags, own), undefined);
+  assert.equal(memberRejection(tags, own), undefined);
   const nomad = {
     role: 'nomad',
     region: 'eu',
@@ -21,15 +21,15 @@ test('a server takes itself for one, and Nomad servers, too', () => {
     expect: '3',
     raft_vsn: '3',
   };
-  assert.equal(memberRefusal(nomad, own), undefined);
+  assert.equal(memberRejection(nomad, own), undefined);
   assert.equal(tags['expect'], '3');
   assert.equal(tags['bootstrap'], undefined);
 });
 
 test('a Nomad server of the same region stays outside', () => {
   const { serai: _, cluster: __, ...nomad } = tags;
-  assert.match(memberRefusal(nomad, own) ?? '', /is a Nomad server of region "global"/);
-  assert.equal(memberRefusal({ ...nomad, region: 'eu' }, own), undefined);
+  assert.match(memberRejection(nomad, own) ?? '', /is a Nomad server of region "global"/);
+  assert.equal(memberRejection({ ...nomad, region: 'eu' }, own), undefined);
 });
 
 test('whoever is no server stays outside', () => {
@@ -40,15 +40,15 @@ test('whoever is no server stays outside', () => {
     build: 'new',
     expect: 'x',
   })) {
-    assert.match(memberRefusal({ ...tags, [name]: value }, own) ?? '', /is not a server/, name);
+    assert.match(memberRejection({ ...tags, [name]: value }, own) ?? '', /is not a server/, name);
   }
 });
 
 test('another cluster with the same region name is refused; other regions are welcome', () => {
   const other = { ...tags, cluster: 'c2' };
-  assert.match(memberRefusal(other, own) ?? '', /another cluster that also calls itself region "global"/);
-  assert.equal(memberRefusal({ ...other, region: 'eu' }, own), undefined);
-  assert.equal(memberRefusal(other, { region: 'global', clusterId: '' }), undefined);
+  assert.match(memberRejection(other, own) ?? '', /another cluster that also calls itself region "global"/);
+  assert.equal(memberRejection({ ...other, region: 'eu' }, own), undefined);
+  assert.equal(memberRejection(other, { region: 'global', clusterId: '' }), undefined);
 });
 
 test('joining is tried again: soon, then at the interval, and as often as allowed', async () => {
@@ -62,7 +62,7 @@ test('joining is tried again: soon, then at the interval, and as often as allowe
     },
   };
   const deps = { membership, clock, log: nullLogger, afterFailure: async () => {} };
-  const joining = keepJoining(
+  const joining = joinWithRetry(
     { addresses: ['a'], max: 6, intervalMs: 5000 },
     deps,
     new AbortController().signal,

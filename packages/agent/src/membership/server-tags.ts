@@ -6,7 +6,7 @@ import type { ServerOptions } from '#server';
 type Tags = Readonly<Record<string, string>>;
 
 /** The region and cluster that a server belongs to. */
-export interface OwnPlace {
+export interface ClusterIdentity {
   readonly region: string;
   /** Empty until it is known. */
   readonly clusterId: string;
@@ -40,7 +40,7 @@ export function serverTags(
  * Returns why a gossip member with these tags is rejected, or undefined if it is admitted. Admission grants no
  * permissions.
  */
-export function memberRefusal(tags: Tags, own: OwnPlace): string | undefined {
+export function memberRejection(tags: Tags, own: ClusterIdentity): string | undefined {
   const { role, region = '', port = '', build = '', expect, cluster = '', serai = '' } = tags;
   if (role !== 'nomad') return 'is not a server: its tag "role" is not "nomad"';
   if (region === '') return 'is not a server: it has no tag "region"';
@@ -59,7 +59,7 @@ export function memberRefusal(tags: Tags, own: OwnPlace): string | undefined {
 }
 
 /** Whether a member has no cluster ID yet. A new server learns it only from its region's state. */
-export const isOnTrial = ({ cluster = '' }: Tags): boolean => cluster === '';
+export const lacksClusterId = ({ cluster = '' }: Tags): boolean => cluster === '';
 
 function isPort(text: string): boolean {
   return /^\d{1,5}$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535;

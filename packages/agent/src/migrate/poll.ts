@@ -7,16 +7,16 @@ import { AppError, type Clock } from '#base';
 const pollMs = 250;
 
 /** The clock, cancellation signal and timeout for polling. */
-export interface WaitOptions {
+export interface PollOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly forMs: number;
 }
 
 /** Polls `look` until it returns something other than a string. On timeout, the last string or error is the reason. */
-export async function until<T>(
+export async function pollUntil<T>(
   what: string,
-  { clock, signal, forMs }: WaitOptions,
+  { clock, signal, forMs }: PollOptions,
   look: () => Promise<T | string>,
 ): Promise<Exclude<T, string>> {
   const endMs = clock.monotonicMs() + forMs;

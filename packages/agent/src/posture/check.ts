@@ -77,7 +77,7 @@ export interface RawExecExposure {
 export type Severity = 'high' | 'medium' | 'low';
 
 /** One finding of a security check: where it is, what is wrong, and how to fix it. */
-export interface Weakness {
+export interface CheckFinding {
   readonly where: string;
   readonly what: string;
   /** A command, or a setting of the agent named in `where`. */
@@ -89,24 +89,24 @@ export interface Weakness {
 }
 
 /** A security check: its description, and the function that finds violations in a cluster's facts. */
-export interface Check {
+export interface SecurityCheck {
   readonly id: string;
   readonly severity: Severity;
   /** The property that holds if nothing is found. */
   readonly title: string;
   /** The risk if it does not hold. */
   readonly why: string;
-  readonly find: (facts: ClusterFacts) => readonly Weakness[];
+  readonly find: (facts: ClusterFacts) => readonly CheckFinding[];
 }
 
 /** One day in milliseconds. */
 export const dayMs = 86_400_000;
 
 /** Builds a security check that reports each agent for which `isWeak` is true. */
-export function ofAgents(
+export function agentCheck(
   isWeak: (agent: AgentFacts, facts: ClusterFacts) => boolean | undefined,
-  what: (agent: AgentFacts) => Omit<Weakness, 'where'>,
-): Check['find'] {
+  what: (agent: AgentFacts) => Omit<CheckFinding, 'where'>,
+): SecurityCheck['find'] {
   return (facts) =>
     facts.agents
       .filter((agent) => isWeak(agent, facts))
@@ -114,17 +114,17 @@ export function ofAgents(
 }
 
 /** A task together with its job and group. */
-export interface PlacedTask {
+export interface TaskInJob {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly task: Task;
 }
 
 /** Builds a security check that reports, once per running job, the tasks for which `isWeak` is true. */
-export function ofTasks(
-  isWeak: (placed: PlacedTask) => boolean,
-  what: (placed: PlacedTask) => Omit<Weakness, 'where'>,
-): Check['find'] {
+export function taskCheck(
+  isWeak: (placed: TaskInJob) => boolean,
+  what: (placed: TaskInJob) => Omit<CheckFinding, 'where'>,
+): SecurityCheck['find'] {
   return ({ jobs }) =>
     jobs
       .filter(({ Stop }) => !Stop)
@@ -141,7 +141,7 @@ export function ofTasks(
 }
 
 /** Returns a task's driver option as a string, since drivers also accept `"true"`. */
-export function option({ task }: Pick<PlacedTask, 'task'>, name: string): string {
+export function driverOption({ task }: Pick<TaskInJob, 'task'>, name: string): string {
   const value = task.Config?.[name];
   return value === undefined || value === null
     ? ''

@@ -21,7 +21,7 @@ import { parsePolicy } from '#acl';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { type CatalogFacts, type ClusterFacts, dayMs } from './check.ts';
 import { postureChecks, postureReport } from './report.ts';
-import { unusedRights } from './usage.ts';
+import { unusedPermissionFindings } from './usage.ts';
 
 const nowMs = Date.parse('2026-06-01T12:00:00Z');
 const inDays = (days: number): string => new Date(nowMs + days * dayMs).toISOString();
@@ -310,8 +310,8 @@ test('rights that nobody needed in 30 days, and management tokens that need none
     ['m', [submit]],
   ]);
   const since = (days: number) => ({ sinceMs: nowMs - days * dayMs, rights, nowMs });
-  assert.deepEqual(unusedRights(since(3), { tokens, policies: [rules] }), []);
-  const findings = unusedRights(since(40), { tokens, policies: [rules] });
+  assert.deepEqual(unusedPermissionFindings(since(3), { tokens, policies: [rules] }), []);
+  const findings = unusedPermissionFindings(since(40), { tokens, policies: [rules] });
   assert.deepEqual(
     findings.map(({ Check, Where, What }) => [Check, Where, What]),
     [

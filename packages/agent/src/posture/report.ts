@@ -2,7 +2,7 @@
 // Runs all security checks and computes the score.
 
 import type { PostureFinding, PostureReport } from '@serai/api';
-import type { Check, ClusterFacts, Severity } from './check.ts';
+import type { SecurityCheck, ClusterFacts, Severity } from './check.ts';
 import { accessChecks } from './checks/access.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
@@ -11,7 +11,7 @@ import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
 
 /** All security checks. */
-export const postureChecks: readonly Check[] = [
+export const postureChecks: readonly SecurityCheck[] = [
   ...transportChecks,
   ...accessChecks,
   ...tenantChecks,

@@ -18,7 +18,7 @@ export interface TokenUsage {
 }
 
 /** The ACL tokens of a cluster and the policies that grant their permissions. */
-export interface HeldRights {
+export interface GrantedPermissions {
   readonly tokens: readonly {
     readonly AccessorID: string;
     readonly Type: string;
@@ -28,7 +28,7 @@ export interface HeldRights {
 }
 
 /** Finds policy rules that no token used, and management tokens that only did what a client token could. */
-export function unusedRights(usage: TokenUsage, { tokens, policies }: HeldRights): readonly PostureFinding[] {
+export function unusedPermissionFindings(usage: TokenUsage, { tokens, policies }: GrantedPermissions): readonly PostureFinding[] {
   if (usage.nowMs - usage.sinceMs < usageDays * dayMs) return [];
   const wide = policies.flatMap(({ name, rules }) => {
     const holders = tokens.filter(({ Policies }) => Policies?.includes(name));

@@ -6,9 +6,9 @@ import { arch, networkInterfaces, platform, release, version } from 'node:os';
 import type { HostData } from '@serai/api';
 
 /** Maximum number of bytes of a file in /etc that host diagnostics include. The rest is cut off. */
-export const maxShownFileBytes = 64 * 1024;
+export const maxHostFileBytes = 64 * 1024;
 /** Maximum number of mounts that host diagnostics list. Further ones are omitted. */
-export const maxShownMounts = 128;
+export const maxHostMounts = 128;
 
 /** Environment variables that cannot be secret. All other values are redacted. */
 const shownVariables: ReadonlySet<string> = new Set([
@@ -73,7 +73,7 @@ export function redactEnvironment(
 
 async function shownFile(path: string): Promise<string> {
   const bytes = await readFile(path).catch(() => Buffer.alloc(0));
-  return bytes.subarray(0, maxShownFileBytes).toString('utf8');
+  return bytes.subarray(0, maxHostFileBytes).toString('utf8');
 }
 
 async function disks(): Promise<NonNullable<HostData['Disk']>> {
@@ -81,7 +81,7 @@ async function disks(): Promise<NonNullable<HostData['Disk']>> {
     .split('\n')
     .map((line) => line.split(' '))
     .filter(([, path, kind]) => path !== undefined && kind !== undefined && !virtual.test(kind))
-    .slice(0, maxShownMounts);
+    .slice(0, maxHostMounts);
   const found: Record<string, { DiskMB: number; UsedMB: number }> = {};
   for (const [, path = ''] of mounts) {
     const usage = await statfs(path).catch(() => undefined);

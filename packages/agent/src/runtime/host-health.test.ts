@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type MachineReading, troublesOf } from './host-health.ts';
+import { type HostSample, hostHealthConditions } from './host-health.ts';
 
 const mebibyte = 1024 * 1024;
-const well: MachineReading = {
+const well: HostSample = {
   directory: '/data/server',
   diskBytes: 10_000 * mebibyte,
   holdsEtcd: true,
@@ -13,8 +13,8 @@ const well: MachineReading = {
   heapPart: 0.5,
   audit: undefined,
 };
-const told = (over: Partial<MachineReading>): string[] =>
-  troublesOf({ ...well, ...over }).map(({ Stops, Text }) => `${Stops ? 'stops' : 'soon'}: ${Text}`);
+const told = (over: Partial<HostSample>): string[] =>
+  hostHealthConditions({ ...well, ...over }).map(({ Stops, Text }) => `${Stops ? 'stops' : 'soon'}: ${Text}`);
 
 test('what stops a server is told apart from what soon will', () => {
   assert.deepEqual(told({}), []);

@@ -22,7 +22,7 @@ const lowMemoryBytes = 32 * 1024 * 1024;
 const maxHeapPart = 0.95;
 
 /** One sample of a server's disk, memory and audit log state. */
-export interface MachineReading {
+export interface HostSample {
   readonly directory: string;
   /** Free bytes on that directory's disk; undefined if unknown. */
   readonly diskBytes: number | undefined;
@@ -36,7 +36,7 @@ export interface MachineReading {
 }
 
 /** Derives a server's health conditions from a sample of its host. */
-export function troublesOf(machine: MachineReading): readonly Trouble[] {
+export function hostHealthConditions(machine: HostSample): readonly Trouble[] {
   const { audit, directory, diskBytes = Infinity, holdsEtcd, memoryBytes, heapPart } = machine;
   const found: Trouble[] = [];
   if (audit !== undefined) found.push({ Stops: true, Text: audit });
@@ -56,22 +56,22 @@ export function troublesOf(machine: MachineReading): readonly Trouble[] {
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`;
 
 /** The services that the host health monitor uses. */
-export interface MachineTroublesDependencies {
+export interface HostHealthDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly auditTrouble: () => string | undefined;
 }
 
 /** Monitors the disk, memory and audit log of a server's host. */
-export class MachineTroubles {
-  readonly #of: Pick<MachineReading, 'directory' | 'holdsEtcd'>;
-  readonly #with: MachineTroublesDependencies;
+export class HostHealthMonitor {
+  readonly #of: Pick<HostSample, 'directory' | 'holdsEtcd'>;
+  readonly #with: HostHealthDependencies;
   readonly #tasks: TaskSet;
   #diskBytes: number | undefined;
 
   constructor(
-    of: Pick<MachineReading, 'directory' | 'holdsEtcd'>,
-    dependencies: MachineTroublesDependencies,
+    of: Pick<HostSample, 'directory' | 'holdsEtcd'>,
+    dependencies: HostHealthDependencies,
   ) {
     this.#of = of;
     this.#with = dependencies;
@@ -94,7 +94,7 @@ export class MachineTroubles {
   /** The current health conditions. */
   get list(): readonly Trouble[] {
     const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    return troublesOf({
+    return hostHealthConditions({
       ...this.#of,
       diskBytes: this.#diskBytes,
       memoryBytes: freemem(),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { collectGarbage, giveMemoryBackAtRest } from './idle-memory.ts';
+import { collectGarbage, releaseMemoryWhenIdle } from './idle-memory.ts';
 
 test('garbage is collected while the agent is idle, and only then', async () => {
   const clock = new VirtualClock();
@@ -10,7 +10,7 @@ test('garbage is collected while the agent is idle, and only then', async () => 
   let usedMs = 0;
   let lookedMs = clock.monotonicMs();
   const calls: string[] = [];
-  const timer = giveMemoryBackAtRest({
+  const timer = releaseMemoryWhenIdle({
     clock,
     cpuMs: () => {
       usedMs += part * (clock.monotonicMs() - lookedMs);
@@ -37,7 +37,7 @@ test('a large heap is not collected at one go', async () => {
   const clock = new VirtualClock();
   let bytes = 2 ** 30;
   const calls: string[] = [];
-  const timer = giveMemoryBackAtRest({
+  const timer = releaseMemoryWhenIdle({
     clock,
     cpuMs: () => 0,
     heapBytes: () => bytes,

@@ -21,7 +21,7 @@ const looksPerTrim = 6;
 const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
 
 /** The clock for idle memory release, and replacements for the process functions in tests. */
-export interface MemoryAtRestDependencies {
+export interface IdleMemoryDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
   /** Returns the CPU time used by this process, in milliseconds. */
   readonly cpuMs?: () => number;
@@ -31,13 +31,13 @@ export interface MemoryAtRestDependencies {
 }
 
 /** Starts returning memory to the system whenever the agent is idle, until the returned timer is canceled. */
-export function giveMemoryBackAtRest({
+export function releaseMemoryWhenIdle({
   clock,
   cpuMs = usedMs,
   heapBytes = () => getHeapStatistics().used_heap_size,
   collect = collectGarbage,
   trim = loadAllocator().trim,
-}: MemoryAtRestDependencies): Timer {
+}: IdleMemoryDependencies): Timer {
   let looks = 0;
   /** Consecutive idle samples. */
   let restingLooks = 0;

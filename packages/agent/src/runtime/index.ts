@@ -3,9 +3,9 @@
 // returning idle memory. Must not know about clusters.
 
 export { hostData } from './host-data.ts';
-export { MachineTroubles } from './host-health.ts';
-export { giveMemoryBackAtRest } from './idle-memory.ts';
+export { HostHealthMonitor } from './host-health.ts';
+export { releaseMemoryWhenIdle } from './idle-memory.ts';
 export { LogFile } from './log-file.ts';
 export { monitorLog } from './log-monitor.ts';
-export { Profiles } from './profiles.ts';
+export { Profiler } from './profiles.ts';
 export { RuntimeMetrics } from './runtime-metrics.ts';

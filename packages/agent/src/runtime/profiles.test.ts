@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { maxProfileSeconds, Profiles } from './profiles.ts';
+import { maxProfileSeconds, Profiler } from './profiles.ts';
 
 const { signal } = new AbortController();
 
 test('where the time went and what fills the heap, in the formats of browsers', async () => {
   const clock = new VirtualClock();
-  const profiles = new Profiles({ clock });
+  const profiles = new Profiler({ clock });
   for (const [kind, key] of [
     ['profile', 'nodes'],
     ['heap', 'head'],
@@ -27,14 +27,14 @@ test('where the time went and what fills the heap, in the formats of browsers', 
 });
 
 test('the command line, and what keeps the event loop busy', async () => {
-  const profiles = new Profiles({ clock: new VirtualClock() });
+  const profiles = new Profiler({ clock: new VirtualClock() });
   assert.equal((await profiles.take('cmdline', 1, signal)).text, process.argv.join('\0'));
   assert.match((await profiles.take('threadcreate', 1, signal)).text, /^(\d+ .+\n)+$/);
   assert.match((await profiles.take('goroutine', 1, signal)).text, /^(\d+ \w+\n)*\n?$/);
 });
 
 test('what is no profile, and a time that is none', async () => {
-  const profiles = new Profiles({ clock: new VirtualClock() });
+  const profiles = new Profiler({ clock: new VirtualClock() });
   await assert.rejects(profiles.take('mutex', 1, signal), {
     code: 'not-found',
     message: /Unknown profile: mutex/,

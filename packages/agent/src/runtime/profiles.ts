@@ -27,7 +27,7 @@ export interface Profile {
 }
 
 /** Captures the profiles of `/v1/agent/pprof` for this process, one at a time. */
-export class Profiles {
+export class Profiler {
   readonly #clock: Clock;
   #running = false;
 

@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemRandom } from '#base';
-import { giveNodeId, loadServerId } from './data-directory.ts';
+import { storeNodeId, loadServerId } from './data-directory.ts';
 
 test('an agent takes the ID that it is given, once', async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));
   t.after(() => rm(dataDir, { recursive: true, force: true }));
   const [first, second] = [systemRandom.uuid(), systemRandom.uuid()];
-  assert.equal(await giveNodeId({ dataDir, isServer: true }, first), first);
+  assert.equal(await storeNodeId({ dataDir, isServer: true }, first), first);
   assert.equal(await loadServerId(join(dataDir, 'server'), systemRandom), first);
-  assert.equal(await giveNodeId({ dataDir, isServer: true }, second), first);
+  assert.equal(await storeNodeId({ dataDir, isServer: true }, second), first);
 });
 
 test('an id file that a power loss left empty is replaced, but other content is refused', async (t) => {

@@ -25,7 +25,7 @@ export async function prepareDataDirectory(path: string): Promise<void> {
 const leaveFile = 'leave';
 
 /** Consumes the marker file that tells this server to leave the cluster when it stops. Returns whether it existed. */
-export async function takeLeave(dataDir: string): Promise<boolean> {
+export async function consumeLeaveMarker(dataDir: string): Promise<boolean> {
   return rm(join(dataDir, leaveFile)).then(
     () => true,
     () => false,
@@ -35,7 +35,7 @@ export async function takeLeave(dataDir: string): Promise<boolean> {
 const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;
 
 /** Stores a node ID for an agent that has never run. If it already has one, that is kept and returned. */
-export async function giveNodeId(
+export async function storeNodeId(
   { dataDir, isServer }: { readonly dataDir: string; readonly isServer: boolean },
   id: string,
 ): Promise<string> {

@@ -2,10 +2,10 @@
 // A server's data on disk: the data directory, migration between storage engines, disaster recovery, snapshot files and
 // the tunnel for etcd peer traffic. Must not know about a running server.
 
-export { giveNodeId, loadServerId, prepareDataDirectory, takeLeave } from './data-directory.ts';
+export { storeNodeId, loadServerId, prepareDataDirectory, consumeLeaveMarker } from './data-directory.ts';
 export { migrateState } from './migrate-state.ts';
-export { PeerCarrier } from './peer-tunnel.ts';
+export { EtcdPeerTunnel } from './peer-tunnel.ts';
 export { recoverState, stateIndex } from './recover-state.ts';
-export { saveArchive } from './snapshot/save-snapshot.ts';
+export { saveSnapshotFile } from './snapshot/save-snapshot.ts';
 export { saveOnSchedule } from './snapshot/schedule.ts';
-export { inspectArchiveFile, openArchiveFile } from './snapshot/snapshot-file.ts';
+export { inspectSnapshotFile, openSnapshotFile } from './snapshot/snapshot-file.ts';

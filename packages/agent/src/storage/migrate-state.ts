@@ -19,19 +19,19 @@ import {
 import { loadServerId } from './data-directory.ts';
 
 /** The storage engines between which a server's state can move. */
-export type StateKind = 'embedded' | 'etcd';
+export type EngineKind = 'embedded' | 'etcd';
 
 /** Which server's state to move, and to which storage engine. */
-export interface MigrationOptions {
+export interface StateMigrationOptions {
   readonly dataDir: string;
   readonly region: string;
-  readonly to: StateKind;
+  readonly to: EngineKind;
   /** The options of the managed etcd. */
   readonly etcd: Extract<EngineOptions, { kind: 'managed' }>;
 }
 
 /** The result of moving a server's state to another storage engine. */
-export interface Migration {
+export interface StateMigration {
   readonly rows: number;
   /** The state's index in the old and the new engine. */
   readonly index: { readonly before: number; readonly after: number };
@@ -40,23 +40,23 @@ export interface Migration {
 }
 
 /** The services needed to open a stopped server's state. */
-export interface StateDependencies {
+export interface OfflineStateDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
 }
 
-const directories: Readonly<Record<StateKind, string>> = {
+const directories: Readonly<Record<EngineKind, string>> = {
   embedded: embeddedDirectory,
   etcd: managedDirectory,
 };
 
 /** Copies a stopped server's state to the other storage engine, verifies the copy, and sets the original aside. */
 export async function migrateState(
-  options: MigrationOptions,
-  dependencies: StateDependencies,
-): Promise<Migration> {
+  options: StateMigrationOptions,
+  dependencies: OfflineStateDependencies,
+): Promise<StateMigration> {
   const { dataDir, to } = options;
   const from = to === 'etcd' ? 'embedded' : 'etcd';
   const directory = join(dataDir, 'server');
@@ -89,21 +89,21 @@ export async function migrateState(
 /** How long to wait for etcd to respond, in milliseconds. Without a quorum it never does. */
 const majorityMs = 30_000;
 
-interface Copy extends MigrationOptions {
-  readonly from: StateKind;
+interface Copy extends StateMigrationOptions {
+  readonly from: EngineKind;
   readonly directory: string;
   readonly serverId: string;
 }
 
-async function copy(options: Copy, dependencies: StateDependencies): Promise<Omit<Migration, 'kept'>> {
+async function copy(options: Copy, dependencies: OfflineStateDependencies): Promise<Omit<StateMigration, 'kept'>> {
   const source = await open(options, options.from, dependencies);
   try {
-    const before = await summary(source);
+    const before = await stateDigest(source);
     const target = await open(options, options.to, dependencies);
     try {
       await target.open();
       await target.restore(source.snapshot());
-      const after = await summary(target);
+      const after = await stateDigest(target);
       if (after.digest !== before.digest) {
         throw new AppError('internal', 'the copy differs from the original: the old state is unchanged');
       }
@@ -116,7 +116,7 @@ async function copy(options: Copy, dependencies: StateDependencies): Promise<Omi
   }
 }
 
-async function open(options: Copy, kind: StateKind, dependencies: StateDependencies): Promise<Engine> {
+async function open(options: Copy, kind: EngineKind, dependencies: OfflineStateDependencies): Promise<Engine> {
   const engineOptions: EngineOptions = kind === 'embedded' ? { kind } : options.etcd;
   const { engine, managed } = await openEngine(engineOptions, options, {
     ...dependencies,
@@ -148,7 +148,7 @@ async function membersSoon(
 }
 
 /** Returns the index, row count and digest of an engine's state. The digest does not depend on row order. */
-export async function summary(
+export async function stateDigest(
   engine: Pick<Engine, 'open'>,
 ): Promise<{ index: number; rows: number; digest: string }> {
   const { index, rows } = await engine.open();

@@ -6,7 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { AppError, type Clock, type Logger } from '#base';
-import { type CarriedPeers, etcdPeerSocket } from '#engine';
+import { type TunneledPeers, etcdPeerSocket } from '#engine';
 import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } from '#pki';
 
 /**
@@ -15,9 +15,9 @@ import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } fr
  */
 const dialTimeoutMs = 5_000;
 /** Idle timeout in milliseconds of a tunneled etcd peer connection. Members send something every second or two. */
-export const carriedSilenceMs = 10_000;
+export const tunnelIdleMs = 10_000;
 /** Maximum number of concurrent etcd peer connections carried to other servers. Further ones are closed immediately. */
-export const maxCarriedConnections = 256;
+export const maxTunnelConnections = 256;
 
 interface Listening {
   readonly server: Server;
@@ -25,7 +25,7 @@ interface Listening {
 }
 
 /** Tunnels etcd peer traffic between local Unix sockets and mutual TLS connections to the region's other servers. */
-export class PeerCarrier {
+export class EtcdPeerTunnel {
   readonly #region: string;
   readonly #tls: TlsStore;
   readonly #clock: Clock;
@@ -52,7 +52,7 @@ export class PeerCarrier {
   }
 
   /** Opens and closes listeners to match the given set of peers. */
-  async carry({ directory, listenUrl, others }: CarriedPeers): Promise<void> {
+  async carry({ directory, listenUrl, others }: TunneledPeers): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     // Address the directory by descriptor, because socket paths are limited to 107 bytes.
     this.#directoryFd ??= openSync(directory, 'r');
@@ -121,7 +121,7 @@ export class PeerCarrier {
         this.#log.debug('failed to tunnel an etcd connection', { way, reason: AppError.from(error).message });
       });
     });
-    server.maxConnections = maxCarriedConnections;
+    server.maxConnections = maxTunnelConnections;
     return server;
   }
 
@@ -151,7 +151,7 @@ export class PeerCarrier {
       [a, b],
       [b, a],
     ] as const) {
-      from.setTimeout(carriedSilenceMs, () => from.destroy());
+      from.setTimeout(tunnelIdleMs, () => from.destroy());
       from.once('close', () => to.destroySoon());
       if (from.destroyed) to.destroy();
       from.pipe(to);

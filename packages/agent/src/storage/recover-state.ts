@@ -11,20 +11,20 @@ import {
   managedDirectory,
   nodeDisk,
   openEngine,
-  storedSnapshot,
-  storedState,
+  etcdDatabaseSnapshot,
+  readEtcdDatabaseState,
 } from '#engine';
 import { loadServerId } from './data-directory.ts';
-import { type MigrationOptions, type StateDependencies, summary } from './migrate-state.ts';
+import { type StateMigrationOptions, type OfflineStateDependencies, stateDigest } from './migrate-state.ts';
 
 /** The result of recovering a server's state. */
-export interface Recovery {
+export interface StateRecovery {
   readonly index: number;
   /** The path of the old etcd directory, if it was unreadable and had to be set aside. */
   readonly kept?: string;
 }
 
-type RecoveryOptions = Omit<MigrationOptions, 'to'>;
+type RecoveryOptions = Omit<StateMigrationOptions, 'to'>;
 
 /** The path of etcd's database within its directory. */
 const databasePath = join('data', 'member', 'snap', 'db');
@@ -33,7 +33,7 @@ const databasePath = join('data', 'member', 'snap', 'db');
 export async function stateIndex({ dataDir, region }: RecoveryOptions): Promise<number> {
   const path = join(dataDir, 'server', managedDirectory, databasePath);
   if (!existsSync(path)) throw new AppError('not-found', `there is no etcd state in "${dataDir}"`);
-  return (await storedState(path, `serai/${region}/`)).index;
+  return (await readEtcdDatabaseState(path, `serai/${region}/`)).index;
 }
 
 /**
@@ -42,8 +42,8 @@ export async function stateIndex({ dataDir, region }: RecoveryOptions): Promise<
  */
 export async function recoverState(
   options: RecoveryOptions,
-  dependencies: StateDependencies,
-): Promise<Recovery> {
+  dependencies: OfflineStateDependencies,
+): Promise<StateRecovery> {
   const directory = join(options.dataDir, 'server');
   const lock = await DirectoryLock.acquire(nodeDisk, options.dataDir);
   try {
@@ -61,8 +61,8 @@ export async function recoverState(
 async function fromDatabase(
   options: RecoveryOptions,
   place: { readonly region: string; readonly serverId: string; readonly directory: string },
-  dependencies: StateDependencies,
-): Promise<Recovery> {
+  dependencies: OfflineStateDependencies,
+): Promise<StateRecovery> {
   const now = join(place.directory, managedDirectory);
   const stamp = dependencies.clock.nowMs();
   const kept = `${now}.unreadable-${stamp}`;
@@ -75,9 +75,9 @@ async function fromDatabase(
     });
     try {
       await engine.open();
-      await engine.restore(storedSnapshot(database, prefix));
-      const before = await summary({ open: () => storedState(database, prefix) });
-      const after = await summary(engine);
+      await engine.restore(etcdDatabaseSnapshot(database, prefix));
+      const before = await stateDigest({ open: () => readEtcdDatabaseState(database, prefix) });
+      const after = await stateDigest(engine);
       if (after.digest !== before.digest) {
         throw new AppError('internal', 'the recovered state differs from the database: nothing was changed');
       }

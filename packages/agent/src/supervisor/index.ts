@@ -9,12 +9,12 @@ export * from './helper-binary.ts';
 export * from './identity.ts';
 export {
   type AdoptedTask,
-  childOf,
-  endHelper,
-  helperOf,
-  holdTasks,
-  type NomadHelper,
-  processOf,
+  findExecutorChild,
+  killNomadProcess,
+  findNomadHelper,
+  superviseAdoptedTasks,
+  type NomadProcess,
+  findProcess,
 } from './migrate/adopter.ts';
 export * from './session.ts';
 export * from './signals.ts';

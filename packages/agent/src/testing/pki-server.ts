@@ -31,7 +31,7 @@ import {
   keyPem,
   newKey,
   parseJoinToken,
-  proveMachine,
+  signKeyProof,
   type TlsRules,
   type TlsSetup,
   TlsStore,
@@ -186,7 +186,7 @@ export class TestMachine {
       Region: 'global',
       Role: 'client',
       Holder: this.id,
-      Proof: proveMachine(this.key, this.id, channel.binding),
+      Proof: signKeyProof(this.key, this.id, channel.binding),
       RequestPEM: await this.request(),
       ...more,
     });

@@ -16,12 +16,12 @@ import {
   type TlsMaterial,
   type TlsRules,
   type TlsSetup,
-  type TlsTexts,
+  type TlsFileContents,
   tlsMaterial,
 } from '#pki';
 
 export interface TestCertificate {
-  readonly texts: TlsTexts;
+  readonly texts: TlsFileContents;
   readonly certificatePem: string;
   readonly keyPem: string;
   readonly key: KeyObject;

@@ -12,12 +12,12 @@ import type { AgentRequest, Caller, Server } from '#server';
 import { authorizeByNomad } from './nomad-authorization.ts';
 
 /** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
-export const maxKeptAnswers = 1_000;
+export const maxAuthCacheEntries = 1_000;
 /**
  * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
  * After that the servers are queried again, so deleted tokens and changed policies take effect within this time.
  */
-export const maxAnswerAgeMs = 1_000;
+export const maxAuthCacheAgeMs = 1_000;
 /**
  * Timeout in milliseconds for a client agent's request to the servers to identify a caller. After it, the lookup fails.
  */
@@ -43,7 +43,7 @@ function forgiven(error: unknown, route: Route): Identity {
  * Extends an authenticator to accept the migration token with which a Nomad client fetches an allocation's ephemeral
  * disk. The token grants nothing else.
  */
-export function withMovedDisks(
+export function withMigrationTokens(
   authenticator: Authenticator,
   client: Pick<Client, 'movedDisk'> | undefined,
 ): Authenticator {
@@ -103,7 +103,7 @@ export interface ClientAuthenticatorOptions {
   readonly region: string;
   /** This agent's `acl.enabled`. The servers can turn it on regardless. */
   readonly enabled: boolean;
-  /** How long a response is cached, in milliseconds, up to `maxAnswerAgeMs`. */
+  /** How long a response is cached, in milliseconds, up to `maxAuthCacheAgeMs`. */
   readonly ttlMs: number;
 }
 
@@ -214,10 +214,10 @@ export class ClientAuthenticator implements Authenticator {
     this.#kept.delete(key);
     this.#kept.set(key, {
       identity,
-      untilMs: nowMs + Math.min(this.#options.ttlMs, maxAnswerAgeMs),
+      untilMs: nowMs + Math.min(this.#options.ttlMs, maxAuthCacheAgeMs),
       expiresMs,
     });
-    if (this.#kept.size > maxKeptAnswers) {
+    if (this.#kept.size > maxAuthCacheEntries) {
       const oldest = this.#kept.keys().next().value;
       if (oldest !== undefined) this.#kept.delete(oldest);
     }

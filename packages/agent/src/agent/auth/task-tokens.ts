@@ -12,7 +12,7 @@ const keysKeptMs = 60_000;
 const keysTriedMs = 1_000;
 
 /** Verifies workload identity tokens against the region's cached public keys. */
-export class TaskTokens {
+export class TaskTokenVerifier {
   readonly #region: string;
   readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };
   #keys = new Map<string, PublicSigningKey>();

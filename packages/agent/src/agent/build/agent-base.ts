@@ -12,10 +12,10 @@ import {
   systemRandom,
 } from '#base';
 import type { AgentDiagnostics } from '#rpc';
-import { Profiles } from '#runtime';
+import { Profiler } from '#runtime';
 import type { Server } from '#server';
 import { agentClock } from '../diagnostics/agent-clock.ts';
-import { makeInsight } from '../diagnostics/diagnostics.ts';
+import { createDiagnostics } from '../diagnostics/diagnostics.ts';
 import type { AgentOptions } from '../options.ts';
 import type { RunningConfig } from '../reload/running-config.ts';
 
@@ -50,10 +50,10 @@ export function agentBase(
     nowMs: () => clock.nowMs(),
     intervalMs: options.telemetry.intervalMs,
   });
-  const diagnostics = makeInsight({
+  const diagnostics = createDiagnostics({
     debug: options.debug,
     hub,
-    profiles: new Profiles({ clock }),
+    profiles: new Profiler({ clock }),
     environment: process.env,
   });
   return {

@@ -30,34 +30,34 @@ import { loadServerId, prepareDataDirectory } from '#storage';
 import { EvaluatorPool } from '#template';
 import { agentInfo } from '../agent-info.ts';
 import { makeAuditLog } from '../audit-trail.ts';
-import { ClientAuthenticator, ServerAuthenticator, withMovedDisks } from '../auth/authenticator.ts';
-import { TaskTokens } from '../auth/task-tokens.ts';
+import { ClientAuthenticator, ServerAuthenticator, withMigrationTokens } from '../auth/authenticator.ts';
+import { TaskTokenVerifier } from '../auth/task-tokens.ts';
 import { type RunningCatalog, startCatalogAgent } from '../consul/catalog-agent.ts';
 import { agentFacts } from '../diagnostics/agent-facts.ts';
 import { defaultTokenPrivileges } from '../diagnostics/default-token.ts';
 import { jobParser } from '../parse-job.ts';
-import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
-import { stateCheck } from '../protections/state-evidence.ts';
-import { poolDoor } from '../servers/gossip-api.ts';
+import { checkRecordedProtections, recordProtections } from '../protections/directory-record.ts';
+import { stateProtectionCheck } from '../protections/state-evidence.ts';
+import { gossipApi } from '../servers/gossip-api.ts';
 import { type ServerSide, type ServerSideDependencies, startServerSide } from '../servers/server-side.ts';
-import { taskParts } from '../task-drivers.ts';
+import { createTaskServices } from '../task-drivers.ts';
 import type { AgentBase } from './agent-base.ts';
-import { type Certificates, type StartOptions, startTls } from './certificates.ts';
+import { type AgentTlsParts, type StartOptions, startTls } from './certificates.ts';
 import { HttpPorts } from './http-ports.ts';
-import { nodeAsker } from './node-request.ts';
-import { type Reload, reloader } from './reload.ts';
+import { nodeHttpRequester } from './node-request.ts';
+import { type ReloadAgent, createReloader } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 
 /**
  * Why an agent must start its parts again. `move`: another server wants to join, and this one's storage can't be
  * shared. `removed`: the other servers removed this one from the etcd cluster.
  */
-export type StartReason = 'move' | 'removed';
+export type RestartReason = 'move' | 'removed';
 
 /** Callbacks from a running agent to the process that owns it. */
 export interface AgentHooks {
   /** Called when the agent must be restarted. */
-  readonly startAgain: (reason: StartReason) => void;
+  readonly startAgain: (reason: RestartReason) => void;
   /** Called when the API tells the agent to leave the cluster and stop. If undefined, that request is rejected. */
   readonly leave: (() => void) | undefined;
 }
@@ -69,7 +69,7 @@ export interface RunningAgent {
   /** The RPC client through which all of this agent's components reach the servers. */
   readonly rpc: RpcCaller;
   readonly http: HttpServer;
-  readonly reload: Reload;
+  readonly reload: ReloadAgent;
   /** Makes the next stop permanent: a server leaves the etcd cluster, and a node without jobs deregisters. */
   readonly leaveOnStop: () => void;
 }
@@ -131,7 +131,7 @@ export async function buildAgent(
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
   const ports = new HttpPorts();
   const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
-  const reload = reloader(base, { ...parts, ...audit });
+  const reload = createReloader(base, { ...parts, ...audit });
   const http = await ports.start(base, {
     ...(catalog ? { catalog } : {}),
     rpc,
@@ -139,7 +139,7 @@ export async function buildAgent(
       ...base,
       server: side?.server,
       client,
-      pool: side?.gossip && poolDoor(side.gossip.gossip),
+      pool: side?.gossip && gossipApi(side.gossip.gossip),
       remoteServers: remote,
       reload,
       leave: hooks.leave,
@@ -147,8 +147,8 @@ export async function buildAgent(
       tlsStatus,
     }),
     parseJob: jobParser({ ...base, region: options.region }),
-    authenticator: withMovedDisks(authenticatorOf(base, rpc, late), client),
-    checkTask: new TaskTokens(options.region, { rpc, clock }).check,
+    authenticator: withMigrationTokens(authenticatorOf(base, rpc, late), client),
+    checkTask: new TaskTokenVerifier(options.region, { rpc, clock }).check,
     ...requestAuditing(audit, side?.server),
     clock,
     log: base.hub.logger('http'),
@@ -166,7 +166,7 @@ export async function buildAgent(
 /** What the agent reports about its running TLS setup and security settings. */
 function selfReports(
   base: AgentBase,
-  { tls, certificate }: Certificates,
+  { tls, certificate }: AgentTlsParts,
   late: Late,
 ): { tlsStatus: ServerSideDependencies['tlsStatus']; facts: ServerSideDependencies['agentFacts'] } {
   const { options, clock } = base;
@@ -250,7 +250,7 @@ async function openDataDirectory({ options, lifecycle }: AgentBase): Promise<voi
   // Two agents in one directory would run every task twice.
   const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
   lifecycle.onStop('data directory', async () => lock.release());
-  checkDirectories(options);
+  checkRecordedProtections(options);
 }
 
 interface Audit {
@@ -295,7 +295,7 @@ async function startServer(
       ...base,
       ...shared,
       log: hub.logger('nomad'),
-      checkState: stateCheck(() => base.config.options),
+      checkState: stateProtectionCheck(() => base.config.options),
       onMoveState: () => startAgain('move'),
       onRemoved: () => startAgain('removed'),
       signal,
@@ -335,7 +335,7 @@ async function startClient(
   const templateEvaluator = new EvaluatorPool({ entry }, { clock });
   lifecycle.onStop('templates', async () => templateEvaluator.stop());
   const nodeId = async (): Promise<string> => client.nodeId;
-  const parts = taskParts(options, { dataDir: options.dataDir, nodeId, clock, log, random });
+  const parts = createTaskServices(options, { dataDir: options.dataDir, nodeId, clock, log, random });
   late.drivers = parts.drivers;
   const client: Client = new Client(options.client, {
     rpc,
@@ -349,7 +349,7 @@ async function startClient(
     catalogToken: () => late.catalog?.defaultToken() ?? '',
     diagnostics,
     isHttps: () => tls.options.http,
-    askNode: nodeAsker({ region: options.region, store: tls.store }),
+    askNode: nodeHttpRequester({ region: options.region, store: tls.store }),
     templateEvaluator,
     onServers: (addresses) => remote?.servers.replace(addresses),
     ...(server ? { introduce: server.introduce.bind(server) } : {}),

@@ -6,7 +6,7 @@ import type { Logger } from '#base';
 import { AgentCertificate, AgentTls } from '#certs';
 import { nodeIdOf } from '#client';
 import { loadServerId } from '#storage';
-import { findsState } from '../servers/state-access.ts';
+import { canReachStateAlone } from '../servers/state-access.ts';
 import type { AgentBase } from './agent-base.ts';
 
 /** Controls how an agent waits during startup. */
@@ -18,7 +18,7 @@ export interface StartOptions {
 }
 
 /** An agent's TLS configuration and the manager of its certificate. */
-export interface Certificates {
+export interface AgentTlsParts {
   readonly tls: AgentTls;
   /** Undefined on a server, which issues its own certificate. */
   readonly certificate: AgentCertificate | undefined;
@@ -31,7 +31,7 @@ export async function startTls(
   base: AgentBase,
   start: StartOptions,
   servers: () => readonly string[],
-): Promise<Certificates> {
+): Promise<AgentTlsParts> {
   const { options, hub, clock, metrics, lifecycle } = base;
   const { tls: wanted, server, region, state } = options;
   const log = hub.logger('tls');
@@ -46,7 +46,7 @@ export async function startTls(
   const certificate = server ? undefined : await obtain('client');
   // A shared state is reached over TLS, so the certificate is needed first.
   const early = state.kind !== 'embedded';
-  if (server && early && wanted.auto && options.servers.length > 0 && !findsState(options, clock.nowMs()))
+  if (server && early && wanted.auto && options.servers.length > 0 && !canReachStateAlone(options, clock.nowMs()))
     await obtain('server');
   const context = { server: server !== null, region, early };
   const tls = await AgentTls.load(wanted, context, { clock, log, metrics });

@@ -10,14 +10,14 @@ import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
 import type { RunningCatalog } from '../consul/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
-import { checkDirectories, recordProtections } from '../protections/directory-record.ts';
+import { checkRecordedProtections, recordProtections } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkDriverNames } from '../start-check/driver-names.ts';
 import type { AgentBase } from './agent-base.ts';
 import type { HttpPorts } from './http-ports.ts';
 
 /** The components that a configuration reload updates. */
-export interface Reloadable {
+export interface ReloadableComponents {
   readonly tls: AgentTls;
   readonly client: Client | undefined;
   readonly drivers: DriverRegistry | undefined;
@@ -28,12 +28,12 @@ export interface Reloadable {
 }
 
 /** Reloads the agent's configuration. Rejects, and changes nothing, if it is invalid. */
-export type Reload = (overrides?: ReloadOverrides) => Promise<void>;
+export type ReloadAgent = (overrides?: ReloadOverrides) => Promise<void>;
 
 type Base = Pick<AgentBase, 'hub' | 'metrics' | 'config'>;
 
 /** Returns the function that reloads an agent's configuration. Reloads run one at a time. */
-export function reloader(base: Base, parts: Reloadable): Reload {
+export function createReloader(base: Base, parts: ReloadableComponents): ReloadAgent {
   const { hub, metrics, config } = base;
   const log = hub.logger('agent');
   let last: Promise<void> = Promise.resolve();
@@ -59,7 +59,7 @@ export function reloader(base: Base, parts: Reloadable): Reload {
 
 async function apply(
   { hub, config }: Base,
-  parts: Reloadable,
+  parts: ReloadableComponents,
   { overrides, log }: { readonly overrides: ReloadOverrides; readonly log: Logger },
 ): Promise<void> {
   const { tls, client, drivers, auditLog } = parts;
@@ -67,7 +67,7 @@ async function apply(
   const { options, configured } = plan;
 
   // Check everything that can be checked without changing anything.
-  checkDirectories({ ...configured, dataDir: options.dataDir });
+  checkRecordedProtections({ ...configured, dataDir: options.dataDir });
   const warnings = [...plan.warnings, ...checkDriverNames(configured), ...unusedDowngrades(configured)];
   const commitTls = await tls.prepare(
     overrides.rpcUpgradeMode ? { ...options.tls, rpcUpgradeMode: true } : options.tls,
@@ -108,7 +108,7 @@ async function apply(
 
 /** Steps that can fail halfway. Applying the running options again undoes them. */
 async function applyReversible(
-  { server, catalog, ports }: Reloadable,
+  { server, catalog, ports }: ReloadableComponents,
   options: AgentOptions,
   { heartbeatGraceMs }: ReloadOverrides,
 ): Promise<void> {

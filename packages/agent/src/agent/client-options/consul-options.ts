@@ -10,7 +10,7 @@ import type { CompiledConfig } from '#config';
  * Returns the client's options for an external Consul, or undefined without a `consul` block, in which case `consul`
  * services go to the built-in catalog.
  */
-export function clientConsul({ consul, usesConsul }: CompiledConfig): ClientConsulOptions | undefined {
+export function clientConsulOptions({ consul, usesConsul }: CompiledConfig): ClientConsulOptions | undefined {
   if (!usesConsul) return undefined;
   const address = consul.address.trim();
   return {

@@ -3,15 +3,15 @@
 
 import type { LogHub } from '#base';
 import type { AgentDiagnostics } from '#rpc';
-import type { Profiles } from '#runtime';
+import type { Profiler } from '#runtime';
 import { hostData, monitorLog } from '#runtime';
 
 /** Creates the agent's diagnostics: log monitor, profiles and host data. */
-export function makeInsight(parts: {
+export function createDiagnostics(parts: {
   /** Profiles are allowed, by `enable_debug` or because ACLs control access. */
   readonly debug: boolean;
   readonly hub: LogHub;
-  readonly profiles: Profiles;
+  readonly profiles: Profiler;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }): AgentDiagnostics {
   const { debug, hub, profiles, environment } = parts;

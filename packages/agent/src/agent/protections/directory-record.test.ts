@@ -9,7 +9,7 @@ import { seededRandom } from '#base';
 import { testConfig } from '#testing';
 import { agentOptions } from '../from-config.ts';
 import type { AgentOptions } from '../options.ts';
-import { checkDirectories, recordProtections } from './directory-record.ts';
+import { checkRecordedProtections, recordProtections } from './directory-record.ts';
 
 function setUp(t: TestContext, server = true): { dataDir: string; options: (text: string) => AgentOptions } {
   const dataDir = mkdtempSync(join(tmpdir(), 'serai-protections-'));
@@ -48,15 +48,15 @@ test('each weakened setting is rejected by name, unless exactly it is allowed', 
     const allowing = (keys: readonly string[]): AgentOptions =>
       options(`${text}allow_security_downgrade = ${JSON.stringify(keys)}`);
     assert.throws(
-      () => checkDirectories(options(text)),
+      () => checkRecordedProtections(options(text)),
       ({ message }: Error) =>
         message.includes(`with ${lost.join(', ')}, and`) && message.includes(`downgrade=${lost.join(',')}`),
     );
-    assert.throws(() => checkDirectories(allowing(lost.slice(1))), new RegExp(`with ${lost[0]}, and`));
+    assert.throws(() => checkRecordedProtections(allowing(lost.slice(1))), new RegExp(`with ${lost[0]}, and`));
     await recordProtections(allowing(lost));
-    checkDirectories(allowing(lost));
+    checkRecordedProtections(allowing(lost));
   }
-  checkDirectories(options(without('catalog { enabled = true }')));
+  checkRecordedProtections(options(without('catalog { enabled = true }')));
   assert.throws(() => options('allow_security_downgrade = ["acl"]'), /valid values are acl\.enabled/);
 });
 
@@ -64,31 +64,31 @@ test('TLS can be enabled step by step, with rpc_upgrade_mode', async (t) => {
   const { options } = setUp(t);
   const upgrading = secured.replace('rpc = true', 'rpc = true\nrpc_upgrade_mode = true');
   for (const text of ['', 'tls { rpc = true }', upgrading, secured, upgrading]) {
-    checkDirectories(options(text));
+    checkRecordedProtections(options(text));
     await recordProtections(options(text));
   }
-  assert.throws(() => checkDirectories(options('')), /was secured with/);
+  assert.throws(() => checkRecordedProtections(options('')), /was secured with/);
 });
 
 test('a client that an earlier release joined keeps its ACLs and TLS', (t) => {
   const { dataDir, options } = setUp(t, false);
   mkdirSync(join(dataDir, 'client/pki'), { recursive: true });
   for (const file of ['client/pki/certificate.pem', 'serai.hcl']) writeFileSync(join(dataDir, file), '');
-  assert.throws(() => checkDirectories(options('tls { auto = true }')), /with acl\.enabled, and/);
-  assert.throws(() => checkDirectories(options('acl { enabled = true }')), /with tls\.http, tls\.rpc/);
-  checkDirectories(options('tls { auto = true }\nacl { enabled = true }'));
+  assert.throws(() => checkRecordedProtections(options('tls { auto = true }')), /with acl\.enabled, and/);
+  assert.throws(() => checkRecordedProtections(options('acl { enabled = true }')), /with tls\.http, tls\.rpc/);
+  checkRecordedProtections(options('tls { auto = true }\nacl { enabled = true }'));
 });
 
 test('a client state directory keeps its protections under another data directory', async (t) => {
   const client = `client { state_dir = "${setUp(t).dataDir}" }`;
   await recordProtections(setUp(t, false).options(`${secured}${client}`));
-  assert.throws(() => checkDirectories(setUp(t, false).options(client)), /was secured with acl\.enabled/);
+  assert.throws(() => checkRecordedProtections(setUp(t, false).options(client)), /was secured with acl\.enabled/);
 });
 
 test('a damaged record is an error, not an empty record', (t) => {
   const { dataDir, options } = setUp(t);
   for (const text of ['', '{}', 'null']) {
     writeFileSync(join(dataDir, 'protections.json'), text);
-    assert.throws(() => checkDirectories(options('')), /cannot read .*protections\.json/);
+    assert.throws(() => checkRecordedProtections(options('')), /cannot read .*protections\.json/);
   }
 });

@@ -16,12 +16,12 @@ const recordFile = 'protections.json';
  * Checks the agent's options against the protections recorded in its directories. @throws AppError `invalid` if they
  * drop a required one
  */
-export function checkDirectories(options: AgentOptions): void {
+export function checkRecordedProtections(options: AgentOptions): void {
   for (const directory of directoriesOf(options))
     requireProtections(`the data directory "${directory}"`, requiredBy(directory), options);
 }
 
-/** The protections for whose absence `checkDirectories` would refuse these options. */
+/** The protections for whose absence `checkRecordedProtections` would refuse these options. */
 export function refusedDowngrades(options: AgentOptions): Protection[] {
   return lostProtections(directoriesOf(options).flatMap(requiredBy), options);
 }
@@ -49,7 +49,7 @@ export async function recordProtections(options: AgentOptions): Promise<void> {
  * Whether a data directory has a protections record. New directories and those last used by releases up to 0.2.0 have
  * none.
  */
-export function hasRecord(dataDir: string): boolean {
+export function hasProtectionsRecord(dataDir: string): boolean {
   return existsSync(join(dataDir, recordFile));
 }
 

@@ -5,15 +5,15 @@ import type { Protection } from '#config';
 import type { ServerDependencies } from '#server';
 import type { TableSet } from '#state';
 import type { AgentOptions } from '../options.ts';
-import { hasRecord } from './directory-record.ts';
+import { hasProtectionsRecord } from './directory-record.ts';
 import { requireProtections, tlsProtections } from './protections.ts';
 
 /** Rejects a state or snapshot that was more protected than this server is. */
-export function stateCheck(running: () => AgentOptions): NonNullable<ServerDependencies['checkState']> {
+export function stateProtectionCheck(running: () => AgentOptions): NonNullable<ServerDependencies['checkState']> {
   return (tables, origin) => {
     const options = running();
     // Nodes only suggest how the servers were configured, so a directory's record takes precedence.
-    const asksNodes = origin === 'snapshot' || !hasRecord(options.dataDir);
+    const asksNodes = origin === 'snapshot' || !hasProtectionsRecord(options.dataDir);
     const required = [...provenBy(tables), ...(asksNodes ? suggestedByNodes(tables) : [])];
     requireProtections(origin === 'snapshot' ? 'the snapshot' : 'the cluster state', required, options);
   };

@@ -8,7 +8,7 @@ import type { AgentPool } from '#http';
 import { gossipKeyId } from '#server';
 
 /** Adapts gossip for the HTTP API: join, force-leave and keyring operations. */
-export function poolDoor(gossip: Gossip): AgentPool {
+export function gossipApi(gossip: Gossip): AgentPool {
   return {
     join: async (addresses) => {
       try {

@@ -10,21 +10,21 @@ import type { Auditor, LoggedCall } from '#audit';
 import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type Random } from '#base';
 import type { AgentTls } from '#certs';
 import {
-  carriedUrl,
+  tunneledUrl,
   checkPeerPort,
-  type FirstStart,
-  holdsStateAlone,
-  loseStatePlace,
+  type EtcdBootstrap,
+  isOnlyEtcdMember,
+  recordLostMembership,
   managedDirectory,
   type OpenedEngine,
-  type StatePlace,
-  statePlace,
+  type EtcdMembership,
+  readEtcdMembership,
 } from '#engine';
 import type { GossipSettings } from '#membership';
 import {
   type AgentGossip,
-  fetchWelcome,
-  findFirstStart,
+  bootstrapGossip,
+  planEtcdBootstrap,
   hasLostState,
   MembersFile,
   membersFile,
@@ -32,9 +32,9 @@ import {
 } from '#membership';
 import type { TlsMaterial } from '#pki';
 import type { AgentDiagnostics, RpcCaller } from '#rpc';
-import { MachineTroubles } from '#runtime';
+import { HostHealthMonitor } from '#runtime';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
-import { PeerCarrier } from '#storage';
+import { EtcdPeerTunnel } from '#storage';
 import type { AgentOptions } from '../options.ts';
 import { startStateEngine } from './state-engine.ts';
 
@@ -114,7 +114,7 @@ class ServerStart {
     try {
       const gossip = await this.#startGossip();
       const { engine, managed } = await this.#startEngine(gossip);
-      const machine = new MachineTroubles(
+      const machine = new HostHealthMonitor(
         { directory: this.#directory, holdsEtcd: managed !== undefined },
         this.#deps,
       );
@@ -165,12 +165,12 @@ class ServerStart {
     const { servers, region } = this.#options;
     const keyringFile = join(this.#directory, 'serf.keyring');
     // A current or former etcd member cannot work alone, so it contacts its known peers.
-    if (this.#hasLostState || statePlace(join(this.#directory, managedDirectory)) !== 'none')
+    if (this.#hasLostState || readEtcdMembership(join(this.#directory, managedDirectory)) !== 'none')
       return { ...settings, rejoinAfterLeave: true };
     if (!this.#isTold || settings.key) return settings;
     const before = await new MembersFile(join(this.#directory, membersFile), this.#deps.log).load();
     if (existsSync(keyringFile) && before.gossip.length > 0) return settings;
-    const gossip = await fetchWelcome({ region, servers, keyringFile }, this.#asking, this.#deps.signal);
+    const gossip = await bootstrapGossip({ region, servers, keyringFile }, this.#asking, this.#deps.signal);
     const { join: known } = settings;
     return { ...settings, join: { ...known, retryJoin: [...known.retryJoin, ...gossip] } };
   }
@@ -180,7 +180,7 @@ class ServerStart {
     const { tls, lifecycle } = this.#deps;
     const first = await this.#firstStart(gossip);
     const shared = { ...this.#deps, log: this.#deps.log.child('engine'), tls: tls.store };
-    const carrier = new PeerCarrier(region, shared);
+    const carrier = new EtcdPeerTunnel(region, shared);
     lifecycle.onStop('etcd peer tunnel', () => carrier.stop());
     return await startStateEngine(
       state.kind === 'managed' ? { ...state, first } : state,
@@ -189,7 +189,7 @@ class ServerStart {
     );
   }
 
-  async #firstStart(gossip: AgentGossip | undefined): Promise<FirstStart> {
+  async #firstStart(gossip: AgentGossip | undefined): Promise<EtcdBootstrap> {
     const { state, region, server } = this.#options;
     if (state.kind !== 'managed' || !gossip) return { kind: 'alone' };
     const place = await this.#place(gossip, state.peerUrl);
@@ -210,14 +210,14 @@ class ServerStart {
     await checkPeerPort(state.listenUrl);
     const { serverId } = server;
     const own = { region, serverId, peerUrl: state.peerUrl, expect: comesBack ? 0 : this.#expect };
-    return await findFirstStart(own, { membership: gossip.gossip, ...this.#asking }, this.#deps.signal);
+    return await planEtcdBootstrap(own, { membership: gossip.gossip, ...this.#asking }, this.#deps.signal);
   }
 
   /** Checks whether this server is still an etcd member or was removed while it was offline. */
-  async #place(gossip: AgentGossip, peerUrl: string): Promise<StatePlace> {
+  async #place(gossip: AgentGossip, peerUrl: string): Promise<EtcdMembership> {
     const directory = join(this.#directory, managedDirectory);
-    const place = this.#hasLostState ? 'former' : statePlace(directory);
-    if (place !== 'member' || holdsStateAlone(directory)) return place;
+    const place = this.#hasLostState ? 'former' : readEtcdMembership(directory);
+    if (place !== 'member' || isOnlyEtcdMember(directory)) return place;
     const holders = await gossip.askForHolders(this.#deps.signal);
     const { serverId } = this.#options.server;
     // A member that was added but never started has no name.
@@ -229,7 +229,7 @@ class ServerStart {
     this.#deps.log.warn(
       'this server was removed while it was offline: setting its old state aside and rejoining',
     );
-    await loseStatePlace(directory);
+    await recordLostMembership(directory);
     return 'former';
   }
 
@@ -290,5 +290,5 @@ function reachable(
   if (state.kind !== 'managed' || !material) return state;
   const host = new URL(state.peerUrl).hostname.replace(/^\[|\]$/g, '');
   const isFor = isIP(host) === 0 ? material.leaf.checkHost(host) : material.leaf.checkIP(host);
-  return isFor ? state : { ...state, peerUrl: carriedUrl(state.peerUrl) };
+  return isFor ? state : { ...state, peerUrl: tunneledUrl(state.peerUrl) };
 }

@@ -4,17 +4,17 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readStatePeer } from '#pki';
+import { readEtcdPeerCertificate } from '#pki';
 import type { AgentOptions } from '../options.ts';
 
 /** Whether a server can reach its state without first getting a certificate from another server. */
-export function findsState({ dataDir, state, server }: AgentOptions, nowMs: number): boolean {
+export function canReachStateAlone({ dataDir, state, server }: AgentOptions, nowMs: number): boolean {
   const pki = join(dataDir, 'server', 'pki');
   switch (state.kind) {
     case 'embedded':
       return true;
     case 'managed':
-      return readStatePeer(pki, nowMs) !== undefined;
+      return readEtcdPeerCertificate(pki, nowMs) !== undefined;
     case 'external': {
       // An external etcd does not use our certificates. The sealing key opens the CA stored there, which issues new ones.
       const wrapping = server?.keyring.wrapping;

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import { type CompiledConfig, splitHostPort } from '#config';
 import {
-  type CarryPeers,
+  type TunnelPeers,
   type EngineOptions,
   embeddedDirectory,
   managedDirectory,
@@ -14,7 +14,7 @@ import {
   openEngine,
 } from '#engine';
 import { hasLostState } from '#membership';
-import { readStatePeer, type TlsStore } from '#pki';
+import { readEtcdPeerCertificate, type TlsStore } from '#pki';
 
 /** The number of servers from which etcd is the default engine. */
 const etcdFrom = 2;
@@ -42,11 +42,11 @@ export function engineOptions(config: CompiledConfig, dataDir: string): EngineOp
     }
     return { kind: 'embedded' };
   }
-  return isExternal ? externalOptions(config) : managedOptions(config);
+  return isExternal ? externalEtcdOptions(config) : managedEtcdOptions(config);
 }
 
 /** Returns the options of the etcd that the agent runs itself. */
-export function managedOptions(config: CompiledConfig): Extract<EngineOptions, { kind: 'managed' }> {
+export function managedEtcdOptions(config: CompiledConfig): Extract<EngineOptions, { kind: 'managed' }> {
   const { advertised, bind, dev } = config;
   const { state } = config.server;
   const peer = splitHostPort(state.peerAddress === '' ? advertised.rpc : state.peerAddress);
@@ -71,7 +71,7 @@ export function managedOptions(config: CompiledConfig): Extract<EngineOptions, {
 const urlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
 /** Returns the options for an external etcd cluster. @throws AppError `invalid` for an insecure endpoint */
-export function externalOptions(config: CompiledConfig): EngineOptions {
+export function externalEtcdOptions(config: CompiledConfig): EngineOptions {
   const { region } = config;
   const { state } = config.server;
   for (const endpoint of state.endpoints) checkEndpoint(endpoint);
@@ -115,7 +115,7 @@ export interface StateEngineDependencies {
   readonly tls: TlsStore;
   /** Certificates come from the built-in CA, in `<directory>/pki`. */
   readonly ownCa: boolean;
-  readonly carryPeers: CarryPeers;
+  readonly carryPeers: TunnelPeers;
 }
 
 /** Creates the storage engine, and starts its managed etcd if it has one. The server opens and closes the engine. */
@@ -126,7 +126,7 @@ export async function startStateEngine(
 ): Promise<OpenedEngine> {
   refuseOtherState(options, place.directory);
   const { tls, clock, ownCa } = dependencies;
-  const forPeers = () => (ownCa ? readStatePeer(join(place.directory, 'pki'), clock.nowMs()) : undefined);
+  const forPeers = () => (ownCa ? readEtcdPeerCertificate(join(place.directory, 'pki'), clock.nowMs()) : undefined);
   const opened = await openEngine(options, place, {
     ...dependencies,
     certificate: () => forPeers() ?? tls.current?.material,

@@ -13,7 +13,7 @@ const key = `  - the same gossip key on each: server { encrypt = "…" }
  * Returns a message about the missing prerequisites for high availability, or undefined if there are none or this is
  * not a new server in a multi-server region.
  */
-export function severalServers(options: AgentOptions): string | undefined {
+export function highAvailabilityError(options: AgentOptions): string | undefined {
   const { gossip, state, tls, dataDir, region, servers } = options;
   if (!gossip) return undefined;
   const { startJoin, retryJoin } = gossip.join;

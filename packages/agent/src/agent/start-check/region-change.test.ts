@@ -6,23 +6,23 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { TestCa } from '#testing';
 import type { AgentOptions } from '../options.ts';
-import { otherRegion } from './region-change.ts';
+import { regionChangeError } from './region-change.ts';
 
 test('a server is kept from starting in another region than its state is from', async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'serai-region-'));
   t.after(() => rmSync(dataDir, { recursive: true, force: true }));
   const server = {} as NonNullable<AgentOptions['server']>;
-  assert.equal(otherRegion({ dataDir, region: 'home', server }), undefined, 'it is new');
+  assert.equal(regionChangeError({ dataDir, region: 'home', server }), undefined, 'it is new');
   const { certificatePem } = await (await TestCa.create()).issue({
     role: 'server',
     names: ['server.global.nomad'],
   });
   mkdirSync(join(dataDir, 'server/etcd'), { recursive: true });
   writeFileSync(join(dataDir, 'server/etcd/peer.pem'), certificatePem);
-  assert.equal(otherRegion({ dataDir, region: 'global', server }), undefined);
+  assert.equal(regionChangeError({ dataDir, region: 'global', server }), undefined);
   assert.match(
-    otherRegion({ dataDir, region: 'home', server }) ?? '',
+    regionChangeError({ dataDir, region: 'home', server }) ?? '',
     /belongs to region "global".*Rename a region/,
   );
-  assert.equal(otherRegion({ dataDir, region: 'home', server: null }), undefined, 'a client may move');
+  assert.equal(regionChangeError({ dataDir, region: 'home', server: null }), undefined, 'a client may move');
 });

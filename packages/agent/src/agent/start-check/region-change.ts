@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { AgentOptions } from '../options.ts';
 
 /** Returns an error message if a server's configured region differs from the one that its etcd peers know. */
-export function otherRegion({
+export function regionChangeError({
   dataDir,
   region,
   server,

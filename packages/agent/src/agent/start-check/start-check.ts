@@ -6,12 +6,12 @@ import { dirname } from 'node:path';
 import { AppError, type Clock, nullLogger, nullMetrics } from '#base';
 import { AgentTls } from '#certs';
 import type { AgentOptions } from '../options.ts';
-import { checkDirectories } from '../protections/directory-record.ts';
+import { checkRecordedProtections } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkPlugins } from '../task-drivers.ts';
 import { checkDriverNames } from './driver-names.ts';
-import { severalServers } from './high-availability.ts';
-import { otherRegion } from './region-change.ts';
+import { highAvailabilityError } from './high-availability.ts';
+import { regionChangeError } from './region-change.ts';
 
 /** The result of an agent's preflight checks. Errors prevent startup. */
 export interface StartCheck {
@@ -24,12 +24,12 @@ export async function checkStart(options: AgentOptions, clock: Clock): Promise<S
   const warnings = [...missingVolumes(options), ...unusedDowngrades(options)];
   const errors = [
     directoryProblem(options),
-    failureOf(() => checkDirectories(options)),
+    failureOf(() => checkRecordedProtections(options)),
     failureOf(() => warnings.push(...checkDriverNames(options))),
     failureOf(() => options.client && checkPlugins(options, clock)),
-    otherRegion(options),
+    regionChangeError(options),
     await tlsProblem(options, clock),
-    severalServers(options),
+    highAvailabilityError(options),
   ];
   return {
     errors: errors.filter((each) => each !== undefined),

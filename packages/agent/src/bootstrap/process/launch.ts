@@ -7,7 +7,7 @@ import { closeSync, openSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { AppError, type Clock, makeDirectory } from '#base';
-import { type KnownProcess, removePidFile, writePidFile } from './pid-file.ts';
+import { type IdentifiedProcess, removePidFile, writePidFile } from './pid-file.ts';
 import { processIdentity } from './process-identity.ts';
 
 /** The command to run in the background, its files, and how to tell that it is ready. */
@@ -28,8 +28,8 @@ export interface LaunchOptions {
 }
 
 /** A background process that was started. */
-export interface Launched {
-  readonly process: KnownProcess;
+export interface LaunchedProcess {
+  readonly process: IdentifiedProcess;
   /** What it is waiting for; undefined if it is ready. */
   readonly waitsFor: string | undefined;
 }
@@ -48,10 +48,10 @@ const endMs = 5_000;
 const maxLastLines = 15;
 
 /** Starts a detached process, writes its pid file and waits until it is ready. @throws AppError after stopping it */
-export async function launch(
+export async function launchInBackground(
   options: LaunchOptions,
   { clock, signal }: LaunchDependencies,
-): Promise<Launched> {
+): Promise<LaunchedProcess> {
   const logBefore = await sizeOf(options.logFile);
   const child = await start(options);
   const ended = new Ended(child);

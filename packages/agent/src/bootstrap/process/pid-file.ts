@@ -7,24 +7,24 @@ import { AppError } from '#base';
 import { processIdentity } from './process-identity.ts';
 
 /** A PID, with the identity that tells its process from a later one with the same PID. */
-export interface KnownProcess {
+export interface IdentifiedProcess {
   readonly pid: number;
   readonly identity: string;
 }
 
 /** Returns the identity of the process with a PID, or undefined if there is none. */
-export type IdentityOf = (pid: number) => string | undefined;
+export type ProcessIdentityLookup = (pid: number) => string | undefined;
 
 /** Returns the process that a pid file names, if it is still running. */
 export async function runningProcess(
   path: string,
-  identityOf: IdentityOf = processIdentity,
-): Promise<KnownProcess | undefined> {
+  identityOf: ProcessIdentityLookup = processIdentity,
+): Promise<IdentifiedProcess | undefined> {
   const known = await readPidFile(path);
   return known && identityOf(known.pid) === known.identity ? known : undefined;
 }
 
-async function readPidFile(path: string): Promise<KnownProcess | undefined> {
+async function readPidFile(path: string): Promise<IdentifiedProcess | undefined> {
   let text: string;
   try {
     text = await readFile(path, 'utf8');
@@ -44,8 +44,8 @@ async function readPidFile(path: string): Promise<KnownProcess | undefined> {
  */
 export async function writePidFile(
   path: string,
-  process: KnownProcess,
-  identityOf: IdentityOf = processIdentity,
+  process: IdentifiedProcess,
+  identityOf: ProcessIdentityLookup = processIdentity,
 ): Promise<void> {
   const temporary = `${path}.${process.pid}.tmp`;
   await writeFile(temporary, `${process.pid}\n${process.identity}\n`, { mode: 0o600 });
@@ -69,7 +69,7 @@ export async function writePidFile(
 }
 
 /** Removes a pid file if it names the given process. */
-export async function removePidFile(path: string, process: KnownProcess): Promise<void> {
+export async function removePidFile(path: string, process: IdentifiedProcess): Promise<void> {
   const known = await readPidFile(path);
   if (known?.pid === process.pid && known.identity === process.identity) await rm(path, { force: true });
 }

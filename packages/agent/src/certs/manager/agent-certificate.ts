@@ -5,9 +5,9 @@
 import { dirname } from 'node:path';
 import type { Clock, Lifecycle, Logger, Metrics, Random } from '#base';
 import type { AgentTls, TlsOptions } from '../agent-tls.ts';
-import { BundleFollower, type BundleFollowerDependencies } from './bundle-follower.ts';
-import { HeldFiles } from './certificate-files.ts';
-import { CertificateHolder, type ObtainOptions } from './certificate-manager.ts';
+import { TrustBundleWatcher, type TrustBundleWatcherDependencies } from './bundle-follower.ts';
+import { CertificateFiles } from './certificate-files.ts';
+import { CertificateManager, type ObtainCertificateOptions } from './certificate-manager.ts';
 import { Enrollment, type EnrollmentOptions } from './enrollment.ts';
 
 /** The identity of an agent and its `tls` block. */
@@ -29,31 +29,31 @@ export class AgentCertificate {
   readonly #options: AgentCertificateOptions;
   readonly #dependencies: AgentCertificateDependencies;
   /** Undefined if the operator provides the files. */
-  readonly #holder: CertificateHolder | undefined;
-  #follower: BundleFollower | undefined;
+  readonly #holder: CertificateManager | undefined;
+  #follower: TrustBundleWatcher | undefined;
 
   constructor(options: AgentCertificateOptions, dependencies: AgentCertificateDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     const { tls } = options;
     if (!tls.auto) return;
-    this.#holder = new CertificateHolder(
+    this.#holder = new CertificateManager(
       { ...options, joinTokenFile: tls.joinTokenFile },
       {
         ...dependencies,
-        files: new HeldFiles(dirname(tls.keyFile)),
+        files: new CertificateFiles(dirname(tls.keyFile)),
         enrollment: new Enrollment(options, dependencies),
       },
     );
   }
 
   /** Resolves once the agent has a certificate. Call it before opening any listener. */
-  async obtain(options: ObtainOptions): Promise<void> {
+  async obtain(options: ObtainCertificateOptions): Promise<void> {
     await this.#holder?.obtain(options);
   }
 
   /** The renewal status, or undefined if the operator provides the files. */
-  get status(): CertificateHolder['status'] | undefined {
+  get status(): CertificateManager['status'] | undefined {
     return this.#holder?.status;
   }
 
@@ -64,7 +64,7 @@ export class AgentCertificate {
       tls,
       rpc,
       nodeSecret,
-    }: Pick<BundleFollowerDependencies, 'rpc' | 'nodeSecret'> & { readonly tls: AgentTls },
+    }: Pick<TrustBundleWatcherDependencies, 'rpc' | 'nodeSecret'> & { readonly tls: AgentTls },
   ): Promise<void> {
     const { clock, random, log } = this.#dependencies;
     const holder = this.#holder;
@@ -73,7 +73,7 @@ export class AgentCertificate {
       lifecycle.onStop('certificate', () => holder.stop());
     }
     if (!tls.store.current) return;
-    this.#follower = new BundleFollower(
+    this.#follower = new TrustBundleWatcher(
       { region: this.#options.region },
       {
         rpc,

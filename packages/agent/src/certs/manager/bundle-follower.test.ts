@@ -6,7 +6,7 @@ import { make, Pki_Bundle, type RequestOf, TrustBundle } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { type PeerIdentity, TlsStore } from '#pki';
 import { FakeRpc, VirtualClock } from '#testing';
-import { BundleFollower } from './bundle-follower.ts';
+import { TrustBundleWatcher } from './bundle-follower.ts';
 
 type Answer = { readonly Bundle: TrustBundle | null; readonly Index: number };
 
@@ -41,7 +41,7 @@ function stage(t: TestContext) {
       }),
   );
   const bundles: string[] = [];
-  const follower = new BundleFollower(
+  const follower = new TrustBundleWatcher(
     { region: 'global' },
     {
       rpc,

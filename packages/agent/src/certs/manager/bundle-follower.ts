@@ -4,11 +4,11 @@
 
 import { make, Pki_Bundle, type TrustBundle } from '@serai/api';
 import { AppError, backoffMs, type Clock, type Logger, type Random, TaskSet, withJitter } from '#base';
-import { revokedBy, type TlsStore } from '#pki';
+import { revocationCheck, type TlsStore } from '#pki';
 import { hasReason, type RpcCaller } from '#rpc';
 
-/** The services that `BundleFollower` uses. */
-export interface BundleFollowerDependencies {
+/** The services that `TrustBundleWatcher` uses. */
+export interface TrustBundleWatcherDependencies {
   readonly rpc: RpcCaller;
   /** Resolves with the node's secret once it has registered. With ACLs, reading the bundle requires it. */
   readonly nodeSecret: (signal: AbortSignal) => Promise<string>;
@@ -35,13 +35,13 @@ const unknownRetryMs = 300_000;
 const idleDelayMs = 1_000;
 
 /** Watches the region's trust bundle, and closes the connections of revoked certificates. */
-export class BundleFollower {
+export class TrustBundleWatcher {
   readonly #region: string;
-  readonly #dependencies: BundleFollowerDependencies;
+  readonly #dependencies: TrustBundleWatcherDependencies;
   readonly #tasks: TaskSet;
   #bundle: TrustBundle | undefined;
 
-  constructor(options: { readonly region: string }, dependencies: BundleFollowerDependencies) {
+  constructor(options: { readonly region: string }, dependencies: TrustBundleWatcherDependencies) {
     this.#region = options.region;
     this.#dependencies = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
@@ -106,7 +106,7 @@ export class BundleFollower {
     const before = this.#bundle;
     this.#bundle = bundle;
     if (!before || revocations(before) !== revocations(bundle)) {
-      const closed = store.setRevoked(revokedBy(bundle));
+      const closed = store.setRevoked(revocationCheck(bundle));
       if (closed > 0) log.warn('connections of revoked certificates closed', { connections: closed });
     }
     await onBundle(bundle);

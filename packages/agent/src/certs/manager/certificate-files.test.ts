@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { keyPem, newKey } from '#pki';
 import { TestCa } from '#testing';
-import { HeldFiles } from './certificate-files.ts';
+import { CertificateFiles } from './certificate-files.ts';
 
 const ca = await TestCa.create();
 const issued = await ca.issue({ role: 'client', holder: 'n1' });
@@ -19,8 +19,8 @@ async function directory(t: TestContext): Promise<string> {
   return join(path, 'pki');
 }
 
-async function filled(t: TestContext): Promise<HeldFiles> {
-  const files = new HeldFiles(await directory(t));
+async function filled(t: TestContext): Promise<CertificateFiles> {
+  const files = new CertificateFiles(await directory(t));
   await files.read();
   await writeFile(files.paths.key, issued.keyPem, { mode: 0o600 });
   await files.writeIssued(set);
@@ -28,7 +28,7 @@ async function filled(t: TestContext): Promise<HeldFiles> {
 }
 
 test('an empty directory holds nothing, and nothing is wrong with it', async (t) => {
-  const files = new HeldFiles(await directory(t));
+  const files = new CertificateFiles(await directory(t));
   assert.deepEqual(await files.read(), {
     key: undefined,
     caPem: undefined,
@@ -49,7 +49,7 @@ test('what was written is read again', async (t) => {
 
 test('nobody else can read it', async (t) => {
   const path = await directory(t);
-  const files = new HeldFiles(path);
+  const files = new CertificateFiles(path);
   await files.read();
   await files.makeKey();
   await files.writeIssued(set).catch(() => {});
@@ -120,7 +120,7 @@ test('what a server sends is checked before it replaces what works', async (t) =
 
 test('the life of a certificate begins when it was issued, not where its validity begins', async (t) => {
   const { certificatePem, keyPem: key } = await ca.issue({ notBeforeMs: -300_000, notAfterMs: 60_000 });
-  const files = new HeldFiles(await directory(t));
+  const files = new CertificateFiles(await directory(t));
   await files.read();
   await writeFile(files.paths.key, key);
   await files.writeIssued({ ...set, certificatePem });

@@ -10,7 +10,7 @@ import {
   backdateMs,
   keyPem,
   type Lifetime,
-  leadsToCa,
+  chainsToCa,
   newKey,
   type PeerIdentity,
   peerIdentity,
@@ -19,7 +19,7 @@ import {
 } from '#pki';
 
 /** Paths of the files that the certificate manager maintains. */
-export interface HeldPaths {
+export interface CertificatePaths {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
@@ -28,7 +28,7 @@ export interface HeldPaths {
 }
 
 /** Returns the paths of an agent's key, certificate and CA files in a directory. */
-export function heldPaths(directory: string): HeldPaths {
+export function certificatePaths(directory: string): CertificatePaths {
   return {
     ca: join(directory, 'ca.pem'),
     certificate: join(directory, 'certificate.pem'),
@@ -38,7 +38,7 @@ export function heldPaths(directory: string): HeldPaths {
 }
 
 /** An agent's certificate, parsed from disk. */
-export interface HeldCertificate {
+export interface StoredCertificate {
   readonly pem: string;
   readonly leaf: X509Certificate;
   readonly identity: PeerIdentity;
@@ -50,10 +50,10 @@ export interface HeldCertificate {
  * The key, certificate and CAs that were loaded from disk. Unreadable ones are undefined, with the reason in
  * `problems`.
  */
-export interface Held {
+export interface StoredCredentials {
   readonly key: KeyObject | undefined;
   readonly caPem: string | undefined;
-  readonly certificate: HeldCertificate | undefined;
+  readonly certificate: StoredCertificate | undefined;
   /** Empty if unknown. */
   readonly rootId: string;
   readonly problems: readonly string[];
@@ -63,17 +63,17 @@ export interface Held {
 const writing = '.tmp';
 
 /** Reads and atomically writes an agent's key, certificate and trusted CAs. */
-export class HeldFiles {
-  readonly paths: HeldPaths;
+export class CertificateFiles {
+  readonly paths: CertificatePaths;
   readonly #directory: string;
 
   constructor(directory: string) {
     this.#directory = directory;
-    this.paths = heldPaths(directory);
+    this.paths = certificatePaths(directory);
   }
 
   /** Loads the files. Damaged ones are reported in `problems` instead of causing an error. */
-  async read(): Promise<Held> {
+  async read(): Promise<StoredCredentials> {
     await makeDurableDirectory(this.#directory, 0o700);
     await chmod(this.#directory, 0o700);
     await this.#removeLeftovers();
@@ -99,7 +99,7 @@ export class HeldFiles {
       problems.push(`${paths.certificate}: does not belong to the key in ${paths.key}`);
       return { key, caPem, certificate: undefined, rootId: '', problems };
     }
-    if (certificate && caPem !== undefined && !leadsToCa({ certificatePem: certificate.pem, caPem })) {
+    if (certificate && caPem !== undefined && !chainsToCa({ certificatePem: certificate.pem, caPem })) {
       problems.push(`${paths.certificate}: was signed by a CA that the region has dropped`);
       return { key, caPem, certificate: undefined, rootId: '', problems };
     }
@@ -151,7 +151,7 @@ async function textOf(path: string): Promise<string | undefined> {
   }
 }
 
-function heldCertificate(pem: string, file: string): HeldCertificate {
+function heldCertificate(pem: string, file: string): StoredCertificate {
   const [leaf] = readCertificates(pem, file);
   if (!leaf || leaf.ca) throw new AppError('invalid', `${file}: contains no agent certificate`);
   const identity = peerIdentity(leaf);

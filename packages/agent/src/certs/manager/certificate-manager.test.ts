@@ -18,16 +18,16 @@ import {
   rootPin,
 } from '#pki';
 import { FakeRpc, VirtualClock } from '#testing';
-import { HeldFiles } from './certificate-files.ts';
-import { CertificateHolder } from './certificate-manager.ts';
+import { CertificateFiles } from './certificate-files.ts';
+import { CertificateManager } from './certificate-manager.ts';
 import type { Issued } from './enrollment.ts';
 
 const lifeMs = 60_000;
 const names = { clusterId: systemRandom.uuid(), region: 'global' };
 
 interface Bench {
-  readonly holder: CertificateHolder;
-  readonly files: HeldFiles;
+  readonly holder: CertificateManager;
+  readonly files: CertificateFiles;
   readonly tokenFile: string;
   readonly clock: VirtualClock;
   readonly rpc: FakeRpc;
@@ -39,7 +39,7 @@ interface Bench {
   bundle: { caPem: string; rootId: string };
   /** between a certificate and its arrival */
   meanwhile: () => Promise<void>;
-  again(): CertificateHolder;
+  again(): CertificateManager;
 }
 
 async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
@@ -55,7 +55,7 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
   const lines: LogEntry[] = [];
   const hub = new LogHub(clock, 'debug');
   hub.addSink((entry) => lines.push(entry));
-  const files = new HeldFiles(join(directory, 'pki'));
+  const files = new CertificateFiles(join(directory, 'pki'));
   const asked: string[] = [];
   const failures: AppError[] = [];
   const changes: number[] = [];
@@ -86,8 +86,8 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
     names: { dns: ['host-1'], ip: ['10.0.0.5'] },
     joinTokenFile,
   } as const;
-  const again = (): CertificateHolder => {
-    const holder = new CertificateHolder(options, {
+  const again = (): CertificateManager => {
+    const holder = new CertificateManager(options, {
       files,
       enrollment: {
         claim: async (_token, key) => issue('claim', await certificateRequest(key, 'x')),
@@ -263,7 +263,7 @@ test('a clock before the certificate waits for the clock', async (t) => {
   const hub = new LogHub(early, 'debug');
   hub.addSink((entry) => lines.push(entry));
   const none = async (): Promise<Issued> => assert.fail('nothing may be asked for by a wrong clock');
-  const holder = new CertificateHolder(
+  const holder = new CertificateManager(
     {
       role: 'client',
       region: 'global',

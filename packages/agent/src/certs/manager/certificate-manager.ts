@@ -6,28 +6,28 @@ import type { KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { make, Pki_Renew, type TrustBundle } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
-import { certificateRequest, renewAtMs, retryAfterMs, roleName } from '#pki';
+import { certificateRequest, renewAtMs, renewalBackoffMs, roleName } from '#pki';
 import type { RpcCaller } from '#rpc';
-import type { Held, HeldFiles } from './certificate-files.ts';
+import type { StoredCredentials, CertificateFiles } from './certificate-files.ts';
 import {
-  canWait,
+  isRetryableEnrollmentError,
   type Enrollment,
   type EnrollmentOptions,
   type Issued,
-  readTokenFile,
+  readJoinTokenFile,
 } from './enrollment.ts';
-import { newTokenMs } from './new-token.ts';
-import { type HolderStep, moveSpreadMs, nextStep, renewalUrgency } from './next-step.ts';
+import { newJoinTokenTimeMs } from './new-token.ts';
+import { type CertificateStep, rootRotationSpreadMs, nextCertificateStep, renewalUrgency } from './next-step.ts';
 
 /** The identity that the certificate manager requests certificates for, and its join token. */
-export interface CertificateHolderOptions extends EnrollmentOptions {
+export interface CertificateManagerOptions extends EnrollmentOptions {
   /** Empty if there is none. */
   readonly joinTokenFile: string;
 }
 
 /** The services that the certificate manager uses. */
-export interface CertificateHolderDependencies {
-  readonly files: HeldFiles;
+export interface CertificateManagerDependencies {
+  readonly files: CertificateFiles;
   readonly enrollment: Pick<Enrollment, 'claim' | 'rejoin'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -36,7 +36,7 @@ export interface CertificateHolderDependencies {
 }
 
 /** Controls the wait for an agent's first usable certificate. */
-export interface ObtainOptions {
+export interface ObtainCertificateOptions {
   readonly signal: AbortSignal;
   /** Called when it has to wait, because no server responds or the clock is wrong. */
   readonly onWait?: () => void;
@@ -52,7 +52,7 @@ const renewTimeoutMs = 30_000;
 /** The lifetime in milliseconds that scales the backoff while there is no certificate. */
 const noLifeMs = 600_000;
 
-const nothing: Held = {
+const nothing: StoredCredentials = {
   key: undefined,
   caPem: undefined,
   certificate: undefined,
@@ -61,11 +61,11 @@ const nothing: Held = {
 };
 
 /** Obtains an agent's certificate from the region's CA, renews it, and stores it on disk. */
-export class CertificateHolder {
-  readonly #options: CertificateHolderOptions;
-  readonly #dependencies: CertificateHolderDependencies;
+export class CertificateManager {
+  readonly #options: CertificateManagerOptions;
+  readonly #dependencies: CertificateManagerDependencies;
   readonly #tasks: TaskSet;
-  #held: Held = nothing;
+  #held: StoredCredentials = nothing;
   #renewAtMs = 0;
   #activeRootId = '';
   #moveAtMs = 0;
@@ -79,7 +79,7 @@ export class CertificateHolder {
   #writing: Promise<void> = Promise.resolve();
   #changed: () => Promise<void> = async () => {};
 
-  constructor(options: CertificateHolderOptions, dependencies: CertificateHolderDependencies) {
+  constructor(options: CertificateManagerOptions, dependencies: CertificateManagerDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
@@ -94,7 +94,7 @@ export class CertificateHolder {
    * Resolves once there is a usable certificate, joining or rejoining if necessary.
    * @throws AppError if retrying cannot help: the token is missing or rejected, or the server is in another cluster
    */
-  async obtain({ signal, onWait }: ObtainOptions): Promise<void> {
+  async obtain({ signal, onWait }: ObtainCertificateOptions): Promise<void> {
     await this.#read();
     for (;;) {
       signal.throwIfAborted();
@@ -133,7 +133,7 @@ export class CertificateHolder {
     this.#activeRootId = bundle.ActiveRootID;
     const { clock, random } = this.#dependencies;
     const life = this.#held.certificate?.lifetime;
-    this.#moveAtMs = clock.nowMs() + (life ? random.float() * moveSpreadMs(life) : 0);
+    this.#moveAtMs = clock.nowMs() + (life ? random.float() * rootRotationSpreadMs(life) : 0);
     this.#wake();
   }
 
@@ -146,8 +146,8 @@ export class CertificateHolder {
     }
   }
 
-  #step(): HolderStep {
-    return nextStep({
+  #step(): CertificateStep {
+    return nextCertificateStep({
       held: this.#held,
       nowMs: this.#dependencies.clock.nowMs(),
       hasToken: this.#hasToken(),
@@ -160,7 +160,7 @@ export class CertificateHolder {
   }
 
   async #attemptOf(
-    step: HolderStep,
+    step: CertificateStep,
     of: {
       readonly signal: AbortSignal;
       readonly rpc?: RpcCaller;
@@ -181,14 +181,14 @@ export class CertificateHolder {
     } catch (caught) {
       if (of.signal.aborted) throw caught;
       const error = AppError.from(caught);
-      if (step.kind === 'join' && !canWait(error)) this.#refusedTokenMs = this.#newTokenMs();
+      if (step.kind === 'join' && !isRetryableEnrollmentError(error)) this.#refusedTokenMs = this.#newTokenMs();
       if (of.fatal(error)) throw error;
       this.#failed(step, error);
     }
   }
 
   async #ask(
-    step: HolderStep,
+    step: CertificateStep,
     { signal, rpc }: { readonly signal: AbortSignal; readonly rpc?: RpcCaller },
   ): Promise<Issued> {
     const { files, enrollment } = this.#dependencies;
@@ -201,13 +201,13 @@ export class CertificateHolder {
       return await enrollment.rejoin(key, caPem, signal);
     } catch (error) {
       // The CA may have been replaced. A join token pins the new one.
-      if (canWait(error) || !this.#hasToken()) throw error;
+      if (isRetryableEnrollmentError(error) || !this.#hasToken()) throw error;
       return await this.#join(key, signal);
     }
   }
 
   async #join(key: KeyObject, signal: AbortSignal): Promise<Issued> {
-    const token = await readTokenFile(this.#options.joinTokenFile);
+    const token = await readJoinTokenFile(this.#options.joinTokenFile);
     return await this.#dependencies.enrollment.claim(token, key, signal);
   }
 
@@ -251,11 +251,11 @@ export class CertificateHolder {
     }
   }
 
-  #failed(step: HolderStep, error: AppError): void {
+  #failed(step: CertificateStep, error: AppError): void {
     const { clock, random, log, metrics } = this.#dependencies;
     const nowMs = clock.nowMs();
     const life = this.#held.certificate?.lifetime ?? { issuedMs: nowMs, notAfterMs: nowMs + noLifeMs };
-    const pauseMs = retryAfterMs(this.#attempt, life, random);
+    const pauseMs = renewalBackoffMs(this.#attempt, life, random);
     this.#attempt += 1;
     this.#retryAtMs = nowMs + pauseMs;
     this.#lastError = error.message;
@@ -270,8 +270,8 @@ export class CertificateHolder {
   }
 
   /** A rejected join is final. A rejoin is retried, because the machine was a member and may be running tasks. */
-  #fatal(step: HolderStep, error: AppError): boolean {
-    if (canWait(error) || (step.kind === 'join' && this.#usable())) return false;
+  #fatal(step: CertificateStep, error: AppError): boolean {
+    if (isRetryableEnrollmentError(error) || (step.kind === 'join' && this.#usable())) return false;
     return step.kind === 'join' || error.code === 'invalid';
   }
 
@@ -314,7 +314,7 @@ export class CertificateHolder {
     const { joinTokenFile } = this.#options;
     if (joinTokenFile === '' || caPem === undefined || !certificate) return undefined;
     const certificateFile = this.#dependencies.files.paths.certificate;
-    const atMs = newTokenMs(joinTokenFile, { caPem, certificatePem: certificate.pem, certificateFile });
+    const atMs = newJoinTokenTimeMs(joinTokenFile, { caPem, certificatePem: certificate.pem, certificateFile });
     return atMs === this.#refusedTokenMs ? undefined : atMs;
   }
 

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Join_Claim, Join_Rejoin, make } from '@serai/api';
 import { AppError, nullLogger, systemRandom } from '#base';
-import { createJoinToken, formatJoinToken, machineProven, newKey } from '#pki';
+import { createJoinToken, formatJoinToken, verifyKeyProof, newKey } from '#pki';
 import { connectionError } from '#rpc';
 import { FakeRpc, VirtualClock } from '#testing';
-import { canWait, type Dialler, Enrollment, readTokenFile } from './enrollment.ts';
+import { isRetryableEnrollmentError, type JoinDialer, Enrollment, readJoinTokenFile } from './enrollment.ts';
 
 const key = newKey();
 const pin = 'a'.repeat(52);
@@ -21,7 +21,7 @@ const issued = { CertificatePEM: 'c', Serial: 'S', Bundle: null };
 function stage(answers: Readonly<Record<string, FakeRpc | AppError>>) {
   const dialled: string[] = [];
   let closed = 0;
-  const dial: Dialler = async ({ address, trust }) => {
+  const dial: JoinDialer = async ({ address, trust }) => {
     dialled.push(`${address} ${'pin' in trust ? 'pin' : 'ca'}`);
     const rpc = answers[address];
     if (!(rpc instanceof FakeRpc)) throw rpc ?? connectionError('dial', 'connection refused');
@@ -83,8 +83,8 @@ test('a rejoin proves the key on this very connection', async () => {
   await enrollment.rejoin(key, 'ca', signal);
   assert.deepEqual(dialled, ['a ca']);
   const { Proof: proof, Holder: holder } = good.last(Join_Rejoin) as { Proof: string; Holder: string };
-  assert.ok(machineProven(key, { holder, binding: Buffer.from('binding'), proof }));
-  assert.ok(!machineProven(key, { holder, binding: Buffer.from('another'), proof }));
+  assert.ok(verifyKeyProof(key, { holder, binding: Buffer.from('binding'), proof }));
+  assert.ok(!verifyKeyProof(key, { holder, binding: Buffer.from('another'), proof }));
 });
 
 test('a token for a server is no use to a client', async () => {
@@ -99,26 +99,26 @@ test('without servers the text says where to name them', async () => {
 });
 
 test('what may pass is waited for, a refusal is not', () => {
-  assert.ok(canWait(connectionError('dial', 'refused')));
-  assert.ok(canWait(new AppError('unavailable', 'No cluster leader')));
-  assert.ok(canWait(new AppError('limit', 'too many joins')));
-  assert.ok(!canWait(new AppError('denied', 'used up')));
-  assert.ok(!canWait(new AppError('invalid', 'bad request')));
+  assert.ok(isRetryableEnrollmentError(connectionError('dial', 'refused')));
+  assert.ok(isRetryableEnrollmentError(new AppError('unavailable', 'No cluster leader')));
+  assert.ok(isRetryableEnrollmentError(new AppError('limit', 'too many joins')));
+  assert.ok(!isRetryableEnrollmentError(new AppError('denied', 'used up')));
+  assert.ok(!isRetryableEnrollmentError(new AppError('invalid', 'bad request')));
 });
 
 test('a token file that is missing, too large or no token is named, and never shown', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'serai-token-'));
   t.after(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const path = join(directory, 'token');
-  await assert.rejects(readTokenFile(path), /tls\.join_token_file: .*token does not exist/);
+  await assert.rejects(readJoinTokenFile(path), /tls\.join_token_file: .*token does not exist/);
   const text = formatJoinToken(token).reveal();
   await writeFile(path, `${text}\n`);
-  assert.equal((await readTokenFile(path)).id, token.id);
+  assert.equal((await readJoinTokenFile(path)).id, token.id);
   await writeFile(path, text.slice(0, -5));
-  await assert.rejects(readTokenFile(path), (error: Error) => {
+  await assert.rejects(readJoinTokenFile(path), (error: Error) => {
     assert.match(error.message, /not a join token/);
     return !error.message.includes(text.slice(-26, -5));
   });
   await writeFile(path, 'x'.repeat(5_000));
-  await assert.rejects(readTokenFile(path), /too large/);
+  await assert.rejects(readJoinTokenFile(path), /too large/);
 });

@@ -5,7 +5,7 @@ import type { KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type IssuedCertificate, Join_Claim, Join_Rejoin, make, type Static } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
-import { certificateRequest, type JoinToken, parseJoinToken, proveMachine, type Role, roleName } from '#pki';
+import { certificateRequest, type JoinToken, parseJoinToken, signKeyProof, type Role, roleName } from '#pki';
 import { connectionFailure, type JoinChannel, type JoinDialOptions, joinDial } from '#rpc';
 
 /** A certificate that the region's CA issued, with the current trust bundle. */
@@ -23,7 +23,7 @@ export interface EnrollmentOptions {
 }
 
 /** Opens a join channel to a server. */
-export type Dialler = (
+export type JoinDialer = (
   options: JoinDialOptions,
   dependencies: { readonly clock: Clock; readonly log: Logger; readonly signal: AbortSignal },
 ) => Promise<JoinChannel>;
@@ -35,7 +35,7 @@ export interface EnrollmentDependencies {
   /** Returns the servers' `host:port`, in the order to try. */
   readonly servers: () => readonly string[];
   /** Replaced in tests. */
-  readonly dial?: Dialler;
+  readonly dial?: JoinDialer;
 }
 
 /** Timeout in milliseconds for one request on the join channel. After it, the attempt fails. */
@@ -53,7 +53,7 @@ export class Enrollment {
     this.#dependencies = dependencies;
   }
 
-  /** Redeems a join token for a certificate. @throws the last server's AppError; see `canWait` */
+  /** Redeems a join token for a certificate. @throws the last server's AppError; see `isRetryableEnrollmentError` */
   async claim(token: JoinToken, key: KeyObject, signal: AbortSignal): Promise<Issued> {
     const { holder, nodeName, nodePool } = this.#options;
     if (token.role !== this.#options.role) {
@@ -86,7 +86,7 @@ export class Enrollment {
         ...common,
         Role: role,
         Holder: holder,
-        Proof: proveMachine(key, holder, channel.binding),
+        Proof: signKeyProof(key, holder, channel.binding),
       });
       const reply = await channel.call(Join_Rejoin, args, { signal, timeoutMs: answerTimeoutMs });
       return reply.Issued;
@@ -130,7 +130,7 @@ export class Enrollment {
       } catch (error) {
         const { code, message, context } = AppError.from(error);
         failure = new AppError(code, `${address}: ${message}`, { context, cause: error });
-        if (!canWait(error)) throw failure;
+        if (!isRetryableEnrollmentError(error)) throw failure;
         log.debug('no certificate from this server', { server: address, error: message });
       }
     }
@@ -141,12 +141,12 @@ export class Enrollment {
 const passing: readonly string[] = ['unavailable', 'timeout', 'limit', 'internal'];
 
 /** Whether an enrollment error is temporary, so that a retry may succeed. */
-export function canWait(error: unknown): boolean {
+export function isRetryableEnrollmentError(error: unknown): boolean {
   return connectionFailure(error) !== undefined || passing.includes(AppError.from(error).code);
 }
 
 /** Reads a join token from a file. @throws AppError `invalid` that names the file but never its contents */
-export async function readTokenFile(path: string): Promise<JoinToken> {
+export async function readJoinTokenFile(path: string): Promise<JoinToken> {
   let text: string;
   try {
     text = await readFile(path, 'utf8');

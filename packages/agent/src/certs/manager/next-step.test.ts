@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { seededRandom } from '#base';
 import { newKey, renewAtMs } from '#pki';
-import { type HolderView, moveSpreadMs, nextStep, renewalUrgency } from './next-step.ts';
+import { type CertificateManagerState, rootRotationSpreadMs, nextCertificateStep, renewalUrgency } from './next-step.ts';
 
 const key = newKey();
 const lifetime = { issuedMs: 1_000_000, notAfterMs: 2_000_000 };
 const certificate = { lifetime, identity: { notBeforeMs: 700_000 } };
 const held = { key, caPem: 'ca', rootId: 'r1', problems: [], certificate };
 
-const view = (over: Partial<HolderView>): HolderView => ({
+const view = (over: Partial<CertificateManagerState>): CertificateManagerState => ({
   held,
   nowMs: 1_100_000,
   hasToken: false,
@@ -25,20 +25,20 @@ const view = (over: Partial<HolderView>): HolderView => ({
 });
 
 test('a fresh certificate waits until its point of renewal', () => {
-  assert.deepEqual(nextStep(view({})), { kind: 'wait', untilMs: 1_600_000 });
-  assert.deepEqual(nextStep(view({ nowMs: 1_600_000 })), { kind: 'renew', why: 'age' });
+  assert.deepEqual(nextCertificateStep(view({})), { kind: 'wait', untilMs: 1_600_000 });
+  assert.deepEqual(nextCertificateStep(view({ nowMs: 1_600_000 })), { kind: 'renew', why: 'age' });
 });
 
 test('nothing held: the token is shown; without one a person has to help', () => {
   const none = { key: undefined, caPem: undefined, rootId: '', problems: [], certificate: undefined };
-  assert.deepEqual(nextStep(view({ held: none, hasToken: true })), { kind: 'join' });
-  const stuck = nextStep(view({ held: none }));
+  assert.deepEqual(nextCertificateStep(view({ held: none, hasToken: true })), { kind: 'join' });
+  const stuck = nextCertificateStep(view({ held: none }));
   assert.equal(stuck.kind, 'stuck');
   assert.match(stuck.kind === 'stuck' ? stuck.message : '', /serai join-token create.*join_token_file/);
 });
 
 test('an agent that slept past its expiry proves its machine, and does not waste a token', () => {
-  const step = nextStep(view({ nowMs: 2_000_000, hasToken: true }));
+  const step = nextCertificateStep(view({ nowMs: 2_000_000, hasToken: true }));
   assert.deepEqual(step, {
     kind: 'rejoin',
     why: 'the certificate expired at 1970-01-01T00:33:20.000Z',
@@ -47,7 +47,7 @@ test('an agent that slept past its expiry proves its machine, and does not waste
 
 test('a damaged certificate is mended by the key that was certified', () => {
   const damaged = { ...held, certificate: undefined, problems: ['certificate.pem: is only half written'] };
-  assert.deepEqual(nextStep(view({ held: damaged, hasToken: true })), {
+  assert.deepEqual(nextCertificateStep(view({ held: damaged, hasToken: true })), {
     kind: 'rejoin',
     why: 'certificate.pem: is only half written',
   });
@@ -56,19 +56,19 @@ test('a damaged certificate is mended by the key that was certified', () => {
 test('a damaged key or CA can only be replaced by joining anew', () => {
   for (const part of ['key', 'caPem'] as const) {
     const damaged = { ...held, [part]: undefined, problems: [`${part} is damaged`] };
-    assert.equal(nextStep(view({ held: damaged, hasToken: true })).kind, 'join');
-    const stuck = nextStep(view({ held: damaged }));
+    assert.equal(nextCertificateStep(view({ held: damaged, hasToken: true })).kind, 'join');
+    const stuck = nextCertificateStep(view({ held: damaged }));
     assert.match(stuck.kind === 'stuck' ? stuck.message : '', new RegExp(`${part} is damaged`));
   }
 });
 
 test('a key that was made before a crash is not yet certified: joining goes on with it', () => {
   const made = { ...held, caPem: undefined, certificate: undefined };
-  assert.equal(nextStep(view({ held: made, hasToken: true })).kind, 'join');
+  assert.equal(nextCertificateStep(view({ held: made, hasToken: true })).kind, 'join');
 });
 
 test('a clock that is two years behind is named, and nothing is asked for by it', () => {
-  const step = nextStep(view({ nowMs: 1 }));
+  const step = nextCertificateStep(view({ nowMs: 1 }));
   assert.equal(step.kind, 'clock');
   assert.match(
     step.kind === 'clock' ? step.message : '',
@@ -78,16 +78,16 @@ test('a clock that is two years behind is named, and nothing is asked for by it'
 
 test('another root is moved to at a random time, age notwithstanding', () => {
   const moving = { activeRootId: 'r2', moveAtMs: 1_200_000 };
-  assert.deepEqual(nextStep(view(moving)), { kind: 'wait', untilMs: 1_200_000 });
-  assert.deepEqual(nextStep(view({ ...moving, nowMs: 1_200_000 })), { kind: 'renew', why: 'rotation' });
+  assert.deepEqual(nextCertificateStep(view(moving)), { kind: 'wait', untilMs: 1_200_000 });
+  assert.deepEqual(nextCertificateStep(view({ ...moving, nowMs: 1_200_000 })), { kind: 'renew', why: 'rotation' });
 });
 
 test('before the servers said which root is active nobody moves', () => {
-  assert.equal(nextStep(view({ activeRootId: '' })).kind, 'wait');
+  assert.equal(nextCertificateStep(view({ activeRootId: '' })).kind, 'wait');
 });
 
 test('after a failure nothing is tried before the pause is over', () => {
-  const step = nextStep(view({ nowMs: 1_700_000, retryAtMs: 1_700_500 }));
+  const step = nextCertificateStep(view({ nowMs: 1_700_000, retryAtMs: 1_700_500 }));
   assert.deepEqual(step, { kind: 'wait', untilMs: 1_700_500 });
 });
 
@@ -103,7 +103,7 @@ test('whatever the time is, a wait lies ahead and an expired certificate never w
         hasNewToken: fc.boolean(),
       }),
       (over) => {
-        const step = nextStep(view(over));
+        const step = nextCertificateStep(view(over));
         if (step.kind === 'wait') assert.ok(step.untilMs > over.nowMs);
         if (over.nowMs >= lifetime.notAfterMs) assert.equal(step.kind, over.hasNewToken ? 'join' : 'rejoin');
         if (step.kind === 'renew') assert.ok(over.nowMs < lifetime.notAfterMs);
@@ -124,8 +124,8 @@ test('a failed renewal is said louder the less life is left', () => {
 });
 
 test('holders move to a new root over a twentieth of a life, at most ten minutes', () => {
-  assert.equal(moveSpreadMs({ issuedMs: 0, notAfterMs: 60_000 }), 3_000);
-  assert.equal(moveSpreadMs({ issuedMs: 0, notAfterMs: 259_200_000 }), 600_000);
+  assert.equal(rootRotationSpreadMs({ issuedMs: 0, notAfterMs: 60_000 }), 3_000);
+  assert.equal(rootRotationSpreadMs({ issuedMs: 0, notAfterMs: 259_200_000 }), 600_000);
 });
 
 /** The largest part of all events that falls into one slot, in percent. */

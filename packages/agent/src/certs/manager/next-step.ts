@@ -2,11 +2,11 @@
 // Decides the certificate manager's next step from its current files and the time. Pure.
 
 import { expiryLevel, type Lifetime } from '#pki';
-import type { Held } from './certificate-files.ts';
+import type { StoredCredentials } from './certificate-files.ts';
 
 /** The state from which the certificate manager decides its next step. Times are Unix milliseconds. */
-export interface HolderView {
-  readonly held: Pick<Held, 'key' | 'caPem' | 'rootId' | 'problems'> & {
+export interface CertificateManagerState {
+  readonly held: Pick<StoredCredentials, 'key' | 'caPem' | 'rootId' | 'problems'> & {
     readonly certificate:
       | { readonly lifetime: Lifetime; readonly identity: { readonly notBeforeMs: number } }
       | undefined;
@@ -34,7 +34,7 @@ export interface HolderView {
  *                       └──rejoin──▶ certificate
  * ```
  */
-export type HolderStep =
+export type CertificateStep =
   /** Redeem the join token. */
   | { readonly kind: 'join' }
   /** Prove possession of the machine's key. */
@@ -48,7 +48,7 @@ export type HolderStep =
   | { readonly kind: 'stuck'; readonly message: string };
 
 /** Decides whether the certificate manager joins, rejoins, renews or waits. */
-export function nextStep(view: HolderView): HolderStep {
+export function nextCertificateStep(view: CertificateManagerState): CertificateStep {
   const { held, nowMs, retryAtMs } = view;
   if (retryAtMs > nowMs) return { kind: 'wait', untilMs: retryAtMs };
   if (view.hasNewToken) return { kind: 'join' };
@@ -68,7 +68,7 @@ export function nextStep(view: HolderView): HolderStep {
 }
 
 /** An agent that still has its certified key and the CA can rejoin without a token. */
-function withoutCertificate({ held, hasToken }: HolderView): HolderStep {
+function withoutCertificate({ held, hasToken }: CertificateManagerState): CertificateStep {
   if (held.key && held.caPem !== undefined && held.problems.length > 0) {
     return { kind: 'rejoin', why: held.problems.join('; ') };
   }
@@ -97,6 +97,6 @@ export function renewalUrgency(lifetime: Lifetime, nowMs: number): 'debug' | 'wa
  * Returns the time in milliseconds over which agents spread their renewals to a new root: a twentieth of the
  * certificate's lifetime, at most ten minutes.
  */
-export function moveSpreadMs({ issuedMs, notAfterMs }: Lifetime): number {
+export function rootRotationSpreadMs({ issuedMs, notAfterMs }: Lifetime): number {
   return Math.min(600_000, (notAfterMs - issuedMs) / 20);
 }

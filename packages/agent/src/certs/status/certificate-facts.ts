@@ -3,15 +3,15 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { make, TlsCertificateDetails } from '@serai/api';
-import { altNames, oneLine, peerIdentity } from '#pki';
+import { altNames, formatDistinguishedName, peerIdentity } from '#pki';
 
 /** Returns a certificate's serial, names, validity and fingerprint, as the API reports them. */
 export function certificateFacts(certificate: X509Certificate): TlsCertificateDetails {
   const { certified } = peerIdentity(certificate);
   return make(TlsCertificateDetails, {
     Serial: certificate.serialNumber,
-    Subject: oneLine(certificate.subject),
-    Issuer: oneLine(certificate.issuer),
+    Subject: formatDistinguishedName(certificate.subject),
+    Issuer: formatDistinguishedName(certificate.issuer),
     Names: [...altNames(certificate, 'DNS'), ...altNames(certificate, 'IP Address')],
     Holder: certified ? `${certified.role}/${certified.holder}` : '',
     NotBefore: certificate.validFromDate.toISOString(),

@@ -20,7 +20,7 @@ export interface AgentPort {
 }
 
 /** The agent components that a TLS status report covers. */
-export interface TlsReportParts {
+export interface TlsReportSources {
   readonly name: string;
   readonly region: string;
   readonly server: boolean;
@@ -33,7 +33,7 @@ export interface TlsReportParts {
 }
 
 /** Reports the certificates that an agent serves and has on disk, and any problems with them. */
-export async function tlsReport(parts: TlsReportParts, signal: AbortSignal): Promise<AgentTlsStatus> {
+export async function tlsReport(parts: TlsReportSources, signal: AbortSignal): Promise<AgentTlsStatus> {
   const { tls, clock } = parts;
   const { options } = tls;
   const files = await filesOf(parts);
@@ -58,7 +58,7 @@ export async function tlsReport(parts: TlsReportParts, signal: AbortSignal): Pro
 
 async function portStatus(
   { kind, host, port }: AgentPort,
-  { tls, clock }: TlsReportParts,
+  { tls, clock }: TlsReportSources,
   signal: AbortSignal,
 ): Promise<TlsPortStatus> {
   const { current } = tls.store;
@@ -89,7 +89,7 @@ interface Files {
   readonly errors: readonly string[];
 }
 
-async function filesOf({ tls }: TlsReportParts): Promise<Files> {
+async function filesOf({ tls }: TlsReportSources): Promise<Files> {
   const { certFile, caFile } = tls.options;
   const errors: string[] = [];
   const read = async (path: string): Promise<X509Certificate[]> => {

@@ -8,7 +8,7 @@ import { AppError, type Clock } from '#base';
 import { isUnspecified } from '#config';
 
 /** The local port to inspect, and the client certificate to present. */
-export interface ServedRequest {
+export interface ServedCertificateRequest {
   readonly host: string;
   readonly port: number;
   /** The byte that selects TLS on a multiplexed port. */
@@ -27,7 +27,7 @@ const handshakeTimeoutMs = 3_000;
  * that failed
  */
 export async function servedCertificate(
-  request: ServedRequest,
+  request: ServedCertificateRequest,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<X509Certificate> {
   const { port, selector } = request;

@@ -2,12 +2,12 @@
 // Runs the agent of a data directory in this process, as under systemd.
 
 import { AppError } from '#base';
-import type { Layout } from '#bootstrap';
+import type { DataDirLayout } from '#bootstrap';
 import {
-  type KnownAgent,
-  type KnownProcess,
+  type LocalAgent,
+  type IdentifiedProcess,
   processIdentity,
-  readAgent,
+  readLocalAgent,
   removePidFile,
   writePidFile,
 } from '#bootstrap';
@@ -18,14 +18,14 @@ import { saveAgentContext } from './save-context.ts';
 /** Runs the agent in this process with a pid file, saves the CLI context, and returns the exit code. */
 export async function runInForeground(
   context: CommandContext,
-  layout: Layout,
-  { agent, onStarted }: { readonly agent: KnownAgent; readonly onStarted?: () => Promise<void> },
+  layout: DataDirLayout,
+  { agent, onStarted }: { readonly agent: LocalAgent; readonly onStarted?: () => Promise<void> },
 ): Promise<number> {
-  const own: KnownProcess = { pid: process.pid, identity: processIdentity(process.pid) ?? '' };
+  const own: IdentifiedProcess = { pid: process.pid, identity: processIdentity(process.pid) ?? '' };
   await writePidFile(layout.pidFile, own);
   try {
     return await runAgent(context, agent.config, {
-      readAgain: () => readAgent(layout, context.env),
+      readAgain: () => readLocalAgent(layout, context.env),
       onStarted: async () => {
         await onStarted?.();
         // The agent works without a saved context.

@@ -2,8 +2,8 @@
 // Tells the operator how the configuration files differ from what the running agent uses.
 
 import { AppError } from '#base';
-import type { Layout } from '#bootstrap';
-import { type AgentStatus, runsOwnFile, testLeafTtlMs, withDigests } from '#bootstrap';
+import type { DataDirLayout } from '#bootstrap';
+import { type AgentStatus, runsOwnFile, testLeafTtlMs, withSecretDigests } from '#bootstrap';
 import {
   type CompiledConfig,
   changedKeys,
@@ -14,12 +14,12 @@ import {
   systemNetwork,
 } from '#config';
 import type { CommandContext } from '../command.ts';
-import { thisProgram } from './run-agent.ts';
+import { agentBuildContext } from './run-agent.ts';
 
 /** Warns about configuration changes that are not in effect. Returns false if the agent would not start with its files. */
 export async function reportPendingChanges(
   { ui, env }: CommandContext,
-  layout: Layout,
+  layout: DataDirLayout,
   { config: running, process, origin }: AgentStatus,
 ): Promise<boolean> {
   const isOwnFile = runsOwnFile(running, layout);
@@ -39,11 +39,11 @@ export async function reportPendingChanges(
   } catch (error) {
     return fail('has errors', error);
   }
-  const file = withDigests(loaded);
+  const file = withSecretDigests(loaded);
   if (changedKeys(running, file).length === 0) return true;
-  const { agentOptions, checkDirectories, pendingChanges } = await import('#agent');
+  const { agentOptions, checkRecordedProtections, pendingChanges } = await import('#agent');
   try {
-    checkDirectories(agentOptions({ ...loaded, dataDir: layout.dataDir }, thisProgram));
+    checkRecordedProtections(agentOptions({ ...loaded, dataDir: layout.dataDir }, agentBuildContext));
   } catch (error) {
     return fail('would be refused by a reload or a restart', error);
   }

@@ -2,9 +2,9 @@
 // Runs an agent in this process, from startup to shutdown.
 
 import { cpus } from 'node:os';
-import type { Agent, ConfigSource, LoadedConfig, StartReason } from '#agent';
+import type { Agent, ConfigSource, LoadedConfig, RestartReason } from '#agent';
 import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
-import { type ConfigOrigin, StatusFile, withoutBootstrapWarning } from '#bootstrap';
+import { type ConfigOrigin, AgentStatusFile, withoutBootstrapWarning } from '#bootstrap';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -21,10 +21,10 @@ export const downgradeFlag: FlagSpecs = {
 };
 
 /** Why an agent stopped. `alone` means that it used up its attempts to join. */
-type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | StartReason;
+type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | RestartReason;
 
 /** How `runAgent` reloads the configuration and reports startup. */
-export interface AgentRun {
+export interface RunAgentOptions {
   /** Loads the current configuration. */
   readonly readAgain: () => LoadedConfig;
   readonly origin?: ConfigOrigin;
@@ -38,7 +38,7 @@ export interface AgentRun {
 export async function runAgent(
   context: CommandContext,
   config: CompiledConfig,
-  run: AgentRun,
+  run: RunAgentOptions,
 ): Promise<number> {
   const end = await oneAgent(context, config, run);
   if (end !== 'move' && end !== 'removed') return end === 'alone' ? 1 : 0;
@@ -51,14 +51,14 @@ export async function runAgent(
 }
 
 async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promise<void> {
-  const { managedOptions } = await import('#agent');
+  const { managedEtcdOptions } = await import('#agent');
   const { migrateState } = await import('#storage');
   const hub = new LogHub(systemClock, 'info');
   hub.addSink((entry) => void ui.write(formatLogText(entry)).catch(() => {}));
   const log = hub.logger('state');
   try {
     const { rows, kept } = await migrateState(
-      { dataDir: config.dataDir, region: config.region, to: 'etcd', etcd: managedOptions(config) },
+      { dataDir: config.dataDir, region: config.region, to: 'etcd', etcd: managedEtcdOptions(config) },
       { clock: systemClock, random: systemRandom, log, metrics: nullMetrics },
     );
     log.info('state moved to etcd', { rows, old_state: kept });
@@ -69,7 +69,7 @@ async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promi
 }
 
 /** The version, randomness and CPU count that `agentOptions` needs besides the configuration. */
-export const thisProgram = {
+export const agentBuildContext = {
   version: { serai: readBuildInfo().version, nomad: nomadVersion },
   random: systemRandom,
   cpus: cpus().length,
@@ -78,10 +78,10 @@ export const thisProgram = {
 /** How long log lines are buffered during startup, in milliseconds. After that, they show what the agent waits for. */
 const heldMs = 5_000;
 
-async function oneAgent(context: CommandContext, config: CompiledConfig, run: AgentRun): Promise<AgentEnd> {
+async function oneAgent(context: CommandContext, config: CompiledConfig, run: RunAgentOptions): Promise<AgentEnd> {
   const { Agent, agentOptions, checkStart } = await import('#agent');
-  const { giveMemoryBackAtRest } = await import('#runtime');
-  const options = agentOptions(config, thisProgram);
+  const { releaseMemoryWhenIdle } = await import('#runtime');
+  const options = agentOptions(config, agentBuildContext);
   const { errors, warnings } = await checkStart(options, systemClock);
   for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
   if (errors.length > 0) throw new Error(`Error starting agent: ${errors.join('\n\n')}`);
@@ -100,7 +100,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   Buffer.poolSize = 8 * 1024;
   const left = Promise.withResolvers<AgentEnd>();
   const leave = run.endsByApi ? (): void => left.resolve('left') : undefined;
-  const status = new StatusFile(options.dataDir, run.origin, (error) =>
+  const status = new AgentStatusFile(options.dataDir, run.origin, (error) =>
     agent.log.warn('running configuration not saved: "serai up" cannot report it', { error }),
   );
   const source: ConfigSource = {
@@ -109,7 +109,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
       const loaded = run.readAgain();
       return { ...loaded, warnings: withoutBootstrapWarning(loaded.warnings) };
     },
-    toOptions: (each) => agentOptions(each, thisProgram),
+    toOptions: (each) => agentOptions(each, agentBuildContext),
     onReload: (running, error) => status.reloaded(running, error),
   };
   const agent: Agent = new Agent(options, write, source, leave);
@@ -131,7 +131,7 @@ async function oneAgent(context: CommandContext, config: CompiledConfig, run: Ag
   await context.ui.write((held ?? []).join(''));
   held = undefined;
   const process = watchProcess(agent);
-  const resting = giveMemoryBackAtRest({ clock: systemClock });
+  const resting = releaseMemoryWhenIdle({ clock: systemClock });
   await run.onStarted?.();
   const end = await Promise.race([
     untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),

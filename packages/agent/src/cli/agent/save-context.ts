@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { Secret } from '#base';
-import type { KnownAgent, Layout } from '#bootstrap';
+import type { LocalAgent, DataDirLayout } from '#bootstrap';
 import { operatorToken } from '#bootstrap';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
@@ -19,8 +19,8 @@ import { contextDirectory, soundContext } from '../context/saved-context.ts';
  */
 export async function saveAgentContext(
   context: CommandContext,
-  layout: Layout,
-  agent: KnownAgent,
+  layout: DataDirLayout,
+  agent: LocalAgent,
   again = `serai up -data-dir=${layout.dataDir}`,
 ): Promise<string | undefined> {
   if (agent.role !== 'server') return undefined;
@@ -68,7 +68,7 @@ export async function saveAgentContext(
 }
 
 function tokenNeeded(
-  { dataDir, operatorTokenFile }: Layout,
+  { dataDir, operatorTokenFile }: DataDirLayout,
   { resetIndex, again }: { readonly resetIndex: string; readonly again: string },
 ): string {
   const need = `==> Commands on this machine need a token of the cluster. To save one: NOMAD_TOKEN=<token> ${again}`;

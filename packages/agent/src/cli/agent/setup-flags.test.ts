@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AgentPlace } from '#bootstrap';
+import type { AgentSettings } from '#bootstrap';
 import type { NetworkInfo } from '#config';
 import { parseFlags } from '../flags.ts';
-import { givenPlaceFlags, placeFlags, placeOf } from './setup-flags.ts';
+import { explicitSetupFlags, setupFlags, settingsFromFlags } from './setup-flags.ts';
 
 const network = (...addresses: string[]): NetworkInfo => ({
   hostName: 'h',
@@ -18,8 +18,8 @@ const network = (...addresses: string[]): NetworkInfo => ({
   })),
   defaultInterface: 'eth0',
 });
-const placed = (argv: readonly string[], net = network('10.0.0.7')): AgentPlace =>
-  placeOf(parseFlags(placeFlags, argv).flags, net);
+const placed = (argv: readonly string[], net = network('10.0.0.7')): AgentSettings =>
+  settingsFromFlags(parseFlags(setupFlags, argv).flags, net);
 
 test('an agent listens where others reach it, on loopback only when there is nothing else', () => {
   assert.deepEqual([placed([]).bind, placed([]).advertise], ['0.0.0.0', '']);
@@ -42,6 +42,6 @@ test('flags that can’t be meant are refused before anything is written', () =>
     [['-node-pool=-x'], /-node-pool must be letters/],
   ];
   for (const [argv, message] of cases) assert.throws(() => placed(argv), message);
-  const { flags } = parseFlags(placeFlags, ['-region=eu', '-http-port=1']);
-  assert.deepEqual(givenPlaceFlags(flags), ['http-port', 'region']);
+  const { flags } = parseFlags(setupFlags, ['-region=eu', '-http-port=1']);
+  assert.deepEqual(explicitSetupFlags(flags), ['http-port', 'region']);
 });

@@ -2,7 +2,7 @@
 // The flags that "serai up" and "serai join" share, and the settings that they produce.
 
 import { createServer, isIP } from 'node:net';
-import type { AgentPlace } from '#bootstrap';
+import type { AgentSettings } from '#bootstrap';
 import {
   isLoopback,
   isUnspecified,
@@ -24,7 +24,7 @@ export const dataDirFlag: FlagSpecs = {
 };
 
 /** The flags whose values are written into the generated configuration. */
-export const placeFlags: FlagSpecs = {
+export const setupFlags: FlagSpecs = {
   bind: {
     kind: 'text',
     hint: 'address',
@@ -64,7 +64,7 @@ export const uiPortFlag: FlagSpecs = {
 const usualPorts = { http: 4646, ui: 4649 } as const;
 
 /** Returns the loopback `host:port` of the web UI, or '' for none. */
-export function uiAddressOf(flags: Flags, { bind, ports }: AgentPlace): string {
+export function uiAddressOf(flags: Flags, { bind, ports }: AgentSettings): string {
   const host = isLoopback(bind) ? bind : '127.0.0.1';
   if (flags.has('ui-port')) return joinHostPort(host, port(flags, 'ui-port'));
   const usual = ports.http === usualPorts.http && !Object.values(ports).includes(usualPorts.ui);
@@ -74,7 +74,7 @@ export function uiAddressOf(flags: Flags, { bind, ports }: AgentPlace): string {
 const consulPorts: readonly number[] = [8500, 8501, 8600];
 
 /** Whether the catalog can be enabled: the agent uses the default HTTP port, and Consul's ports are free. */
-export async function hasRoomForCatalog({ ports }: AgentPlace): Promise<boolean> {
+export async function canEnableCatalog({ ports }: AgentSettings): Promise<boolean> {
   if (ports.http !== usualPorts.http) return false;
   for (const each of consulPorts) if (!(await isFree(each))) return false;
   return true;
@@ -92,7 +92,7 @@ function isFree(each: number): Promise<boolean> {
 const maxPort = 65_535;
 
 /** Validates the setup flags and converts them into configuration settings. @throws UsageError */
-export function placeOf(flags: Flags, network: NetworkInfo): AgentPlace {
+export function settingsFromFlags(flags: Flags, network: NetworkInfo): AgentSettings {
   const others = [...privateAddresses(network), ...publicAddresses(network)];
   const bind = flags.text('bind') || (others.length > 0 ? '0.0.0.0' : '127.0.0.1');
   if (isIP(bind) === 0)
@@ -134,8 +134,8 @@ function word(flags: Flags, name: string): string {
 }
 
 /** Lists the given flags that only apply when the configuration is first written. */
-export function givenPlaceFlags(flags: Flags, more: readonly string[] = []): string[] {
-  return [...Object.keys(placeFlags), ...more].filter((name) => flags.has(name));
+export function explicitSetupFlags(flags: Flags, more: readonly string[] = []): string[] {
+  return [...Object.keys(setupFlags), ...more].filter((name) => flags.has(name));
 }
 
 /** The `-new-config` flag of `serai up` and `serai join`. */

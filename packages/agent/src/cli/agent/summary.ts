@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
 // The summary that "serai up" and "serai join" print: what is enabled, and where.
 
-import type { KnownAgent, Layout, RunningAgent } from '#bootstrap';
+import type { LocalAgent, DataDirLayout, BackgroundAgent } from '#bootstrap';
 import { runsRawExec } from '#bootstrap';
 import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork } from '#config';
 import { formatKeyValue } from '../output/ui.ts';
 
 /** What the summary of "serai up" and "serai join" describes. */
-export interface SummaryFacts {
-  readonly agent: KnownAgent;
-  readonly layout: Layout;
-  readonly running: RunningAgent;
+export interface AgentSummary {
+  readonly agent: LocalAgent;
+  readonly layout: DataDirLayout;
+  readonly running: BackgroundAgent;
   /** The directory of the saved CLI context, if any. */
   readonly context: string | undefined;
 }
 
 /** Formats the table of an agent's addresses, security settings and files. */
-export function summaryText({ agent, layout, running, context }: SummaryFacts): string {
+export function formatAgentSummary({ agent, layout, running, context }: AgentSummary): string {
   const { config } = agent;
   const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
   const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
@@ -57,12 +57,12 @@ function rpcSecurity({ rpc, rpcUpgradeMode }: CompiledConfig['tls']): string {
   return rpcUpgradeMode ? 'TLS and plain connections (rpc_upgrade_mode)' : 'TLS, both ends verified';
 }
 
-function secured({ ownCa, config, files }: KnownAgent): string {
+function secured({ ownCa, config, files }: LocalAgent): string {
   if (!files) return 'NOT encrypted';
   return ownCa || config.tls.verifyHttpsClient ? 'TLS, certificate needed' : 'TLS';
 }
 
-function certificates({ ownCa, config }: KnownAgent): string {
+function certificates({ ownCa, config }: LocalAgent): string {
   if (ownCa) return 'from the cluster’s own CA, renewed automatically';
   return config.tls.certFile === '' ? 'none' : config.tls.certFile;
 }

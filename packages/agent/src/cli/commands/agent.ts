@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import type { LoadedConfig } from '#agent';
 import type { ConfigOrigin } from '#bootstrap';
-import { layoutOf, testLeafTtlMs, warningText } from '#bootstrap';
+import { dataDirLayout, testLeafTtlMs, warningText } from '#bootstrap';
 import { type AgentFlags, compileConfig, configFlags, loadConfig, systemNetwork } from '#config';
 import { downgradeFlag, runAgent } from '../agent/run-agent.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
@@ -82,7 +82,7 @@ disabled.`,
     for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
     const onStarted = async (): Promise<void> => {
       // "serai up" has already saved a context for its agent.
-      const byUp = config.files.includes(layoutOf(config.dataDir).configFile);
+      const byUp = config.files.includes(dataDirLayout(config.dataDir).configFile);
       if (config.tls.auto && config.server.enabled && !byUp)
         context.ui.output(`==> To use the CLI on this machine: ${contextCommand(given)}\n`);
     };

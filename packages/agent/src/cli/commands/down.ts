@@ -4,10 +4,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { AppError, nullLogger, writeFileAtomic } from '#base';
 import {
   agentProcess,
-  type KnownProcess,
-  type Layout,
-  layoutOf,
-  ownDataDirectory,
+  type IdentifiedProcess,
+  type DataDirLayout,
+  dataDirLayout,
+  currentDataDirectory,
   processIdentity,
   removePidFile,
 } from '#bootstrap';
@@ -40,7 +40,7 @@ rejoins the cluster.`,
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     const isRoot = process.getuid?.() === 0;
     const saved = readContext(context.env)?.dataDir;
-    const layout = layoutOf(ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
+    const layout = dataDirLayout(currentDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved));
     const running = await agentProcess(layout);
     const leaves = flags.bool('leave');
     // The remaining servers reschedule the tasks of a node that leaves.
@@ -67,18 +67,18 @@ rejoins the cluster.`,
   },
 };
 
-async function stopLeft({ ui, clock }: CommandContext, { dataDir }: Layout): Promise<void> {
-  const { endLeftTasks } = await import('#agent');
-  const count = await endLeftTasks({ dataDir, clock, log: nullLogger });
+async function stopLeft({ ui, clock }: CommandContext, { dataDir }: DataDirLayout): Promise<void> {
+  const { stopOrphanedTasks } = await import('#agent');
+  const count = await stopOrphanedTasks({ dataDir, clock, log: nullLogger });
   if (count > 0)
     ui.output(`==> Stopped ${count === 1 ? '1 task' : `${count} tasks`} that the agent had left running`);
 }
 
-function hasLeft({ memberFile }: Layout): boolean {
+function hasLeft({ memberFile }: DataDirLayout): boolean {
   return existsSync(memberFile) && readFileSync(memberFile, 'utf8').includes('"lost":true');
 }
 
-async function stop({ clock, signal }: CommandContext, running: KnownProcess, tasks: boolean): Promise<void> {
+async function stop({ clock, signal }: CommandContext, running: IdentifiedProcess, tasks: boolean): Promise<void> {
   const limitMs = tasks ? endWithTasksMs : endMs;
   try {
     // SIGUSR2 makes the agent stop its tasks before it exits.

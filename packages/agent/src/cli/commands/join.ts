@@ -5,16 +5,16 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
 import {
-  beginAttempt,
+  prepareFirstStartCleanup,
   checkNewConfig,
-  clientFileText,
+  clientConfigHcl,
   dataDirectory,
-  joinAgain,
-  joinedServerFileText,
-  type Layout,
-  layoutOf,
+  rejoinWithToken,
+  joinedServerConfigHcl,
+  type DataDirLayout,
+  dataDirLayout,
   makeDataDirectory,
-  readAgent,
+  readLocalAgent,
   startAgent,
   systemdUnit,
 } from '#bootstrap';
@@ -24,13 +24,13 @@ import { runInForeground } from '../agent/foreground.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
   dataDirFlag,
-  hasRoomForCatalog,
+  canEnableCatalog,
   newConfigFlag,
-  placeFlags,
-  placeOf,
+  setupFlags,
+  settingsFromFlags,
   startFlags,
 } from '../agent/setup-flags.ts';
-import { summaryText } from '../agent/summary.ts';
+import { formatAgentSummary } from '../agent/summary.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import type { Flags } from '../flags.ts';
@@ -62,7 +62,7 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     ...dataDirFlag,
     server: { kind: 'bool', help: 'Join as a server. The machine also runs tasks.' },
     'no-client': { kind: 'bool', help: 'With -server: do not run tasks on this machine.' },
-    ...placeFlags,
+    ...setupFlags,
     ...startFlags,
     ...newConfigFlag,
   },
@@ -73,21 +73,21 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     const target = targetOf(given === '-' ? (await context.readInput('-', maxTargetBytes)).trim() : given);
     const role = roleOf(target, flags);
     const isRoot = process.getuid?.() === 0;
-    const layout = layoutOf(dataDirectory(flags.text('data-dir'), { ...context, isRoot }));
+    const layout = dataDirLayout(dataDirectory(flags.text('data-dir'), { ...context, isRoot }));
     if (existsSync(layout.configFile)) {
-      await joinAgain(context, layout, target);
+      await rejoinWithToken(context, layout, target);
       return await start(context, flags, { layout, forget: async () => {} });
     }
     await checkNewConfig(layout, flags.bool('new-config'), role === 'server' ? 'join -server' : 'join');
-    const place = placeOf(flags, systemNetwork());
-    const forget = await beginAttempt(layout);
+    const place = settingsFromFlags(flags, systemNetwork());
+    const forget = await prepareFirstStartCleanup(layout);
     await makeDataDirectory(layout);
     await writeFileAtomic(layout.tokenFile, `${target.token}\n`);
-    const file = { ...place, server: target.server, catalog: await hasRoomForCatalog(place) };
+    const file = { ...place, server: target.server, catalog: await canEnableCatalog(place) };
     const text =
       role === 'server'
-        ? joinedServerFileText({ ...file, client: !flags.bool('no-client') }, layout)
-        : clientFileText(file, layout);
+        ? joinedServerConfigHcl({ ...file, client: !flags.bool('no-client') }, layout)
+        : clientConfigHcl(file, layout);
     await writeFileAtomic(layout.configFile, text);
     return await start(context, flags, { layout, forget });
   },
@@ -128,14 +128,14 @@ function roleOf({ role }: JoinTarget, flags: Flags): JoinTarget['role'] {
 }
 
 interface Place {
-  readonly layout: Layout;
+  readonly layout: DataDirLayout;
   /** Removes the files of a failed attempt, so that the next one can use another token or other flags. */
   readonly forget: () => Promise<void>;
 }
 
 async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
   const { ui } = context;
-  const agent = readAgent(layout, context.env);
+  const agent = readLocalAgent(layout, context.env);
   for (const warning of agent.warnings) ui.warn(`==> WARNING: ${warning}`);
   if (flags.bool('systemd')) {
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
@@ -159,6 +159,6 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   await forgetToken();
   const saved = await saveAgentContext(context, layout, agent);
   ui.output('==> This machine has joined; its agent is running in the background\n');
-  ui.output(summaryText({ agent, layout, running, context: saved }));
+  ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   return 0;
 }

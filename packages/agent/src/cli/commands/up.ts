@@ -3,21 +3,21 @@
 import { existsSync, statSync } from 'node:fs';
 import { writeFileAtomic } from '#base';
 import {
-  beginAttempt,
+  prepareFirstStartCleanup,
   checkNewConfig,
   describeAgent,
-  type Layout,
-  layoutOf,
+  type DataDirLayout,
+  dataDirLayout,
   makeDataDirectory,
   newGossipKey,
-  ownDataDirectory,
-  readAgent,
-  readStatus,
-  serverFileText,
+  currentDataDirectory,
+  readLocalAgent,
+  readAgentStatus,
+  serverConfigHcl,
   serviceUserDirectory,
   startAgent,
   systemdUnit,
-  turnRawExecOff,
+  disableRawExecDriver,
 } from '#bootstrap';
 import { systemNetwork } from '#config';
 import { runInForeground } from '../agent/foreground.ts';
@@ -25,16 +25,16 @@ import { reportPendingChanges } from '../agent/pending-changes.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
   dataDirFlag,
-  givenPlaceFlags,
-  hasRoomForCatalog,
+  explicitSetupFlags,
+  canEnableCatalog,
   newConfigFlag,
-  placeFlags,
-  placeOf,
+  setupFlags,
+  settingsFromFlags,
   startFlags,
   uiAddressOf,
   uiPortFlag,
 } from '../agent/setup-flags.ts';
-import { nextSteps, summaryText } from '../agent/summary.ts';
+import { nextSteps, formatAgentSummary } from '../agent/summary.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
@@ -61,7 +61,7 @@ given.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
-    ...placeFlags,
+    ...setupFlags,
     ...uiPortFlag,
     'no-client': { kind: 'bool', help: 'Run only a server, without tasks on this machine.' },
     ...startFlags,
@@ -73,7 +73,7 @@ given.`,
     const saved = soundContext(context.env)?.dataDir;
     const layout = chooseLayout(
       context,
-      ownDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved),
+      currentDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved),
     );
     const forget = await prepare(context, flags, layout);
     return await start(context, flags, { layout, forget });
@@ -81,23 +81,23 @@ given.`,
 };
 
 interface Place {
-  readonly layout: Layout;
+  readonly layout: DataDirLayout;
   /** Removes the files written for an agent that failed to start. */
   readonly forget: () => Promise<void>;
 }
 
 /** Never creates a new cluster next to one that the service user of an earlier release created. */
-function chooseLayout({ ui }: CommandContext, dataDir: string): Layout {
-  const layout = layoutOf(dataDir);
+function chooseLayout({ ui }: CommandContext, dataDir: string): DataDirLayout {
+  const layout = dataDirLayout(dataDir);
   const other = serviceUserDirectory(dataDir);
   if (other === undefined) return layout;
-  if (!existsSync(layout.configFile)) return layoutOf(other);
+  if (!existsSync(layout.configFile)) return dataDirLayout(other);
   ui.warn(`==> WARNING: using the cluster in ${dataDir}. For the one in ${other}, pass -data-dir=${other}`);
   return layout;
 }
 
 /** An agent started by root writes files that the service user cannot read afterwards. */
-function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: Layout): void {
+function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: DataDirLayout): void {
   const { uid } = statSync(configFile);
   if (process.getuid?.() !== 0 || uid === 0) return;
   ui.warn(
@@ -106,12 +106,12 @@ function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: Layou
 }
 
 /** Writes the configuration unless there is one. */
-async function prepare(context: CommandContext, flags: Flags, layout: Layout): Promise<Place['forget']> {
-  if (existsSync(layout.configFile) || readStatus(layout)) {
+async function prepare(context: CommandContext, flags: Flags, layout: DataDirLayout): Promise<Place['forget']> {
+  if (existsSync(layout.configFile) || readAgentStatus(layout)) {
     // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
     const disablesRawExec = !flags.bool('raw-exec');
-    if (disablesRawExec) await turnRawExecOff(context, layout);
-    const ignored = givenPlaceFlags(flags, ['no-client', 'ui-port', 'new-config'])
+    if (disablesRawExec) await disableRawExecDriver(context, layout);
+    const ignored = explicitSetupFlags(flags, ['no-client', 'ui-port', 'new-config'])
       .filter((name) => name !== 'raw-exec' || !disablesRawExec)
       .map((name) => `-${name}`);
     if (ignored.length > 0) {
@@ -122,17 +122,17 @@ async function prepare(context: CommandContext, flags: Flags, layout: Layout): P
     return async () => {};
   }
   await checkNewConfig(layout, flags.bool('new-config'), 'up');
-  const place = placeOf(flags, systemNetwork());
-  const forget = await beginAttempt(layout);
+  const place = settingsFromFlags(flags, systemNetwork());
+  const forget = await prepareFirstStartCleanup(layout);
   await makeDataDirectory(layout);
   const file = {
     ...place,
     client: !flags.bool('no-client'),
     gossipKey: newGossipKey(),
     uiAddress: uiAddressOf(flags, place),
-    catalog: await hasRoomForCatalog(place),
+    catalog: await canEnableCatalog(place),
   };
-  await writeFileAtomic(layout.configFile, serverFileText(file, layout));
+  await writeFileAtomic(layout.configFile, serverConfigHcl(file, layout));
   return forget;
 }
 
@@ -147,10 +147,10 @@ export const hintOf = (waitsFor: string): string =>
 
 async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
   const { ui } = context;
-  const status = flags.bool('systemd') || flags.bool('foreground') ? undefined : readStatus(layout);
+  const status = flags.bool('systemd') || flags.bool('foreground') ? undefined : readAgentStatus(layout);
   const agent = status
     ? { ...describeAgent(status.config, layout), warnings: [] }
-    : readAgent(layout, context.env);
+    : readLocalAgent(layout, context.env);
   for (const warning of agent.warnings) ui.warn(`==> WARNING: ${warning}`);
   if (flags.bool('systemd')) {
     ui.output(systemdUnit(layout, context.program ?? 'serai').trimEnd());
@@ -179,13 +179,13 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   ui.output(
     running.ranBefore ? '==> The agent is already running\n' : '==> The agent is running in the background\n',
   );
-  ui.output(summaryText({ agent, layout, running, context: saved }));
+  ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   if (saved !== undefined) {
     const offers = await nodeOffers(connect(context, flags.over(apiFlags)), running.readiness.nodeId);
     if (offers !== '') ui.output(`\n${offers}`);
     ui.output(`\n${nextSteps}`);
   }
-  if (running.ranBefore && !readStatus(layout)) {
+  if (running.ranBefore && !readAgentStatus(layout)) {
     ui.warn(
       `==> The running agent does not report its settings, so the summary describes ${layout.configFile}. If it is another version, restart it.`,
     );

@@ -75,10 +75,10 @@ export const inspect = consulCommand({
 });
 
 async function inspectFile(path: string): Promise<SnapshotInfo> {
-  const { inspectArchiveFile } = await import('#storage');
-  const own = await inspectArchiveFile(path).catch((error: unknown) => error);
+  const { inspectSnapshotFile } = await import('#storage');
+  const own = await inspectSnapshotFile(path).catch((error: unknown) => error);
   if (!(own instanceof Error)) {
-    const { id, size, index, version, tables } = own as Awaited<ReturnType<typeof inspectArchiveFile>>;
+    const { id, size, index, version, tables } = own as Awaited<ReturnType<typeof inspectSnapshotFile>>;
     return { ID: id, Size: size, Index: index, Term: 1, Version: version, tables };
   }
   const theirs = await inspectConsulSnapshot(path).catch(() => undefined);

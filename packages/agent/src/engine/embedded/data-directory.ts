@@ -13,7 +13,7 @@ import type { Disk } from './disk.ts';
 export const formatFile = 'format.json';
 const formatVersion = 1;
 /** The contents of the embedded engine's format file. */
-export const formatText = `${JSON.stringify({ format: 'serai-state', version: formatVersion })}\n`;
+export const formatFileContents = `${JSON.stringify({ format: 'serai-state', version: formatVersion })}\n`;
 
 const indexWidth = 16;
 const namePattern = /^(checkpoint|log)-(\d{16})\.(?:rows|log)$/;
@@ -92,7 +92,7 @@ function missing(directory: string, name: string): AppError {
 }
 
 /** Creates the error for a damaged state file, with recovery instructions. */
-export function corrupt(path: string, why: string): AppError {
+export function corruptFileError(path: string, why: string): AppError {
   return new AppError(
     'invalid',
     `state file "${path}" is damaged (${why}). Nothing was changed. Put back a good copy of the directory, or move it away, start the agent and restore a snapshot with "operator snapshot restore"`,

@@ -18,10 +18,10 @@ import {
 import {
   checkFormat,
   checkpointName,
-  corrupt,
+  corruptFileError,
   findDataFiles,
   formatFile,
-  formatText,
+  formatFileContents,
   logName,
 } from './data-directory.ts';
 import { DirectoryLock } from './directory-lock.ts';
@@ -229,7 +229,7 @@ export class EmbeddedEngine implements Engine {
     const files = await findDataFiles(this.#disk, this.#directory);
     if (files.isNew) {
       const log = await this.#createLog(0);
-      await replaceFile(this.#disk, this.#directory, formatFile, formatText);
+      await replaceFile(this.#disk, this.#directory, formatFile, formatFileContents);
       return { lock, feed: new BatchFeed(0, feedBytes), checkpoint: undefined, closedLogs: [], log };
     }
     const { closedLogs, log } = await this.#openLogs(await this.#withoutEmpty(files.logs));
@@ -261,7 +261,7 @@ export class EmbeddedEngine implements Engine {
         }
         // Only its close marker may be torn: every batch that the next log builds on must be present.
         if (scan.index !== next) {
-          throw corrupt(path, `it ends at index ${scan.index}, not ${next}`);
+          throw corruptFileError(path, `it ends at index ${scan.index}, not ${next}`);
         }
         closedLogs.push({ path, from, end: scan.end });
       } catch (error) {

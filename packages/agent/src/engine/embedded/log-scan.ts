@@ -4,7 +4,7 @@
 import { batchIndexOf, decodeBatch } from '../change-codec.ts';
 import type { CommittedBatch } from '../contract.ts';
 import { FrameReader, frameHeaderBytes, frameKind, magicBytes, parseFrameHeader } from '../frame.ts';
-import { corrupt } from './data-directory.ts';
+import { corruptFileError } from './data-directory.ts';
 import { chunksOf, type DiskFile } from './disk.ts';
 
 /** Where the valid batches of a log file end. */
@@ -35,14 +35,14 @@ export async function scanLog(
     if (frame === 'end') return { index, end, size, cutBytes: 0 };
     if (frame === 'cut' || frame === 'damaged') {
       if (await somethingFollows(file, { from: end + 1, to: size })) {
-        throw corrupt(log.path, `a checksum does not match at byte ${end}`);
+        throw corruptFileError(log.path, `a checksum does not match at byte ${end}`);
       }
       return { index, end, size, cutBytes: size - end };
     }
     if (frame.kind === frameKind.closed) return { index, end: frame.offset, size, cutBytes: 0 };
     const found = frame.kind === frameKind.batch ? batchIndexOf(frame.payload) : -1;
     if (found !== index + 1) {
-      throw corrupt(log.path, `expected the batch of index ${index + 1} at byte ${frame.offset}`);
+      throw corruptFileError(log.path, `expected the batch of index ${index + 1} at byte ${frame.offset}`);
     }
     log.visit?.(decodeBatch(frame.payload));
     index = found;

@@ -6,7 +6,7 @@ import { decodeBatch } from '../change-codec.ts';
 import type { Change, Row, RowsAt } from '../contract.ts';
 import { FrameReader, frameKind } from '../frame.ts';
 import { decodeRowStream } from '../row-stream.ts';
-import { corrupt } from './data-directory.ts';
+import { corruptFileError } from './data-directory.ts';
 import { chunksOf, type Disk, type DiskFile } from './disk.ts';
 
 /** The checkpoint and logs that together hold all rows at one index. */
@@ -98,7 +98,7 @@ function newestChanges(changes: readonly Change[]): Iterable<Change> {
 
 async function* checkpointRows(file: DiskFile, path: string): AsyncGenerator<Row> {
   const to = await file.size();
-  const { rows } = await decodeRowStream(chunksOf(file, { from: 0, to }), (why) => corrupt(path, why));
+  const { rows } = await decodeRowStream(chunksOf(file, { from: 0, to }), (why) => corruptFileError(path, why));
   yield* rows;
 }
 
@@ -108,7 +108,7 @@ async function* batchesOf(log: OpenLog): AsyncGenerator<{ index: number; changes
     const frame = await reader.next();
     if (frame === 'end') return;
     if (typeof frame === 'string' || frame.kind !== frameKind.batch) {
-      throw corrupt(log.path, `a checksum does not match at byte ${reader.offset}`);
+      throw corruptFileError(log.path, `a checksum does not match at byte ${reader.offset}`);
     }
     yield decodeBatch(frame.payload);
   }

@@ -23,7 +23,7 @@ import { isOutOfSpace } from './client/etcd-errors.ts';
 import { Compaction } from './compaction.ts';
 import { Election } from './election/election.ts';
 import { batchLimits, defaultRequestLimits, type RequestLimits } from './request-limits.ts';
-import { emptyHead, headText, parseHead, StateKeys } from './state-keys.ts';
+import { emptyHead, formatHead, parseHead, StateKeys } from './state-keys.ts';
 import { restoreRows } from './state-restore.ts';
 import { type HeadAt, headAtIndex, rangeMethod, readHead, rowsAt } from './state-view.ts';
 import { StateWatch } from './state-watch.ts';
@@ -239,7 +239,7 @@ export class EtcdEngine implements SharedEngine {
     const before = this.#head;
     for (;;) {
       const generation = this.#head.generation;
-      const text = headText({ index: batch.index, generation }, mark);
+      const text = formatHead({ index: batch.index, generation }, mark);
       const transaction = this.#transaction(batch, { generation, text });
       const { succeeded, found, revision } = await this.#send(transaction, text);
       this.#compaction.wrote(revision, batchBytes(batch));

@@ -6,7 +6,7 @@
 //   leader/<lease>              the election's candidates; the oldest is the leader
 
 import { AppError } from '#base';
-import { type Guard, prefixEnd } from './wire/kv.ts';
+import { type EtcdCompare, prefixEnd } from './wire/kv.ts';
 
 /** The value of the state's head key in etcd: the committed index, and the generation that holds the rows. */
 export interface StateHead {
@@ -34,7 +34,7 @@ export class StateKeys {
   }
 
   /** Returns the comparisons that hold while the head has this index and generation. */
-  headIs({ index, generation }: StateHead): Guard[] {
+  headIs({ index, generation }: StateHead): EtcdCompare[] {
     if (index === 0) return [{ key: this.head, createRevision: 0 }];
     const start = `${index}/${generation}`;
     return [
@@ -73,7 +73,7 @@ function range(prefix: string): { readonly key: string; readonly end: string } {
 }
 
 /** Formats the value of the state's head key in etcd. `mark` identifies the commit. */
-export function headText({ index, generation }: StateHead, mark: string): string {
+export function formatHead({ index, generation }: StateHead, mark: string): string {
   return `${index}/${generation}/${mark}`;
 }
 

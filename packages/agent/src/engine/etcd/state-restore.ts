@@ -5,7 +5,7 @@
 import { AppError, type Logger, type Random } from '#base';
 import type { BatchLimits, Row, RowsAt } from '../contract.ts';
 import type { EtcdClient } from './client/etcd-client.ts';
-import { headText, type StateHead, type StateKeys } from './state-keys.ts';
+import { formatHead, type StateHead, type StateKeys } from './state-keys.ts';
 import { type HeadAt, rangeMethod, readHead } from './state-view.ts';
 import { transact } from './transact.ts';
 import { decodeRange, encodeRange } from './wire/kv.ts';
@@ -14,7 +14,7 @@ import { decodeRange, encodeRange } from './wire/kv.ts';
 const clearedRows = 5_000;
 
 /** The services and limits needed to restore a snapshot into etcd. */
-export interface RestoreParts {
+export interface RestoreDependencies {
   readonly client: EtcdClient;
   readonly keys: StateKeys;
   readonly limits: BatchLimits;
@@ -23,7 +23,7 @@ export interface RestoreParts {
 }
 
 /** Replaces all rows in etcd with a snapshot's and returns the new head. A damaged snapshot changes nothing. */
-export async function restoreRows(source: RowsAt, parts: RestoreParts): Promise<HeadAt> {
+export async function restoreRows(source: RowsAt, parts: RestoreDependencies): Promise<HeadAt> {
   const { client, keys, random, log } = parts;
   const before = await readHead(client, keys);
   const generation = Buffer.from(random.bytes(6)).toString('hex');
@@ -46,9 +46,9 @@ export async function restoreRows(source: RowsAt, parts: RestoreParts): Promise<
 async function pointTo(
   head: StateHead,
   before: StateHead,
-  { client, keys, random }: RestoreParts,
+  { client, keys, random }: RestoreDependencies,
 ): Promise<number> {
-  const text = headText(head, random.uuid());
+  const text = formatHead(head, random.uuid());
   const { succeeded, found, revision } = await transact(client, {
     guards: keys.headIs(before),
     operations: [{ put: keys.head, value: text }],
@@ -61,7 +61,7 @@ async function pointTo(
   );
 }
 
-async function writeRows(rows: AsyncIterable<Row>, generation: string, parts: RestoreParts): Promise<void> {
+async function writeRows(rows: AsyncIterable<Row>, generation: string, parts: RestoreDependencies): Promise<void> {
   const { client, keys, limits } = parts;
   let block: Row[] = [];
   let bytes = 0;

@@ -10,7 +10,7 @@ import { type PageRange, pagesBelow } from './pages.ts';
 import { emptyHead, parseHead, type StateHead, type StateKeys } from './state-keys.ts';
 import {
   decodeRange,
-  decodeWatchAnswer,
+  decodeWatchResponse,
   encodeRange,
   encodeWatchStart,
   type RangeResult,
@@ -55,7 +55,7 @@ export async function headAtIndex(
   try {
     stream.send(encodeWatchStart({ key: from.keys.head, end: '', revision: revision + 1 }));
     for await (const message of stream.messages()) {
-      const { events, canceled } = decodeWatchAnswer(message);
+      const { events, canceled } = decodeWatchResponse(message);
       const found = events.find(({ row }) => parseHead(row.value).index >= index);
       if (found) return found.row.value.toString('utf8');
       // Compacted away.

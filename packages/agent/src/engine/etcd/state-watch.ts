@@ -10,7 +10,7 @@ import type { EtcdClient } from './client/etcd-client.ts';
 import { isTooLong } from './client/etcd-errors.ts';
 import { parseHead, type StateKeys } from './state-keys.ts';
 import { type HeadAt, readHead, watchMethod } from './state-view.ts';
-import { decodeWatchAnswer, encodeWatchStart, type KeyEvent } from './wire/kv.ts';
+import { decodeWatchResponse, encodeWatchStart, type KeyEvent } from './wire/kv.ts';
 
 /**
  * Maximum number of consecutive etcd watches that break before delivering anything. After that, the state is reloaded.
@@ -88,7 +88,7 @@ export class StateWatch {
       stream.send(encodeWatchStart({ ...keys.watched, revision: this.#next }));
       for await (const message of stream.messages()) {
         if (signal.aborted) return;
-        const answer = decodeWatchAnswer(message);
+        const answer = decodeWatchResponse(message);
         if (answer.compactRevision > 0) {
           await this.#startOver('etcd has compacted what was missed');
           return;

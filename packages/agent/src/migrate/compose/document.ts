@@ -4,7 +4,7 @@
 import { LineCounter, parseDocument } from 'yaml';
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
-import { isSection, type Section, scalar, section, texts } from './values.ts';
+import { isYamlMapping, type YamlMapping, scalarString, mappingOf, stringList } from './values.ts';
 
 /**
  * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are
@@ -25,17 +25,17 @@ interface Expansion {
   /** @throws AppError once more than `maxExpandedSize` has been produced */
   readonly charge: (size: number) => void;
   /** Files that `extends` names, parsed once each. */
-  readonly files: Map<string, Section>;
+  readonly files: Map<string, YamlMapping>;
 }
 
 /** A Compose file after aliases, variables, `extends` and profiles have been resolved. */
 export interface ComposeFile {
   readonly name: string;
-  readonly services: Readonly<Record<string, Section>>;
-  readonly volumes: Section;
-  readonly configs: Section;
-  readonly secrets: Section;
-  readonly networks: Section;
+  readonly services: Readonly<Record<string, YamlMapping>>;
+  readonly volumes: YamlMapping;
+  readonly configs: YamlMapping;
+  readonly secrets: YamlMapping;
+  readonly networks: YamlMapping;
   /** The services that belong only to other profiles. */
   readonly leftOut: readonly string[];
 }
@@ -66,25 +66,25 @@ export function readCompose(input: ComposeInput): ComposeFile {
   const top = parsed(input, expansion);
   if (top['include'] !== undefined)
     throw wrong(input, '"include" is not supported: use the output of "docker compose config"');
-  const services = section(top['services']);
+  const services = mappingOf(top['services']);
   if (Object.keys(services).length === 0) throw wrong(input, 'there are no services in it');
   const whole = Object.entries(services).map(([name, service]) => {
-    if (!isSection(service)) throw wrong(input, `service "${name}" is not a mapping`);
+    if (!isYamlMapping(service)) throw wrong(input, `service "${name}" is not a mapping`);
     return [name, extended(service, { input, services, depth: 0, expansion })] as const;
   });
-  const isWanted = (service: Section): boolean => {
-    const own = texts(service['profiles']);
+  const isWanted = (service: YamlMapping): boolean => {
+    const own = stringList(service['profiles']);
     return (
       own.length === 0 || own.some((each) => input.profiles.includes(each) || input.profiles.includes('*'))
     );
   };
   return {
-    name: scalar(top['name']) ?? '',
+    name: scalarString(top['name']) ?? '',
     services: Object.fromEntries(whole.filter(([, service]) => isWanted(service))),
-    volumes: section(top['volumes']),
-    configs: section(top['configs']),
-    secrets: section(top['secrets']),
-    networks: section(top['networks']),
+    volumes: mappingOf(top['volumes']),
+    configs: mappingOf(top['configs']),
+    secrets: mappingOf(top['secrets']),
+    networks: mappingOf(top['networks']),
     leftOut: whole.flatMap(([name, service]) => (isWanted(service) ? [] : [name])),
   };
 }
@@ -92,7 +92,7 @@ export function readCompose(input: ComposeInput): ComposeFile {
 const wrong = ({ filename }: ComposeInput, text: string): AppError =>
   new AppError('invalid', `${filename}: ${text}`);
 
-function parsed(input: ComposeInput, { charge }: Expansion): Section {
+function parsed(input: ComposeInput, { charge }: Expansion): YamlMapping {
   const lineCounter = new LineCounter();
   const document = parseDocument(input.text.replace(/^\uFEFF/, ''), { merge: true, lineCounter });
   const [error] = document.errors;
@@ -106,7 +106,7 @@ function parsed(input: ComposeInput, { charge }: Expansion): Section {
   } catch (cause) {
     throw wrong(input, AppError.from(cause).message);
   }
-  if (!isSection(value)) throw wrong(input, 'not a Compose file: there is no "services" mapping');
+  if (!isYamlMapping(value)) throw wrong(input, 'not a Compose file: there is no "services" mapping');
   // Variables are interpolated in values, never in keys.
   return copied(input, { value, charge }, (text) => interpolate(text, input.scope));
 }
@@ -114,9 +114,9 @@ function parsed(input: ComposeInput, { charge }: Expansion): Section {
 /** Returns a deep copy with each string changed, and charges for its size: aliases share what a copy repeats. */
 function copied(
   input: ComposeInput,
-  { value, charge }: { readonly value: Section; readonly charge: Expansion['charge'] },
+  { value, charge }: { readonly value: YamlMapping; readonly charge: Expansion['charge'] },
   change: (text: string) => string = (text) => text,
-): Section {
+): YamlMapping {
   const copy = (item: unknown): unknown => {
     charge(sizePerValue);
     if (typeof item === 'string') {
@@ -125,12 +125,12 @@ function copied(
       return text;
     }
     if (Array.isArray(item)) return item.map(copy);
-    if (!isSection(item)) return item;
+    if (!isYamlMapping(item)) return item;
     for (const key of Object.keys(item)) charge(key.length);
     return Object.fromEntries(Object.entries(item).map(([key, part]) => [key, copy(part)]));
   };
   try {
-    return copy(value) as Section;
+    return copy(value) as YamlMapping;
   } catch (cause) {
     throw wrong(
       input,
@@ -140,23 +140,23 @@ function copied(
 }
 
 function extended(
-  service: Section,
+  service: YamlMapping,
   of: {
     readonly input: ComposeInput;
-    readonly services: Section;
+    readonly services: YamlMapping;
     readonly depth: number;
     readonly expansion: Expansion;
   },
-): Section {
+): YamlMapping {
   const { extends: base, ...own } = service;
   if (base === undefined) return service;
   const { input, services, depth, expansion } = of;
   if (depth > maxExtends) throw wrong(input, 'services extend one another in a circle');
-  const name = scalar(base) ?? scalar(section(base)['service']) ?? '';
-  const file = scalar(section(base)['file']);
+  const name = scalarString(base) ?? scalarString(mappingOf(base)['service']) ?? '';
+  const file = scalarString(mappingOf(base)['file']);
   const there = file === undefined ? services : servicesIn(file, of);
   const found = Object.hasOwn(there, name) ? there[name] : undefined;
-  if (!isSection(found))
+  if (!isYamlMapping(found))
     throw wrong(input, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
   // `depends_on` is not inherited.
   const { depends_on: _, ...inherited } = extended(found, { ...of, services: there, depth: depth + 1 });
@@ -166,8 +166,8 @@ function extended(
 function servicesIn(
   file: string,
   { input, expansion }: { readonly input: ComposeInput; readonly expansion: Expansion },
-): Section {
-  const services = expansion.files.get(file) ?? section(parsed(other(input, file), expansion)['services']);
+): YamlMapping {
+  const services = expansion.files.get(file) ?? mappingOf(parsed(other(input, file), expansion)['services']);
   expansion.files.set(file, services);
   return services;
 }
@@ -181,11 +181,11 @@ function other(input: ComposeInput, file: string): ComposeInput {
 }
 
 /** Merges mappings, appends lists, and replaces anything else. */
-function merged(base: Section, own: Section): Section {
+function merged(base: YamlMapping, own: YamlMapping): YamlMapping {
   const out: Record<string, unknown> = { ...base };
   for (const [key, value] of Object.entries(own)) {
     const before = out[key];
-    if (isSection(before) && isSection(value)) out[key] = merged(before, value);
+    if (isYamlMapping(before) && isYamlMapping(value)) out[key] = merged(before, value);
     else if (Array.isArray(before) && Array.isArray(value) && !replaced.has(key))
       out[key] = [...before, ...value];
     else out[key] = value;

@@ -3,36 +3,36 @@
 
 import { posix } from 'node:path';
 import { AppError, shellQuote } from '#base';
-import { attribute, block, type Hcl } from './hcl.ts';
-import type { ServiceParent } from './service-context.ts';
-import { isSection, type MountUse, memoryMounts, mounts, type Section, scalar, section } from './values.ts';
+import { attribute, block, type HclNode } from './hcl.ts';
+import type { ServiceContext } from './service-context.ts';
+import { isYamlMapping, type ComposeMount, tmpfsMounts, volumeMounts, type YamlMapping, scalarString, mappingOf } from './values.ts';
 
 /** The HCL that mounts a Compose service's files. */
 export interface MountedFiles {
   /** Goes in the task's `config` block. */
-  readonly config: readonly Hcl[];
+  readonly config: readonly HclNode[];
   /** Goes in the task block. */
-  readonly task: readonly Hcl[];
+  readonly task: readonly HclNode[];
 }
 
-type Place = Pick<ServiceParent, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
+type Place = Pick<ServiceContext, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
 
 /** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
-export function mountedFiles(service: Section, place: Place): MountedFiles {
+export function mountedFiles(service: YamlMapping, place: Place): MountedFiles {
   const binds: string[] = [];
-  const blocks: Hcl[] = [];
-  const task: Hcl[] = [];
+  const blocks: HclNode[] = [];
+  const task: HclNode[] = [];
   const write = (target: string, data: string, secret = false): void => {
     const name = `${secret ? 'secrets' : 'local'}/${target.replace(/^\/+/, '').replaceAll('/', '_')}`;
     task.push(templateOf(name, data, secret));
     binds.push(`${name}:${target}:ro`);
   };
-  for (const mount of mounts(service['volumes'])) {
+  for (const mount of volumeMounts(service['volumes'])) {
     if (mount.type === 'bind') bind(mount, place, { binds, write });
     else if (mount.type === 'tmpfs' || mount.source === '') blocks.push(mountBlock(mount));
     else task.push(volumeMount(mount));
   }
-  for (const mount of memoryMounts(service['tmpfs'])) blocks.push(mountBlock(mount));
+  for (const mount of tmpfsMounts(service['tmpfs'])) blocks.push(mountBlock(mount));
   for (const { source, target } of references(service['configs']))
     write(target ?? `/${source}`, configText(source, place));
   for (const { source, target } of references(service['secrets'])) {
@@ -48,14 +48,14 @@ export function mountedFiles(service: Section, place: Place): MountedFiles {
 function references(value: unknown): { readonly source: string; readonly target: string | undefined }[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return list.map((item) => ({
-    source: scalar(item) ?? scalar(section(item)['source']) ?? '',
-    target: isSection(item) ? scalar(item['target']) : undefined,
+    source: scalarString(item) ?? scalarString(mappingOf(item)['source']) ?? '',
+    target: isYamlMapping(item) ? scalarString(item['target']) : undefined,
   }));
 }
 
 /** Embeds a small file in the job. Anything else remains a bind mount from the host. */
 function bind(
-  mount: MountUse,
+  mount: ComposeMount,
   { textFile, absolute, remark, before }: Place,
   { binds, write }: { readonly binds: string[]; readonly write: (target: string, data: string) => void },
 ): void {
@@ -75,7 +75,7 @@ function bind(
   );
 }
 
-function mountBlock({ type, target, readOnly, size }: MountUse): Hcl {
+function mountBlock({ type, target, readOnly, size }: ComposeMount): HclNode {
   return block(
     'mount',
     [],
@@ -88,7 +88,7 @@ function mountBlock({ type, target, readOnly, size }: MountUse): Hcl {
   );
 }
 
-function volumeMount({ source, target, readOnly }: MountUse): Hcl {
+function volumeMount({ source, target, readOnly }: ComposeMount): HclNode {
   return block(
     'volume_mount',
     [],
@@ -100,7 +100,7 @@ function volumeMount({ source, target, readOnly }: MountUse): Hcl {
   );
 }
 
-function templateOf(destination: string, data: string, secret: boolean): Hcl {
+function templateOf(destination: string, data: string, secret: boolean): HclNode {
   // Keep literal `{{` from being evaluated.
   const delimiters =
     secret || !data.includes('{{')
@@ -118,10 +118,10 @@ function templateOf(destination: string, data: string, secret: boolean): Hcl {
 }
 
 function configText(name: string, { file, textFile }: Place): string {
-  const config = section(file.configs[name]);
-  const content = scalar(config['content']);
+  const config = mappingOf(file.configs[name]);
+  const content = scalarString(config['content']);
   if (content !== undefined) return content;
-  const path = scalar(config['file']) ?? '';
+  const path = scalarString(config['file']) ?? '';
   const text = path === '' ? undefined : textFile(path);
   if (text === undefined)
     throw new AppError(
@@ -132,9 +132,9 @@ function configText(name: string, { file, textFile }: Place): string {
 }
 
 function tellSecret(name: string, key: string, { job, file, before }: Place): void {
-  const secret = section(file.secrets[name]);
-  const path = scalar(secret['file']);
-  const variable = scalar(secret['environment']);
+  const secret = mappingOf(file.secrets[name]);
+  const path = scalarString(secret['file']);
+  const variable = scalarString(secret['environment']);
   const item =
     path !== undefined
       ? shellQuote(`${key}=@${posix.normalize(path)}`)

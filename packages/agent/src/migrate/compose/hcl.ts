@@ -5,25 +5,25 @@
 export type HclValue = string | number | boolean | readonly HclValue[] | { readonly [key: string]: HclValue };
 
 /** An attribute, block or comment to write as HCL. */
-export type Hcl =
+export type HclNode =
   | { readonly kind: 'attribute'; readonly name: string; readonly value: HclValue }
   | {
       readonly kind: 'block';
       readonly name: string;
       readonly labels: readonly string[];
-      readonly body: readonly Hcl[];
+      readonly body: readonly HclNode[];
     }
   | { readonly kind: 'comment'; readonly text: string };
 
 /** Returns an HCL attribute node as a list, which is empty if the value is undefined or empty. */
-export function attribute(name: string, value: HclValue | undefined): readonly Hcl[] {
+export function attribute(name: string, value: HclValue | undefined): readonly HclNode[] {
   if (value === undefined || value === '') return [];
   const isEmpty = typeof value === 'object' && Object.keys(value).length === 0;
   return isEmpty ? [] : [{ kind: 'attribute', name, value }];
 }
 
 /** Creates an HCL block node. */
-export const block = (name: string, labels: readonly string[], body: readonly Hcl[]): Hcl => ({
+export const block = (name: string, labels: readonly string[], body: readonly HclNode[]): HclNode => ({
   kind: 'block',
   name,
   labels,
@@ -31,10 +31,10 @@ export const block = (name: string, labels: readonly string[], body: readonly Hc
 });
 
 /** Creates an HCL comment node. */
-export const comment = (text: string): Hcl => ({ kind: 'comment', text });
+export const comment = (text: string): HclNode => ({ kind: 'comment', text });
 
 /** Serializes nodes as HCL source. */
-export function writeHcl(nodes: readonly Hcl[], indent = ''): string {
+export function writeHcl(nodes: readonly HclNode[], indent = ''): string {
   let out = '';
   for (const [at, node] of nodes.entries()) {
     if (at > 0 && (node.kind === 'block' || nodes[at - 1]?.kind === 'block')) out += '\n';
@@ -45,7 +45,7 @@ export function writeHcl(nodes: readonly Hcl[], indent = ''): string {
         .join('\n');
     else if (node.kind === 'attribute') out += `${indent}${node.name} = ${valueText(node.value, indent)}`;
     else {
-      const labels = node.labels.map((label) => ` ${quoted(label)}`).join('');
+      const labels = node.labels.map((label) => ` ${quoteHcl(label)}`).join('');
       const body = writeHcl(node.body, `${indent}  `);
       out += `${indent}${node.name}${labels} {\n${body}${indent}}`;
     }
@@ -60,7 +60,7 @@ function valueText(value: HclValue, indent: string): string {
   if (Array.isArray(value)) return `[${value.map((item: HclValue) => valueText(item, indent)).join(', ')}]`;
   const inner = `${indent}  `;
   const entries = Object.entries(value).map(([key, item]) => {
-    const name = /^[A-Za-z_]\w*$/.test(key) ? key : quoted(key);
+    const name = /^[A-Za-z_]\w*$/.test(key) ? key : quoteHcl(key);
     return `${inner}${name} = ${valueText(item, inner)}\n`;
   });
   return `{\n${entries.join('')}${indent}}`;
@@ -69,7 +69,7 @@ function valueText(value: HclValue, indent: string): string {
 const literal = (text: string): string => text.replaceAll('${', () => '$${').replaceAll('%{', '%%{');
 
 /** Quotes a string as an HCL literal, escaping interpolation. */
-export function quoted(text: string): string {
+export function quoteHcl(text: string): string {
   // HCL accepts JSON's escapes.
   return literal(JSON.stringify(text));
 }
@@ -81,6 +81,6 @@ function textOf(text: string): string {
   const isPlain =
     text.endsWith('\n') && text.indexOf('\n') < text.length - 1 && !/[\0-\x08\x0b-\x1f]/.test(text);
   const lines = text.split('\n');
-  if (!isPlain || lines.some((line) => line.trim() === marker)) return quoted(text);
+  if (!isPlain || lines.some((line) => line.trim() === marker)) return quoteHcl(text);
   return `<<${marker}\n${literal(text)}${marker}`;
 }

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { parseEnvFile } from './env-file.ts';
-import type { StackFiles } from './stack.ts';
+import type { ComposeFileAccess } from './stack.ts';
 
 /** Maximum size in bytes of a file that a Compose import embeds in the job. Larger files are mounted instead. */
 const maxEmbeddedBytes = 64 * 1024;
@@ -31,7 +31,7 @@ export function readProjectEnv(directory: string, envFile: string | undefined): 
 export function projectFiles(
   directory: string,
   values: Readonly<Record<string, string | undefined>>,
-): StackFiles {
+): ComposeFileAccess {
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
   return {
     absolute,

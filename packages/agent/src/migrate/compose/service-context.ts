@@ -4,7 +4,7 @@
 import type { ComposeFile } from './document.ts';
 
 /** The job and group in which a Compose service is converted, its file access, and where its notes go. */
-export interface ServiceParent {
+export interface ServiceContext {
   readonly job: string;
   readonly file: ComposeFile;
   /** The `name:address` of each service that it reaches by name. */

@@ -3,9 +3,9 @@
 
 import { AppError } from '#base';
 import { mountedFiles } from './files.ts';
-import { attribute, block, type Hcl, type HclValue } from './hcl.ts';
-import type { ServiceParent } from './service-context.ts';
-import { bytes, isSection, pairs, type Section, scalar, section, texts, words } from './values.ts';
+import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
+import type { ServiceContext } from './service-context.ts';
+import { sizeInBytes, isYamlMapping, keyValuePairs, type YamlMapping, scalarString, mappingOf, stringList, commandWords } from './values.ts';
 
 /** Default memory of a container in MB. Compose itself sets no limit. */
 const defaultMemoryMb = 512;
@@ -23,18 +23,18 @@ external_links attach develop annotations pids_limit userns_mode runtime`.split(
 );
 
 /** Converts a Compose service to the HCL of a Docker task. */
-export function taskOf(name: string, service: Section, place: ServiceParent): Hcl {
+export function convertService(name: string, service: YamlMapping, place: ServiceContext): HclNode {
   for (const key of Object.keys(service))
     if (!known.has(key) && !key.startsWith('x-')) place.remark(`"${key}" is left out`);
   const files = mountedFiles(service, place);
-  const stop = scalar(service['stop_grace_period']);
+  const stop = scalarString(service['stop_grace_period']);
   return block(
     'task',
     [name],
     [
       ...attribute('driver', 'docker'),
-      ...attribute('user', scalar(service['user'])),
-      ...attribute('kill_signal', scalar(service['stop_signal'])),
+      ...attribute('user', scalarString(service['user'])),
+      ...attribute('kill_signal', scalarString(service['stop_signal'])),
       ...attribute('kill_timeout', stop),
       ...lifecycleOf(place.lifecycle),
       block('config', [], [...containerOf(service, place), ...files.config]),
@@ -47,30 +47,30 @@ export function taskOf(name: string, service: Section, place: ServiceParent): Hc
   );
 }
 
-function lifecycleOf(kind: ServiceParent['lifecycle']): Hcl[] {
+function lifecycleOf(kind: ServiceContext['lifecycle']): HclNode[] {
   if (kind === undefined) return [];
   const body = [...attribute('hook', 'prestart'), ...attribute('sidecar', kind === 'beside')];
   return [block('lifecycle', [], body)];
 }
 
-function containerOf(service: Section, place: ServiceParent): Hcl[] {
-  const [command, ...args] = words(service['command']);
-  const list = (from: string, to = from): readonly Hcl[] => attribute(to, texts(service[from]));
-  const flag = (from: string, to = from): readonly Hcl[] =>
+function containerOf(service: YamlMapping, place: ServiceContext): HclNode[] {
+  const [command, ...args] = commandWords(service['command']);
+  const list = (from: string, to = from): readonly HclNode[] => attribute(to, stringList(service[from]));
+  const flag = (from: string, to = from): readonly HclNode[] =>
     attribute(to, service[from] === true ? true : undefined);
-  const text = (from: string, to = from): readonly Hcl[] => attribute(to, scalar(service[from]));
+  const text = (from: string, to = from): readonly HclNode[] => attribute(to, scalarString(service[from]));
   if (service['pull_policy'] === 'build') place.remark('it is not built: see "build"');
   return [
-    ...attribute('image', scalar(service['image'])),
+    ...attribute('image', scalarString(service['image'])),
     ...attribute('force_pull', service['pull_policy'] === 'always' ? true : undefined),
-    ...attribute('entrypoint', words(service['entrypoint'])),
+    ...attribute('entrypoint', commandWords(service['entrypoint'])),
     ...attribute('command', command),
     ...attribute('args', args),
     ...text('working_dir', 'work_dir'),
     // Containers that share a network also share a hostname.
     ...(place.sharesNetwork ? [] : text('hostname')),
     ...attribute('extra_hosts', [...place.hosts, ...extraHosts(service['extra_hosts'])]),
-    ...(scalar(service['network_mode']) === 'host' ? attribute('network_mode', 'host') : []),
+    ...(scalarString(service['network_mode']) === 'host' ? attribute('network_mode', 'host') : []),
     ...list('cap_add'),
     ...list('cap_drop'),
     ...list('group_add'),
@@ -87,10 +87,10 @@ function containerOf(service: Section, place: ServiceParent): Hcl[] {
     ...text('ipc', 'ipc_mode'),
     ...text('userns_mode'),
     ...text('runtime'),
-    ...attribute('shm_size', bytes(service['shm_size'], '"shm_size"')),
+    ...attribute('shm_size', sizeInBytes(service['shm_size'], '"shm_size"')),
     ...attribute('pids_limit', numberOf(service['pids_limit'])),
-    ...attribute('labels', given(pairs(service['labels']))),
-    ...attribute('sysctl', given(pairs(service['sysctls']))),
+    ...attribute('labels', given(keyValuePairs(service['labels']))),
+    ...attribute('sysctl', given(keyValuePairs(service['sysctls']))),
     ...attribute('ulimit', ulimitsOf(service['ulimits'])),
     ...loggingOf(service['logging']),
     ...devicesOf(service['devices']),
@@ -98,7 +98,7 @@ function containerOf(service: Section, place: ServiceParent): Hcl[] {
 }
 
 const numberOf = (value: unknown): number | undefined => {
-  const text = scalar(value);
+  const text = scalarString(value);
   return text === undefined || !Number.isFinite(Number(text)) ? undefined : Number(text);
 };
 
@@ -107,28 +107,28 @@ const given = (values: Readonly<Record<string, string | undefined>>): Record<str
 
 /** Reads `name=address`, `name:address` or a mapping. */
 function extraHosts(value: unknown): string[] {
-  if (isSection(value))
-    return Object.entries(value).flatMap(([name, to]) => texts(to).map((each) => `${name}:${each}`));
-  return texts(value).map((each) => each.replace('=', ':'));
+  if (isYamlMapping(value))
+    return Object.entries(value).flatMap(([name, to]) => stringList(to).map((each) => `${name}:${each}`));
+  return stringList(value).map((each) => each.replace('=', ':'));
 }
 
 function ulimitsOf(value: unknown): Record<string, HclValue> {
-  const entries = Object.entries(section(value)).map(([name, limit]) => {
-    const { soft, hard } = section(limit);
-    return [name, isSection(limit) ? `${scalar(soft) ?? ''}:${scalar(hard) ?? ''}` : (scalar(limit) ?? '')];
+  const entries = Object.entries(mappingOf(value)).map(([name, limit]) => {
+    const { soft, hard } = mappingOf(limit);
+    return [name, isYamlMapping(limit) ? `${scalarString(soft) ?? ''}:${scalarString(hard) ?? ''}` : (scalarString(limit) ?? '')];
   });
   return Object.fromEntries(entries) as Record<string, HclValue>;
 }
 
-function loggingOf(value: unknown): Hcl[] {
-  const { driver, options } = section(value);
+function loggingOf(value: unknown): HclNode[] {
+  const { driver, options } = mappingOf(value);
   if (driver === undefined) return [];
-  const body = [...attribute('type', scalar(driver)), ...attribute('config', given(pairs(options)))];
+  const body = [...attribute('type', scalarString(driver)), ...attribute('config', given(keyValuePairs(options)))];
   return [block('logging', [], body)];
 }
 
-function devicesOf(value: unknown): Hcl[] {
-  return texts(value).map((each) => {
+function devicesOf(value: unknown): HclNode[] {
+  return stringList(value).map((each) => {
     const [host = '', inside = host, permissions] = each.split(':');
     return block(
       'devices',
@@ -144,7 +144,7 @@ function devicesOf(value: unknown): Hcl[] {
 
 const secretName = /PASS(WORD|WD)?$|SECRET|TOKEN|PRIVATE|(^|_)KEY$/i;
 
-function environmentOf(service: Section, place: ServiceParent): Record<string, string> {
+function environmentOf(service: YamlMapping, place: ServiceContext): Record<string, string> {
   const values: Record<string, string> = {};
   const files = service['env_file'];
   for (const entry of Array.isArray(files)
@@ -152,13 +152,13 @@ function environmentOf(service: Section, place: ServiceParent): Record<string, s
     : files === undefined
       ? []
       : [files]) {
-    const path = scalar(entry) ?? scalar(section(entry)['path']) ?? '';
+    const path = scalarString(entry) ?? scalarString(mappingOf(entry)['path']) ?? '';
     const read = place.envFile(path);
     if (read) Object.assign(values, read);
-    else if (section(entry)['required'] !== false)
+    else if (mappingOf(entry)['required'] !== false)
       throw new AppError('invalid', `its env_file ${path} does not exist`);
   }
-  for (const [name, value] of Object.entries(pairs(service['environment']))) {
+  for (const [name, value] of Object.entries(keyValuePairs(service['environment']))) {
     if (value === undefined) place.remark(`its variable ${name} has no value here and is left out`);
     else values[name] = value;
   }
@@ -178,11 +178,11 @@ const patientRestart = [
   ...attribute('mode', 'fail'),
 ];
 
-function restartOf(service: Section, lifecycle: ServiceParent['lifecycle']): Hcl[] {
+function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
   if (lifecycle === 'first' && service['depends_on']) return [block('restart', [], patientRestart)];
-  const policy = section(section(service['deploy'])['restart_policy']);
-  const how = scalar(service['restart']) ?? scalar(policy['condition']) ?? '';
-  const [kind = '', count = scalar(policy['max_attempts'])] = how.split(':');
+  const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
+  const how = scalarString(service['restart']) ?? scalarString(policy['condition']) ?? '';
+  const [kind = '', count = scalarString(policy['max_attempts'])] = how.split(':');
   if (kind === '') return [];
   const isEndless = ['always', 'unless-stopped', 'any'].includes(kind);
   const attempts = isEndless ? 3 : ['no', 'none', 'false'].includes(kind) ? 0 : Number(count ?? 3);
@@ -193,22 +193,22 @@ function restartOf(service: Section, lifecycle: ServiceParent['lifecycle']): Hcl
       [
         ...attribute('attempts', attempts),
         ...attribute('interval', '1m'),
-        ...attribute('delay', scalar(policy['delay']) ?? '5s'),
+        ...attribute('delay', scalarString(policy['delay']) ?? '5s'),
         ...attribute('mode', isEndless ? 'delay' : 'fail'),
       ],
     ),
   ];
 }
 
-function resourcesOf(service: Section): Hcl[] {
-  const deployed = section(section(service['deploy'])['resources']);
+function resourcesOf(service: YamlMapping): HclNode[] {
+  const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
   const { limits, reservations } = {
-    limits: section(deployed['limits']),
-    reservations: section(deployed['reservations']),
+    limits: mappingOf(deployed['limits']),
+    reservations: mappingOf(deployed['reservations']),
   };
   const cpus = numberOf(limits['cpus'] ?? service['cpus'] ?? reservations['cpus']);
-  const limit = bytes(limits['memory'] ?? service['mem_limit'], 'its memory');
-  const reserved = bytes(reservations['memory'] ?? service['mem_reservation'], 'its memory');
+  const limit = sizeInBytes(limits['memory'] ?? service['mem_limit'], 'its memory');
+  const reserved = sizeInBytes(reservations['memory'] ?? service['mem_reservation'], 'its memory');
   const megabytes = (size: number): number => Math.max(10, Math.ceil(size / 2 ** 20));
   return [
     ...attribute('cpu', cpus === undefined ? defaultCpuMhz : Math.max(1, Math.round(cpus * cpuMhz))),
@@ -220,15 +220,15 @@ function resourcesOf(service: Section): Hcl[] {
 }
 
 /** Registers the service for discovery, with its health check. */
-function checkOf(name: string, service: Section, place: ServiceParent): Hcl[] {
-  const health = section(service['healthcheck']);
-  const test = typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : texts(health['test']);
+function checkOf(name: string, service: YamlMapping, place: ServiceContext): HclNode[] {
+  const health = mappingOf(service['healthcheck']);
+  const test = typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
   const [kind, ...rest] = test;
   const isOff = health['disable'] === true || kind === undefined || kind === 'NONE';
   if (isOff && place.port === undefined) return [];
   const [command = '', ...args] = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
-  const duration = (key: string, fallback: string): readonly Hcl[] =>
-    attribute(key, scalar(health[key]) ?? fallback);
+  const duration = (key: string, fallback: string): readonly HclNode[] =>
+    attribute(key, scalarString(health[key]) ?? fallback);
   const check = block(
     'check',
     [],
@@ -242,8 +242,8 @@ function checkOf(name: string, service: Section, place: ServiceParent): Hcl[] {
         'check_restart',
         [],
         [
-          ...attribute('limit', Number(scalar(health['retries']) ?? 3)),
-          ...attribute('grace', scalar(health['start_period']) ?? '10s'),
+          ...attribute('limit', Number(scalarString(health['retries']) ?? 3)),
+          ...attribute('grace', scalarString(health['start_period']) ?? '10s'),
         ],
       ),
     ],

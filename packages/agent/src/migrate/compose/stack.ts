@@ -4,13 +4,13 @@
 
 import { AppError, shellQuote } from '#base';
 import type { ComposeFile } from './document.ts';
-import { attribute, block, comment, type Hcl, quoted, writeHcl } from './hcl.ts';
-import { taskOf } from './service.ts';
-import type { ServiceParent } from './service-context.ts';
-import { isSection, mounts, type PortUse, ports, type Section, scalar, section, texts } from './values.ts';
+import { attribute, block, comment, type HclNode, quoteHcl, writeHcl } from './hcl.ts';
+import { convertService } from './service.ts';
+import type { ServiceContext } from './service-context.ts';
+import { isYamlMapping, volumeMounts, type PortMapping, portMappings, type YamlMapping, scalarString, mappingOf, stringList } from './values.ts';
 
 /** Access to the local files that a Compose file refers to. */
-export type StackFiles = Pick<ServiceParent, 'envFile' | 'textFile' | 'absolute'>;
+export type ComposeFileAccess = Pick<ServiceContext, 'envFile' | 'textFile' | 'absolute'>;
 
 /** The job file converted from a Compose file, with notes for the user. */
 export interface ConvertedStack {
@@ -23,14 +23,14 @@ export interface ConvertedStack {
 
 interface Service {
   readonly name: string;
-  readonly section: Section;
-  readonly ports: readonly PortUse[];
+  readonly section: YamlMapping;
+  readonly ports: readonly PortMapping[];
   readonly count: number;
   readonly onHost: boolean;
 }
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
-export function convertStack(file: ComposeFile, job: string, files: StackFiles): ConvertedStack {
+export function convertStack(file: ComposeFile, job: string, files: ComposeFileAccess): ConvertedStack {
   const services = Object.entries(file.services).map(([name, service]) => serviceOf(name, service));
   refuseUnbuilt(services);
   const remarks: string[] = [];
@@ -48,15 +48,15 @@ export function convertStack(file: ComposeFile, job: string, files: StackFiles):
   return { hcl, remarks, before: [...before] };
 }
 
-function serviceOf(name: string, service: Section): Service {
-  const replicas = scalar(section(service['deploy'])['replicas']) ?? scalar(service['scale']);
+function serviceOf(name: string, service: YamlMapping): Service {
+  const replicas = scalarString(mappingOf(service['deploy'])['replicas']) ?? scalarString(service['scale']);
   try {
     return {
       name,
       section: service,
-      ports: ports(service['ports']),
+      ports: portMappings(service['ports']),
       count: replicas === undefined ? 1 : Number(replicas),
-      onHost: scalar(service['network_mode']) === 'host',
+      onHost: scalarString(service['network_mode']) === 'host',
     };
   } catch (error) {
     throw new AppError('invalid', `service "${name}": ${AppError.from(error).message}`, { cause: error });
@@ -65,7 +65,7 @@ function serviceOf(name: string, service: Section): Service {
 
 function networkRemarks({ networks }: ComposeFile): string[] {
   return Object.entries(networks).flatMap(([name, network]) =>
-    section(network)['external'] === true
+    mappingOf(network)['external'] === true
       ? [
           `the network ${name} of other stacks is not joined: services there reach these by the machine's address and open ports`,
         ]
@@ -78,7 +78,7 @@ function twinRemarks(services: readonly Service[]): string[] {
   const seen = new Map<string, string>();
   return services.flatMap(({ name, section: service }) => {
     if (service['command'] || service['entrypoint'] || service['network_mode']) return [];
-    const image = scalar(service['image'])?.replace(/[:@][^/]*$/, '') ?? '';
+    const image = scalarString(service['image'])?.replace(/[:@][^/]*$/, '') ?? '';
     const twin = seen.get(image);
     seen.set(image, twin ?? name);
     return twin === undefined
@@ -90,10 +90,10 @@ function twinRemarks(services: readonly Service[]): string[] {
 }
 
 function refuseUnbuilt(services: readonly Service[]): void {
-  const unbuilt = services.filter(({ section: { image } }) => scalar(image) === undefined);
+  const unbuilt = services.filter(({ section: { image } }) => scalarString(image) === undefined);
   if (unbuilt.length === 0) return;
   const lines = unbuilt.map(({ name, section: { build } }) => {
-    const context = scalar(build) ?? scalar(section(build)['context']) ?? '.';
+    const context = scalarString(build) ?? scalarString(mappingOf(build)['context']) ?? '.';
     return build === undefined
       ? `  ${name}: it names no image`
       : `  ${name}: docker build -t ${name}:1 ${context}, and add "image: ${name}:1" next to "build"; with several machines, push it to a registry that they all reach`;
@@ -112,7 +112,7 @@ function groupsOf(services: readonly Service[], remarks: string[]): readonly Ser
   for (const service of services) {
     const inside = new Set([
       ...service.ports.map(({ target }) => target),
-      ...texts(service.section['expose']).map(Number),
+      ...stringList(service.section['expose']).map(Number),
     ]);
     const rival = [...inside].map((port) => taken.get(port)).find((name) => name !== undefined);
     if (service.count === 1 && !service.onHost && rival === undefined) {
@@ -136,12 +136,12 @@ function groupsOf(services: readonly Service[], remarks: string[]): readonly Ser
 interface Place {
   readonly file: ComposeFile;
   readonly job: string;
-  readonly files: StackFiles;
+  readonly files: ComposeFileAccess;
   readonly remarks: string[];
   readonly before: Set<string>;
 }
 
-function groupBlock(group: readonly Service[], place: Place): Hcl {
+function groupBlock(group: readonly Service[], place: Place): HclNode {
   const [first] = group;
   const onHost = first?.onHost ?? false;
   const isShared = group.length > 1;
@@ -153,7 +153,7 @@ function groupBlock(group: readonly Service[], place: Place): Hcl {
     const remark = (text: string): void => void place.remarks.push(`${service.name}: ${text}`);
     const [port] = service.ports;
     try {
-      return taskOf(service.name, service.section, {
+      return convertService(service.name, service.section, {
         ...place.files,
         job: place.job,
         file: place.file,
@@ -184,16 +184,16 @@ function groupBlock(group: readonly Service[], place: Place): Hcl {
 
 /** Returns the names by which other services reach this one. */
 function namesOf({ name, section: service }: Service): string[] {
-  const networks = section(service['networks']);
-  const aliases = Object.values(networks).flatMap((network) => texts(section(network)['aliases']));
-  const own = [name, scalar(service['container_name']), scalar(service['hostname']), ...aliases];
+  const networks = mappingOf(service['networks']);
+  const aliases = Object.values(networks).flatMap((network) => stringList(mappingOf(network)['aliases']));
+  const own = [name, scalarString(service['container_name']), scalarString(service['hostname']), ...aliases];
   return [...new Set(own.filter((each) => each !== undefined))];
 }
 
-const labelOf = (name: string, { target, protocol }: PortUse): string =>
+const labelOf = (name: string, { target, protocol }: PortMapping): string =>
   `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');
 
-function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]): Hcl {
+function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]): HclNode {
   const seen = new Set<string>();
   const labels = group.flatMap((service) =>
     service.ports.flatMap((port) => {
@@ -212,41 +212,41 @@ function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]
 }
 
 /** Named volumes become dynamic host volumes, which outlive the job. */
-function volumesOf(group: readonly Service[], { file, job, before, remarks }: Place): Hcl[] {
+function volumesOf(group: readonly Service[], { file, job, before, remarks }: Place): HclNode[] {
   const names = new Set(
     group.flatMap(({ section: service }) =>
-      mounts(service['volumes']).flatMap(({ type, source }) =>
+      volumeMounts(service['volumes']).flatMap(({ type, source }) =>
         type === 'volume' && source !== '' ? [source] : [],
       ),
     ),
   );
   return [...names].map((name) => {
-    const declared = section(file.volumes[name]);
-    const source = scalar(declared['name']) ?? (declared['external'] === true ? name : `${job}-${name}`);
-    const options = Object.keys(section(declared['driver_opts']));
+    const declared = mappingOf(file.volumes[name]);
+    const source = scalarString(declared['name']) ?? (declared['external'] === true ? name : `${job}-${name}`);
+    const options = Object.keys(mappingOf(declared['driver_opts']));
     if (options.length > 0)
       remarks.push(
         `the volume ${name} has driver options (${options.join(', ')}), which are ignored: it is a new directory on the node`,
       );
     before.add(
-      `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellQuote(quoted(source))} | serai volume create -`,
+      `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellQuote(quoteHcl(source))} | serai volume create -`,
     );
     return block('volume', [name], [...attribute('type', 'host'), ...attribute('source', source)]);
   });
 }
 
 /** Returns a service's `depends_on` entries with their conditions. */
-const needsOf = ({ depends_on: needs }: Section): readonly (readonly [name: string, condition: string])[] =>
-  isSection(needs)
-    ? Object.entries(needs).map(([other, how]) => [other, scalar(section(how)['condition']) ?? ''])
-    : texts(needs).map((other) => [other, '']);
+const needsOf = ({ depends_on: needs }: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
+  isYamlMapping(needs)
+    ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
+    : stringList(needs).map((other) => [other, '']);
 
 /** Turns dependencies into prestart tasks: those that must complete, and sidecars for the rest. */
 function lifecyclesOf(
   group: readonly Service[],
   remarks: string[],
-): ReadonlyMap<string, ServiceParent['lifecycle']> {
-  const found = new Map<string, ServiceParent['lifecycle']>();
+): ReadonlyMap<string, ServiceContext['lifecycle']> {
+  const found = new Map<string, ServiceContext['lifecycle']>();
   const here = new Set(group.map(({ name }) => name));
   const needs = group.flatMap(({ name, section: service }) =>
     needsOf(service).flatMap(([other, condition]) => (here.has(other) ? [{ name, other, condition }] : [])),

@@ -4,33 +4,33 @@
 import { AppError } from '#base';
 
 /** A YAML mapping from a Compose file. */
-export type Section = Readonly<Record<string, unknown>>;
+export type YamlMapping = Readonly<Record<string, unknown>>;
 
 /** Whether a parsed YAML value is a mapping. */
-export const isSection = (value: unknown): value is Section =>
+export const isYamlMapping = (value: unknown): value is YamlMapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Returns a parsed YAML value if it is a mapping, or else an empty one. */
-export const section = (value: unknown): Section => (isSection(value) ? value : {});
+export const mappingOf = (value: unknown): YamlMapping => (isYamlMapping(value) ? value : {});
 
 /** Returns a YAML string, number or boolean as a string, or undefined for anything else. */
-export function scalar(value: unknown): string | undefined {
+export function scalarString(value: unknown): string | undefined {
   if (typeof value === 'string') return value;
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : undefined;
 }
 
 /** Reads a Compose value that is a string or a list of strings. */
-export function texts(value: unknown): string[] {
+export function stringList(value: unknown): string[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [value];
-  return list.flatMap((item) => scalar(item) ?? []);
+  return list.flatMap((item) => scalarString(item) ?? []);
 }
 
 /** Reads key-value pairs written as `{ A: 1 }` or `["A=1"]`. A bare name has no value. */
-export function pairs(value: unknown): Record<string, string | undefined> {
-  if (isSection(value))
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, scalar(item)]));
+export function keyValuePairs(value: unknown): Record<string, string | undefined> {
+  if (isYamlMapping(value))
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, scalarString(item)]));
   return Object.fromEntries(
-    texts(value).map((line) => {
+    stringList(value).map((line) => {
       const at = line.indexOf('=');
       return at < 0 ? [line, undefined] : [line.slice(0, at), line.slice(at + 1)];
     }),
@@ -38,8 +38,8 @@ export function pairs(value: unknown): Record<string, string | undefined> {
 }
 
 /** Reads a Compose command: a list, or a string that is split as a shell would. */
-export function words(value: unknown): string[] {
-  if (typeof value !== 'string') return texts(value);
+export function commandWords(value: unknown): string[] {
+  if (typeof value !== 'string') return stringList(value);
   const found: string[] = [];
   let word: string | undefined;
   let quote = '';
@@ -75,8 +75,8 @@ const byteUnits: Readonly<Record<string, number>> = {
 };
 
 /** Reads a Compose size such as `512m` or `1.5gb` as bytes. `what` names it in errors. */
-export function bytes(value: unknown, what: string): number | undefined {
-  const text = scalar(value)?.trim().toLowerCase();
+export function sizeInBytes(value: unknown, what: string): number | undefined {
+  const text = scalarString(value)?.trim().toLowerCase();
   if (text === undefined || text === '') return undefined;
   const match = /^(\d+(?:\.\d+)?)\s*([bkmgt]?)(?:i?b)?$/.exec(text);
   if (!match) throw new AppError('invalid', `${what} is not a size: ${text}`);
@@ -84,7 +84,7 @@ export function bytes(value: unknown, what: string): number | undefined {
 }
 
 /** One port mapping of a Compose service. */
-export interface PortUse {
+export interface PortMapping {
   readonly target: number;
   /** Undefined for a dynamic port. */
   readonly published: number | undefined;
@@ -93,14 +93,14 @@ export interface PortUse {
 }
 
 /** Reads a service's `ports`: `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long syntax. */
-export function ports(value: unknown): PortUse[] {
+export function portMappings(value: unknown): PortMapping[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : value === undefined ? [] : [value];
   return list.flatMap((item) => {
-    if (!isSection(item)) return portRange(scalar(item) ?? '');
-    const target = Number(scalar(item['target']));
-    const published = scalar(item['published']);
-    const protocol = scalar(item['protocol']) ?? 'tcp';
-    const address = scalar(item['host_ip']) ?? '';
+    if (!isYamlMapping(item)) return portRange(scalarString(item) ?? '');
+    const target = Number(scalarString(item['target']));
+    const published = scalarString(item['published']);
+    const protocol = scalarString(item['protocol']) ?? 'tcp';
+    const address = scalarString(item['host_ip']) ?? '';
     return [
       { target, published: published ? Number(published.split('-')[0]) : undefined, address, protocol },
     ];
@@ -110,7 +110,7 @@ export function ports(value: unknown): PortUse[] {
 /** Maximum number of ports in one Compose port range. Larger ranges are rejected. */
 const maxPorts = 100;
 
-function portRange(text: string): PortUse[] {
+function portRange(text: string): PortMapping[] {
   const match = /^(?:(\[[^\]]+\]|\d+(?:\.\d+){3}):)?(?:(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(
     text.trim(),
   );
@@ -133,7 +133,7 @@ function portRange(text: string): PortUse[] {
 }
 
 /** One volume, bind or tmpfs mount of a Compose service. */
-export interface MountUse {
+export interface ComposeMount {
   readonly type: 'volume' | 'bind' | 'tmpfs';
   /** Empty for an anonymous volume. */
   readonly source: string;
@@ -144,33 +144,33 @@ export interface MountUse {
 }
 
 /** Reads a service's `tmpfs`: `/tmp` or `/tmp:size=64m,mode=1777`. */
-export function memoryMounts(value: unknown): MountUse[] {
-  return texts(value).map((text) => {
+export function tmpfsMounts(value: unknown): ComposeMount[] {
+  return stringList(value).map((text) => {
     const [target = '', options = ''] = text.split(':');
     const size = /(?:^|,)size=([^,]+)/.exec(options)?.[1];
-    return { type: 'tmpfs', source: '', target, readOnly: false, size: bytes(size, 'the size of a tmpfs') };
+    return { type: 'tmpfs', source: '', target, readOnly: false, size: sizeInBytes(size, 'the size of a tmpfs') };
   });
 }
 
 /** Reads a service's `volumes`, in the short or long syntax. */
-export function mounts(value: unknown): MountUse[] {
+export function volumeMounts(value: unknown): ComposeMount[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return list.map((item) => {
-    if (isSection(item)) {
-      const type = scalar(item['type']) ?? 'volume';
+    if (isYamlMapping(item)) {
+      const type = scalarString(item['type']) ?? 'volume';
       if (type !== 'volume' && type !== 'bind' && type !== 'tmpfs')
         throw new AppError('invalid', `volume type ${JSON.stringify(type)} is not supported`);
-      const source = scalar(item['source']) ?? '';
-      const size = bytes(section(item['tmpfs'])['size'], 'the size of a tmpfs');
+      const source = scalarString(item['source']) ?? '';
+      const size = sizeInBytes(mappingOf(item['tmpfs'])['size'], 'the size of a tmpfs');
       return {
         type,
         source,
-        target: scalar(item['target']) ?? '',
+        target: scalarString(item['target']) ?? '',
         readOnly: item['read_only'] === true,
         size,
       };
     }
-    const [first = '', second, mode = ''] = (scalar(item) ?? '').split(':');
+    const [first = '', second, mode = ''] = (scalarString(item) ?? '').split(':');
     if (second === undefined) return { type: 'volume', source: '', target: first, readOnly: false };
     const type = /^[./~]/.test(first) ? 'bind' : 'volume';
     return { type, source: first, target: second, readOnly: mode.split(',').includes('ro') };

@@ -6,7 +6,7 @@ import { type AgentTls, ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
 
 /** An agent that takes part in a TLS migration. */
-export interface Agent {
+export interface FleetAgent {
   readonly role: 'server' | 'client';
   readonly name: string;
   /** The `host:port` of its HTTP API. */
@@ -15,7 +15,7 @@ export interface Agent {
   readonly nodeId: string;
 }
 
-/** The cluster whose agents a `Fleet` manages. */
+/** The cluster whose agents a `AgentFleet` manages. */
 export interface FleetOptions {
   /** HTTP addresses of the servers. The first one lists the nodes. */
   readonly servers: readonly string[];
@@ -31,7 +31,7 @@ export type FleetConnect = (
 ) => { readonly send: ApiTransport; close(): void };
 
 /** Lists, inspects and reloads a cluster's agents while some use TLS and some do not. */
-export class Fleet {
+export class AgentFleet {
   readonly #connect: FleetConnect;
   readonly #options: FleetOptions;
   /** Addresses that have responded over TLS. */
@@ -45,8 +45,8 @@ export class Fleet {
   }
 
   /** Lists all agents, servers first. An agent with both roles counts as a server. */
-  async agents(): Promise<readonly Agent[]> {
-    const servers: Agent[] = [];
+  async agents(): Promise<readonly FleetAgent[]> {
+    const servers: FleetAgent[] = [];
     for (const given of this.#options.servers) {
       const address = hostPort(given);
       const self = await this.#ask(address, 'server', (client) => client.value(routes.agent.self, {}));
@@ -60,7 +60,7 @@ export class Fleet {
       });
     }
     const first = servers[0]?.address ?? '';
-    const clients: Agent[] = [];
+    const clients: FleetAgent[] = [];
     for (const stub of await this.nodes(first)) {
       if (stub.Status === 'down' || servers.some(({ nodeId }) => nodeId === stub.ID)) continue;
       const node = await this.#ask(first, 'server', (client) =>
@@ -78,7 +78,7 @@ export class Fleet {
   }
 
   /** Returns an agent's TLS state: the one in effect or, with `configured`, the one in its files. */
-  async tls(agent: Agent, configured = false): Promise<AgentTls> {
+  async tls(agent: FleetAgent, configured = false): Promise<AgentTls> {
     const state = await this.#ask(agent.address, agent.role, (client) =>
       client.value(routes.agent.tls, { query: { configured } }),
     );
@@ -88,13 +88,13 @@ export class Fleet {
     return state;
   }
 
-  async reload(agent: Agent, overrides: { upgrade: boolean; grace: string }): Promise<void> {
+  async reload(agent: FleetAgent, overrides: { upgrade: boolean; grace: string }): Promise<void> {
     const query = { rpc_upgrade_mode: overrides.upgrade, heartbeat_grace: overrides.grace };
     await this.#ask(agent.address, agent.role, (client) => client.value(routes.agent.reload, { query }));
   }
 
   /** Tries HTTPS first, and never falls back to HTTP for an address that has used TLS. */
-  async #ask<T>(address: string, role: Agent['role'], work: (client: ApiClient) => Promise<T>): Promise<T> {
+  async #ask<T>(address: string, role: FleetAgent['role'], work: (client: ApiClient) => Promise<T>): Promise<T> {
     try {
       const answer = await this.#over({ address, role, secure: true }, work);
       this.#secure.add(address);
@@ -106,7 +106,7 @@ export class Fleet {
   }
 
   async #over<T>(
-    to: { readonly address: string; readonly role: Agent['role']; readonly secure: boolean },
+    to: { readonly address: string; readonly role: FleetAgent['role']; readonly secure: boolean },
     work: (client: ApiClient) => Promise<T>,
   ): Promise<T> {
     const { region, namespace, token } = this.#options;

@@ -3,33 +3,33 @@
 
 import type { AgentTls } from '@serai/api';
 import { AppError } from '#base';
-import type { Agent } from './fleet.ts';
+import type { FleetAgent } from './fleet.ts';
 
 /** The result of checking one agent's TLS configuration, as lines to print. */
-export interface Checked {
-  readonly agent: Agent;
+export interface AgentCheckResult {
+  readonly agent: FleetAgent;
   readonly ok: boolean;
   readonly lines: readonly string[];
 }
 
 interface Seen {
-  readonly agent: Agent;
+  readonly agent: FleetAgent;
   readonly state: AgentTls | undefined;
   readonly problem: string;
 }
 
 /** Whether the caller has the CA and client certificate that it will need after a TLS migration. */
-export interface OwnFiles {
+export interface CallerTlsFiles {
   readonly ca: boolean;
   readonly certificate: boolean;
 }
 
 /** Checks each agent's configured TLS files against the others'. An agent's errors are part of the result. */
-export async function problemsOf(
-  agents: readonly Agent[],
-  own: OwnFiles,
-  configured: (agent: Agent) => Promise<AgentTls>,
-): Promise<readonly Checked[]> {
+export async function checkAgentTls(
+  agents: readonly FleetAgent[],
+  own: CallerTlsFiles,
+  configured: (agent: FleetAgent) => Promise<AgentTls>,
+): Promise<readonly AgentCheckResult[]> {
   const seen = await Promise.all(
     agents.map(async (agent): Promise<Seen> => {
       try {
@@ -69,7 +69,7 @@ function reasons({ agent }: Seen, state: AgentTls, all: readonly Seen[]): string
 }
 
 /** Without these files, the command would lose access to the agent halfway through. */
-function missing({ HTTP, VerifyHTTPSClient }: AgentTls, own: OwnFiles): string[] {
+function missing({ HTTP, VerifyHTTPSClient }: AgentTls, own: CallerTlsFiles): string[] {
   const found: string[] = [];
   if (HTTP && !own.ca) found.push('it will use HTTPS: give this command its CA with -ca-cert');
   if (HTTP && VerifyHTTPSClient && !own.certificate)

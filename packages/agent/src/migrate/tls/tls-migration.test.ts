@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { AgentCertificate, AgentTls, make } from '@serai/api';
 import { AppError } from '#base';
 import { advanceUntil, VirtualClock } from '#testing';
-import type { Agent } from './fleet.ts';
-import { type FleetDoor, Migration } from './tls-migration.ts';
+import type { FleetAgent } from './fleet.ts';
+import { type FleetOperations, TlsMigration } from './tls-migration.ts';
 
-interface FakeAgent extends Agent {
+interface FakeAgent extends FleetAgent {
   rpc: 'off' | 'both' | 'required';
   /** what its files say; an error when they are bad */
   files: AgentTls | AppError;
@@ -21,7 +21,7 @@ const good = (role: string): AgentTls =>
     Certificate: make(AgentCertificate, { Names: [`${role}.global.nomad`], RootKeyID: 'root' }),
   });
 
-class FakeFleet implements FleetDoor {
+class FakeFleet implements FleetOperations {
   readonly clock = new VirtualClock();
   readonly said: string[] = [];
   readonly reloads: string[] = [];
@@ -51,7 +51,7 @@ class FakeFleet implements FleetDoor {
     });
     return [...there, ...this.down.map((Name) => ({ ID: `n${Name}`, Name, Status: 'down' }))];
   }
-  async tls(agent: Agent, configured = false): Promise<AgentTls> {
+  async tls(agent: FleetAgent, configured = false): Promise<AgentTls> {
     const { rpc, files, role } = this.of(agent.name);
     if (configured) {
       if (files instanceof AppError) throw files;
@@ -62,13 +62,13 @@ class FakeFleet implements FleetDoor {
     const out = { Kind: 'rpc out', Plain: rpc === 'off' ? 1 : 0, Encrypted: rpc === 'off' ? 0 : 1 };
     return make(AgentTls, { RPC: rpc, PlainPeers: peers, Connections: role === 'client' ? [out] : [] });
   }
-  async reload(agent: Agent, { upgrade, grace }: { upgrade: boolean; grace: string }) {
+  async reload(agent: FleetAgent, { upgrade, grace }: { upgrade: boolean; grace: string }) {
     this.reloads.push(`${agent.name}${upgrade ? ` both ${grace}` : ''}`);
     this.of(agent.name).rpc = upgrade ? 'both' : 'required';
   }
 
   run(dryRun = false, own = { ca: true, certificate: true }): Promise<boolean> {
-    return new Migration(
+    return new TlsMigration(
       { grace: '1h', waitMs: 5_000, dryRun, own },
       {
         fleet: this,

@@ -3,31 +3,31 @@
 
 import type { AgentTls } from '@serai/api';
 import type { Clock } from '#base';
-import { until } from '../poll.ts';
-import type { Agent } from './fleet.ts';
-import { type OwnFiles, problemsOf } from './preflight.ts';
+import { pollUntil } from '../poll.ts';
+import type { FleetAgent } from './fleet.ts';
+import { type CallerTlsFiles, checkAgentTls } from './preflight.ts';
 
 /** The settings of a migration to TLS. */
-export interface MigrationOptions {
+export interface TlsMigrationOptions {
   /** The heartbeat grace while clients switch, as a duration string. */
   readonly grace: string;
   /** How long to wait for each agent to become healthy, in milliseconds. */
   readonly waitMs: number;
   readonly dryRun: boolean;
-  readonly own: OwnFiles;
+  readonly own: CallerTlsFiles;
 }
 
 /** The operations on a cluster's agents that a TLS migration needs. */
-export interface FleetDoor {
-  agents(): Promise<readonly Agent[]>;
+export interface FleetOperations {
+  agents(): Promise<readonly FleetAgent[]>;
   nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]>;
-  tls(agent: Agent, configured?: boolean): Promise<AgentTls>;
-  reload(agent: Agent, overrides: { upgrade: boolean; grace: string }): Promise<void>;
+  tls(agent: FleetAgent, configured?: boolean): Promise<AgentTls>;
+  reload(agent: FleetAgent, overrides: { upgrade: boolean; grace: string }): Promise<void>;
 }
 
 /** The agents, clock and progress output of a TLS migration. */
-export interface MigrationDependencies {
-  readonly fleet: FleetDoor;
+export interface TlsMigrationDependencies {
+  readonly fleet: FleetOperations;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
@@ -36,12 +36,12 @@ export interface MigrationDependencies {
 const steps = 6;
 
 /** Switches a running cluster from plaintext to TLS without stopping its tasks. Resumable. */
-export class Migration {
-  readonly #options: MigrationOptions;
-  readonly #deps: MigrationDependencies;
+export class TlsMigration {
+  readonly #options: TlsMigrationOptions;
+  readonly #deps: TlsMigrationDependencies;
   #step = 0;
 
-  constructor(options: MigrationOptions, dependencies: MigrationDependencies) {
+  constructor(options: TlsMigrationOptions, dependencies: TlsMigrationDependencies) {
     this.#options = options;
     this.#deps = dependencies;
   }
@@ -61,7 +61,7 @@ export class Migration {
     return true;
   }
 
-  async #look(): Promise<readonly Agent[]> {
+  async #look(): Promise<readonly FleetAgent[]> {
     this.#title('Agents');
     const agents = await this.#deps.fleet.agents();
     for (const agent of agents) {
@@ -73,7 +73,7 @@ export class Migration {
   }
 
   /** Lists the nodes that are down. If one still uses plaintext RPC, it cannot reconnect later. */
-  async #nameThoseThatAreDown(agents: readonly Agent[]): Promise<void> {
+  async #nameThoseThatAreDown(agents: readonly FleetAgent[]): Promise<void> {
     const [server] = agents;
     const known = new Set(agents.map(({ nodeId }) => nodeId));
     for (const { ID, Name, Status } of server ? await this.#deps.fleet.nodes(server.address) : []) {
@@ -82,9 +82,9 @@ export class Migration {
     }
   }
 
-  async #check(agents: readonly Agent[]): Promise<boolean> {
+  async #check(agents: readonly FleetAgent[]): Promise<boolean> {
     this.#title('Configuration and certificates');
-    const found = await problemsOf(agents, this.#options.own, (agent) => this.#deps.fleet.tls(agent, true));
+    const found = await checkAgentTls(agents, this.#options.own, (agent) => this.#deps.fleet.tls(agent, true));
     for (const { agent, lines, ok } of found) for (const line of lines) this.#say(agent, line, ok);
     const bad = found.filter(({ ok }) => !ok).length;
     if (bad === 0) return true;
@@ -92,7 +92,7 @@ export class Migration {
     return false;
   }
 
-  #plan(servers: readonly Agent[], clients: readonly Agent[]): boolean {
+  #plan(servers: readonly FleetAgent[], clients: readonly FleetAgent[]): boolean {
     const { grace } = this.#options;
     this.#deps.say(
       [
@@ -107,7 +107,7 @@ export class Migration {
   }
 
   /** Makes the servers accept both protocols while any client still uses plaintext. */
-  async #openServers(servers: readonly Agent[], clients: readonly Agent[]): Promise<void> {
+  async #openServers(servers: readonly FleetAgent[], clients: readonly FleetAgent[]): Promise<void> {
     this.#title('Servers accept plain and TLS');
     const states = await Promise.all(clients.map((client) => this.#deps.fleet.tls(client)));
     const allDone = states.every(({ RPC }) => RPC !== 'off');
@@ -126,7 +126,7 @@ export class Migration {
     }
   }
 
-  async #switchClients(servers: readonly Agent[], clients: readonly Agent[]): Promise<void> {
+  async #switchClients(servers: readonly FleetAgent[], clients: readonly FleetAgent[]): Promise<void> {
     this.#title('Clients, one after the other');
     for (const client of clients) {
       const before = await this.#deps.fleet.tls(client);
@@ -138,7 +138,7 @@ export class Migration {
     }
   }
 
-  async #switched(client: Agent): Promise<AgentTls | string> {
+  async #switched(client: FleetAgent): Promise<AgentTls | string> {
     const state = await this.#deps.fleet.tls(client);
     if (state.RPC === 'off') return 'rpc is still plain';
     const out = (state.Connections ?? []).find(({ Kind }) => Kind === 'rpc out');
@@ -146,14 +146,14 @@ export class Migration {
     return out.Plain > 0 ? `${out.Plain} connections to servers are still plain` : state;
   }
 
-  async #ready(servers: readonly Agent[], client: Agent): Promise<true | string> {
+  async #ready(servers: readonly FleetAgent[], client: FleetAgent): Promise<true | string> {
     const nodes = await this.#deps.fleet.nodes(servers[0]?.address ?? '');
     const status = nodes.find(({ ID }) => ID === client.nodeId)?.Status ?? 'unknown';
     return status === 'ready' ? true : `the node is ${status}`;
   }
 
   /** Waits until no server has a plaintext connection, including ones from unknown agents. */
-  async #nothingPlain(servers: readonly Agent[]): Promise<void> {
+  async #nothingPlain(servers: readonly FleetAgent[]): Promise<void> {
     this.#title('No plain connections remain');
     for (const server of servers) {
       const state = await this.#until(server, async () => {
@@ -167,7 +167,7 @@ export class Migration {
     }
   }
 
-  async #demand(servers: readonly Agent[]): Promise<void> {
+  async #demand(servers: readonly FleetAgent[]): Promise<void> {
     this.#title('Servers require TLS, heartbeats as configured');
     for (const server of servers) {
       await this.#deps.fleet.reload(server, { upgrade: false, grace: '' });
@@ -180,9 +180,9 @@ export class Migration {
     }
   }
 
-  #until<T>(agent: Agent, look: () => Promise<T | string>): Promise<Exclude<T, string>> {
+  #until<T>(agent: FleetAgent, look: () => Promise<T | string>): Promise<Exclude<T, string>> {
     const { clock, signal } = this.#deps;
-    return until(`${agent.role} ${agent.name}`, { clock, signal, forMs: this.#options.waitMs }, look);
+    return pollUntil(`${agent.role} ${agent.name}`, { clock, signal, forMs: this.#options.waitMs }, look);
   }
 
   #title(text: string): void {
@@ -190,7 +190,7 @@ export class Migration {
     this.#deps.say(`${this.#step === 1 ? '' : '\n'}${this.#step}/${steps} ${text}`);
   }
 
-  #say(agent: Agent, text: string, ok = true): void {
+  #say(agent: FleetAgent, text: string, ok = true): void {
     this.#deps.say(`  ${ok ? 'ok ' : 'BAD'} ${agent.role} ${agent.name} (${agent.address}): ${text}`);
   }
 }
@@ -201,7 +201,7 @@ const rpcWords: Readonly<Record<string, string>> = {
   required: 'TLS only',
 };
 
-const names = (agents: readonly Agent[]): string => agents.map(({ name }) => name).join(', ') || 'none';
+const names = (agents: readonly FleetAgent[]): string => agents.map(({ name }) => name).join(', ') || 'none';
 const serial = (state: AgentTls): string => state.Certificate?.Serial ?? 'none';
 
 function counted(state: AgentTls): string {

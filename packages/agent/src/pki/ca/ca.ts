@@ -4,12 +4,12 @@
 
 import { createHash, type KeyObject, X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Random } from '#base';
-import { type CertifiedIdentity, identityUri, statePeerUri } from '../names/identity-uri.ts';
+import { type CertifiedIdentity, identityUri, etcdPeerUri } from '../names/identity-uri.ts';
 import { roleName } from '../names/role-name.ts';
 import { type Issuer, newKey, signCertificate } from './signing.ts';
 
 /** The clock and randomness with which the CA signs certificates. */
-export interface AuthorityDependencies {
+export interface CaDependencies {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -26,7 +26,7 @@ export const defaultLeafLifetimeMs = 3 * dayMs;
  * Lifetime of a server's etcd peer certificate in milliseconds: 2 years. All servers can be off for that long and still
  * form a cluster again. It is renewed along with the server's other certificate.
  */
-export const statePeerLifetimeMs = 730 * dayMs;
+export const etcdPeerLifetimeMs = 730 * dayMs;
 /**
  * Minimum lifetime of a leaf certificate in milliseconds. A shorter one leaves no time for a renewal that fails twice.
  */
@@ -45,7 +45,7 @@ const caName = (kind: string, { clusterId, region }: CaNames): string =>
   `Serai ${region} ${kind} CA ${clusterId.slice(0, 8)}`;
 
 /** Creates a self-signed root CA with a new key. */
-export async function createRoot(names: CaNames, dependencies: AuthorityDependencies): Promise<Issuer> {
+export async function createRoot(names: CaNames, dependencies: CaDependencies): Promise<Issuer> {
   const key = newKey();
   const certificatePem = await signCertificate(
     {
@@ -64,7 +64,7 @@ export async function createRoot(names: CaNames, dependencies: AuthorityDependen
 export async function createIntermediate(
   root: Issuer,
   names: CaNames,
-  dependencies: AuthorityDependencies,
+  dependencies: CaDependencies,
 ): Promise<Issuer> {
   const key = newKey();
   const certificatePem = await signCertificate(
@@ -84,7 +84,7 @@ export async function createIntermediate(
 export async function crossSign(
   newRoot: Pick<Issuer, 'certificatePem'>,
   oldRoot: Issuer,
-  dependencies: AuthorityDependencies,
+  dependencies: CaDependencies,
 ): Promise<string> {
   const certificate = new X509Certificate(newRoot.certificatePem);
   return await signCertificate(
@@ -127,7 +127,7 @@ export interface Leaf {
 export async function issueLeaf(
   issuer: Issuer,
   request: LeafRequest,
-  dependencies: AuthorityDependencies,
+  dependencies: CaDependencies,
 ): Promise<Leaf> {
   const { identity } = request;
   const name = roleName(identity);
@@ -141,7 +141,7 @@ export async function issueLeaf(
       dnsNames: [...new Set([name, 'localhost', ...(request.dnsNames ?? [])])],
       ipAddresses:
         identity.role === 'cli' ? [] : [...new Set(['127.0.0.1', '::1', ...(request.ipAddresses ?? [])])],
-      uris: [request.forStateOnly ? statePeerUri(identity) : identityUri(identity)],
+      uris: [request.forStateOnly ? etcdPeerUri(identity) : identityUri(identity)],
     },
     issuer,
     dependencies,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
-import { expiryLevel, renewAtMs, retryAfterMs } from './renewal.ts';
+import { expiryLevel, renewAtMs, renewalBackoffMs } from './renewal.ts';
 
 const life = { issuedMs: 1_000_000, notAfterMs: 1_000_000 + 3 * 86_400_000 };
 
@@ -22,12 +22,12 @@ test('renewals are spread between 50 and 80 percent of the life', () => {
 test('retries wait longer each time, and at least ten fit before the end of the shortest life', () => {
   const random = seededRandom(7);
   const short = { issuedMs: 0, notAfterMs: 60_000 };
-  const waits = Array.from({ length: 12 }, (_, attempt) => retryAfterMs(attempt, short, random));
+  const waits = Array.from({ length: 12 }, (_, attempt) => renewalBackoffMs(attempt, short, random));
   assert.ok(
     waits.every((wait) => wait >= 500 && wait <= 3_000),
     String(waits),
   );
-  assert.ok(retryAfterMs(30, life, random) <= 300_000);
+  assert.ok(renewalBackoffMs(30, life, random) <= 300_000);
 });
 
 test('warnings are due at 50, 20 and 5 percent and at the end', () => {

@@ -2,22 +2,22 @@
 // Parses certificates and private keys from PEM files.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { bad, pemBlocks } from './pem.ts';
+import { tlsFileError, pemBlocks } from './pem.ts';
 
 /** Parses the certificates of a PEM file, in order. Any other block, such as a private key, is an error. */
 export function readCertificates(text: string, file: string): X509Certificate[] {
   return pemBlocks(text, file).map((block) => {
     if (block.label.endsWith('PRIVATE KEY')) {
-      throw bad(file, `line ${block.line}: holds a private key where certificates belong`);
+      throw tlsFileError(file, `line ${block.line}: holds a private key where certificates belong`);
     }
     if (block.label !== 'CERTIFICATE' && block.label !== 'TRUSTED CERTIFICATE') {
-      throw bad(file, `line ${block.line}: holds a ${block.label} where certificates belong`);
+      throw tlsFileError(file, `line ${block.line}: holds a ${block.label} where certificates belong`);
     }
     try {
       return new X509Certificate(block.text);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw bad(file, `line ${block.line}: the certificate cannot be read (${reason})`);
+      throw tlsFileError(file, `line ${block.line}: the certificate cannot be read (${reason})`);
     }
   });
 }
@@ -31,13 +31,13 @@ export function readPrivateKey(
 ): { readonly key: KeyObject; readonly pem: string } {
   const keys = pemBlocks(text, file).filter((block) => block.label !== 'EC PARAMETERS');
   const [block, second] = keys;
-  if (!block) throw bad(file, 'holds no private key');
+  if (!block) throw tlsFileError(file, 'holds no private key');
   if (!block.label.endsWith('PRIVATE KEY')) {
-    throw bad(file, `line ${block.line}: holds a ${block.label} where the private key belongs`);
+    throw tlsFileError(file, `line ${block.line}: holds a ${block.label} where the private key belongs`);
   }
-  if (second) throw bad(file, `line ${second.line}: holds more than the private key`);
+  if (second) throw tlsFileError(file, `line ${second.line}: holds more than the private key`);
   if (block.label === 'ENCRYPTED PRIVATE KEY' || block.headers.some((each) => each.includes('ENCRYPTED'))) {
-    throw bad(
+    throw tlsFileError(
       file,
       'the private key is encrypted with a passphrase, which an unattended agent cannot prompt for; decrypt it (openssl pkey -in KEY -out KEY.plain) and protect the file with mode 0600',
     );
@@ -46,6 +46,6 @@ export function readPrivateKey(
     return { key: createPrivateKey(block.text), pem: block.text };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw bad(file, `line ${block.line}: the private key cannot be read (${reason})`);
+    throw tlsFileError(file, `line ${block.line}: the private key cannot be read (${reason})`);
   }
 }

@@ -35,8 +35,8 @@ export function pemText(bytes: Uint8Array): string {
  * not base64
  */
 export function pemBlocks(text: string, file: string): PemBlock[] {
-  if (text.length > maxPemBytes) throw bad(file, `is larger than ${maxPemBytes} bytes`);
-  if (text.trim() === '') throw bad(file, 'is empty');
+  if (text.length > maxPemBytes) throw tlsFileError(file, `is larger than ${maxPemBytes} bytes`);
+  if (text.trim() === '') throw tlsFileError(file, 'is empty');
   const blocks: PemBlock[] = [];
   let open: { label: string; line: number; lines: string[] } | undefined;
   for (const [index, raw] of stripBom(text).split(/\r?\n/).entries()) {
@@ -52,12 +52,12 @@ export function pemBlocks(text: string, file: string): PemBlock[] {
         blocks.push(finished(open, file));
         open = undefined;
       } else if (end !== undefined)
-        throw bad(file, `line ${index + 1}: END ${end} closes BEGIN ${open.label}`);
+        throw tlsFileError(file, `line ${index + 1}: END ${end} closes BEGIN ${open.label}`);
     }
   }
   if (open) throw cutOff(file, open);
   if (blocks.length === 0) {
-    throw bad(file, 'holds no PEM block (text that starts with -----BEGIN …-----)');
+    throw tlsFileError(file, 'holds no PEM block (text that starts with -----BEGIN …-----)');
   }
   return blocks;
 }
@@ -67,16 +67,16 @@ function finished(open: { label: string; line: number; lines: string[] }, file: 
   const headers = inner.filter((line) => /^[A-Za-z0-9-]+:/.test(line));
   const body = inner.filter((line) => !headers.includes(line)).join('');
   if (body === '' || !/^[A-Za-z0-9+/\s]+={0,2}$/.test(body)) {
-    throw bad(file, `line ${open.line}: the ${open.label} block is not base64; the file is damaged`);
+    throw tlsFileError(file, `line ${open.line}: the ${open.label} block is not base64; the file is damaged`);
   }
   return { label: open.label, line: open.line, headers, text: `${open.lines.join('\n')}\n` };
 }
 
 function cutOff(file: string, open: { label: string; line: number }): AppError {
-  return bad(file, `line ${open.line}: the ${open.label} block has no end; the file is only half written`);
+  return tlsFileError(file, `line ${open.line}: the ${open.label} block has no end; the file is only half written`);
 }
 
 /** Creates the error for an invalid certificate or key file. */
-export function bad(file: string, reason: string): AppError {
+export function tlsFileError(file: string, reason: string): AppError {
   return new AppError('invalid', `${file}: ${reason}`, { context: { file } });
 }

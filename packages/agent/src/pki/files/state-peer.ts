@@ -7,16 +7,16 @@ import { join } from 'node:path';
 import { type TlsMaterial, tlsMaterial } from './tls-material.ts';
 
 /** File name of the etcd peer certificate, in the directory of `ca.pem` and `key.pem`. */
-export const statePeerFile = 'etcd.pem';
+export const etcdPeerCertificateFile = 'etcd.pem';
 
 /** Loads the etcd peer certificate from a directory. Returns undefined if there is no usable one. */
-export function readStatePeer(directory: string, nowMs: number): TlsMaterial | undefined {
+export function readEtcdPeerCertificate(directory: string, nowMs: number): TlsMaterial | undefined {
   const read = (name: string) => {
     const file = join(directory, name);
     return { file, text: readFileSync(file, 'utf8') };
   };
   try {
-    const texts = { ca: read('ca.pem'), certificate: read(statePeerFile), key: read('key.pem') };
+    const texts = { ca: read('ca.pem'), certificate: read(etcdPeerCertificateFile), key: read('key.pem') };
     return tlsMaterial(texts, { nowMs, expect: undefined });
   } catch {
     return undefined;

@@ -8,7 +8,7 @@ import { AppError, systemClock, systemRandom } from '#base';
 import { TestCa } from '#testing';
 import { createIntermediate, createRoot, issueLeaf } from '../ca/ca.ts';
 import { keyPem, newKey, signCertificate } from '../ca/signing.ts';
-import { type MaterialChecks, readTlsTexts, type TlsTexts, tlsMaterial } from './tls-material.ts';
+import { type MaterialChecks, readTlsFileContents, type TlsFileContents, tlsMaterial } from './tls-material.ts';
 
 const ca = await TestCa.create();
 const otherCa = await TestCa.create();
@@ -18,7 +18,7 @@ const server: MaterialChecks = {
 };
 const yearMs = 365 * 86_400_000;
 
-function refused(texts: TlsTexts, message: RegExp, checks: MaterialChecks = server): void {
+function refused(texts: TlsFileContents, message: RegExp, checks: MaterialChecks = server): void {
   assert.throws(
     () => tlsMaterial(texts, checks),
     (error: unknown) => error instanceof AppError && error.code === 'invalid' && message.test(error.message),
@@ -26,12 +26,12 @@ function refused(texts: TlsTexts, message: RegExp, checks: MaterialChecks = serv
 }
 
 const good = await ca.issue({ role: 'server' });
-const withKey = (text: string): TlsTexts => ({ ...good.texts, key: { file: 'key.pem', text } });
-const withCertificate = (text: string): TlsTexts => ({
+const withKey = (text: string): TlsFileContents => ({ ...good.texts, key: { file: 'key.pem', text } });
+const withCertificate = (text: string): TlsFileContents => ({
   ...good.texts,
   certificate: { file: 'cert.pem', text },
 });
-const withCa = (text: string): TlsTexts => ({ ...good.texts, ca: { file: 'ca.pem', text } });
+const withCa = (text: string): TlsFileContents => ({ ...good.texts, ca: { file: 'ca.pem', text } });
 
 test('files that belong together are accepted, and the key does not show', () => {
   const material = tlsMaterial(good.texts, server);
@@ -181,11 +181,11 @@ test('a file that is missing is named with its key in the configuration', async 
   const read = async (): Promise<string> => {
     throw Object.assign(new Error('x'), { code: 'ENOENT' });
   };
-  await assert.rejects(readTlsTexts({ ca: 'a.pem', certificate: 'b.pem', key: 'c.pem' }, read), {
+  await assert.rejects(readTlsFileContents({ ca: 'a.pem', certificate: 'b.pem', key: 'c.pem' }, read), {
     message: 'a.pem: tls.ca_file cannot be read: does not exist',
   });
   await assert.rejects(
-    readTlsTexts({ ca: '', certificate: 'b.pem', key: 'c.pem' }, async () => 'x'),
+    readTlsFileContents({ ca: '', certificate: 'b.pem', key: 'c.pem' }, async () => 'x'),
     {
       message: 'tls.ca_file is missing',
     },
@@ -207,7 +207,7 @@ test('names of a domain of the company are taken, with a warning that says the e
 });
 
 test('an agent without its name among the alternative names: a server is refused, a client warned', async () => {
-  const bare = (role: 'server' | 'client'): Promise<TlsTexts> => bareTexts(`${role}.global.nomad`);
+  const bare = (role: 'server' | 'client'): Promise<TlsFileContents> => bareTexts(`${role}.global.nomad`);
   refused(await bare('server'), /no subject alternative names, only a common name/);
   const checks: MaterialChecks = { ...server, expect: { roles: ['client', 'server'], region: 'global' } };
   const { identity, warnings } = tlsMaterial(await bare('client'), checks);
@@ -215,7 +215,7 @@ test('an agent without its name among the alternative names: a server is refused
   assert.match(warnings.join('\n'), /HTTPS port by name will refuse it/);
 });
 
-async function bareTexts(commonName: string): Promise<TlsTexts> {
+async function bareTexts(commonName: string): Promise<TlsFileContents> {
   const key = newKey();
   const nowMs = systemClock.nowMs();
   const text = await signCertificate(

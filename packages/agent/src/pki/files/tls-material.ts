@@ -3,22 +3,22 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError, Secret } from '#base';
-import { altNames, oneLine, type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
+import { altNames, formatDistinguishedName, type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
 import { parseAliasName, type Role, type RoleAlias, roleName } from '../names/role-name.ts';
 import { readCertificates, readPrivateKey } from './certificates.ts';
-import { bad } from './pem.ts';
+import { tlsFileError } from './pem.ts';
 
 /** A file's contents, with the file name to use in errors. */
-export interface NamedText {
+export interface NamedFileContents {
   readonly file: string;
   readonly text: string;
 }
 
 /** The contents of an agent's CA, certificate and key files. */
-export interface TlsTexts {
-  readonly ca: NamedText;
-  readonly certificate: NamedText;
-  readonly key: NamedText;
+export interface TlsFileContents {
+  readonly ca: NamedFileContents;
+  readonly certificate: NamedFileContents;
+  readonly key: NamedFileContents;
 }
 
 /** The time and role against which an agent's TLS files are validated. */
@@ -63,14 +63,14 @@ const maxChain = 10;
  * Parses a CA bundle, certificate and key, and validates them together. @throws AppError `invalid` that names the file
  * and the problem
  */
-export function tlsMaterial(texts: TlsTexts, checks: MaterialChecks): TlsMaterial {
+export function tlsMaterial(texts: TlsFileContents, checks: MaterialChecks): TlsMaterial {
   const cas = trustedCas(texts.ca, checks.nowMs);
   const { leaf, chain } = certificateChain(texts.certificate, checks.nowMs);
   const { key, pem } = readPrivateKey(texts.key.text, texts.key.file);
   const keyType = key.asymmetricKeyType ?? '';
   checkKey(texts.key.file, keyType, key.asymmetricKeyDetails ?? {});
   if (!leaf.checkPrivateKey(key)) {
-    throw bad(
+    throw tlsFileError(
       texts.key.file,
       `does not belong to the certificate in ${texts.certificate.file}: their public keys differ`,
     );
@@ -91,13 +91,13 @@ export function tlsMaterial(texts: TlsTexts, checks: MaterialChecks): TlsMateria
 }
 
 /** Parses the trusted CAs in a file, which may hold several during a rotation. Expired ones are rejected. */
-export function trustedCas({ file, text }: NamedText, nowMs: number): X509Certificate[] {
+export function trustedCas({ file, text }: NamedFileContents, nowMs: number): X509Certificate[] {
   const cas = readCertificates(text, file);
   for (const ca of cas) {
     if (!ca.ca) {
-      throw bad(
+      throw tlsFileError(
         file,
-        `the certificate "${oneLine(ca.subject)}" is not a CA; use the certificate that signed the others`,
+        `the certificate "${formatDistinguishedName(ca.subject)}" is not a CA; use the certificate that signed the others`,
       );
     }
   }
@@ -110,16 +110,16 @@ export function trustedCas({ file, text }: NamedText, nowMs: number): X509Certif
 }
 
 function certificateChain(
-  { file, text }: NamedText,
+  { file, text }: NamedFileContents,
   nowMs: number,
 ): { leaf: X509Certificate; chain: X509Certificate[] } {
   const [leaf, ...chain] = readCertificates(text, file);
-  if (!leaf) throw bad(file, 'holds no certificate');
-  if (chain.length > maxChain) throw bad(file, `holds more than ${maxChain} intermediate certificates`);
+  if (!leaf) throw tlsFileError(file, 'holds no certificate');
+  if (chain.length > maxChain) throw tlsFileError(file, `holds more than ${maxChain} intermediate certificates`);
   if (leaf.ca) {
-    throw bad(
+    throw tlsFileError(
       file,
-      `the first certificate "${oneLine(leaf.subject)}" is a CA; the agent's own certificate comes first, intermediates after it`,
+      `the first certificate "${formatDistinguishedName(leaf.subject)}" is a CA; the agent's own certificate comes first, intermediates after it`,
     );
   }
   for (const each of [leaf, ...chain]) checkTime(file, each, nowMs, 'certificate');
@@ -130,12 +130,12 @@ function certificateChain(
 function checkTime(file: string, certificate: X509Certificate, nowMs: number, what: string): void {
   const { validFromDate, validToDate, subject } = certificate;
   const now = new Date(nowMs).toISOString();
-  const name = `the ${what} "${oneLine(subject) || certificate.serialNumber}"`;
+  const name = `the ${what} "${formatDistinguishedName(subject) || certificate.serialNumber}"`;
   if (validToDate.getTime() <= nowMs) {
-    throw bad(file, `${name} expired at ${validToDate.toISOString()} (this machine's clock says ${now})`);
+    throw tlsFileError(file, `${name} expired at ${validToDate.toISOString()} (this machine's clock says ${now})`);
   }
   if (validFromDate.getTime() > nowMs) {
-    throw bad(
+    throw tlsFileError(
       file,
       `${name} is not valid before ${validFromDate.toISOString()} (this machine's clock says ${now})`,
     );
@@ -148,19 +148,19 @@ function checkKey(
   details: { modulusLength?: number; namedCurve?: string },
 ): void {
   if (!usableKeys.includes(type)) {
-    throw bad(file, `Unsupported signature algorithm ${type}; RSA, ECDSA and Ed25519 are supported.`);
+    throw tlsFileError(file, `Unsupported signature algorithm ${type}; RSA, ECDSA and Ed25519 are supported.`);
   }
   if (type.startsWith('rsa') && (details.modulusLength ?? 0) < minRsaBits) {
-    throw bad(file, `the RSA key has ${details.modulusLength} bits; at least ${minRsaBits} are needed`);
+    throw tlsFileError(file, `the RSA key has ${details.modulusLength} bits; at least ${minRsaBits} are needed`);
   }
   if (type === 'ec' && !usableCurves.includes(details.namedCurve ?? '')) {
-    throw bad(file, `the curve ${details.namedCurve} is not supported; use P-256 or P-384`);
+    throw tlsFileError(file, `the curve ${details.namedCurve} is not supported; use P-256 or P-384`);
   }
 }
 
 /** Follows issuers from the leaf through the intermediates to a trusted CA. */
 function rootOf(
-  texts: TlsTexts,
+  texts: TlsFileContents,
   parts: { leaf: X509Certificate; chain: readonly X509Certificate[]; cas: readonly X509Certificate[] },
 ): X509Certificate {
   let current = parts.leaf;
@@ -173,17 +173,17 @@ function rootOf(
     if (!next) break;
     current = next;
   }
-  const known = parts.cas.map((ca) => `"${oneLine(ca.subject)}"`).join(', ');
-  throw bad(
+  const known = parts.cas.map((ca) => `"${formatDistinguishedName(ca.subject)}"`).join(', ');
+  throw tlsFileError(
     texts.certificate.file,
-    `the certificate "${oneLine(parts.leaf.subject) || peerIdentity(parts.leaf).names[0] || parts.leaf.serialNumber}" was not signed by a CA in ${texts.ca.file} (which holds ${known}); its issuer is "${oneLine(current.issuer)}". Append intermediate certificates to ${texts.certificate.file}`,
+    `the certificate "${formatDistinguishedName(parts.leaf.subject) || peerIdentity(parts.leaf).names[0] || parts.leaf.serialNumber}" was not signed by a CA in ${texts.ca.file} (which holds ${known}); its issuer is "${formatDistinguishedName(current.issuer)}". Append intermediate certificates to ${texts.certificate.file}`,
   );
 }
 
 type Named = Pick<TlsMaterial, 'alias' | 'warnings'>;
 
 /** Checks that the certificate has the agent's role name, without which peers reject it. */
-function checkNames(texts: TlsTexts, leaf: X509Certificate, expect: MaterialChecks['expect']): Named {
+function checkNames(texts: TlsFileContents, leaf: X509Certificate, expect: MaterialChecks['expect']): Named {
   const { file } = texts.certificate;
   if (!expect) return { alias: undefined, warnings: [] };
   const { names } = peerIdentity(leaf);
@@ -196,7 +196,7 @@ function checkNames(texts: TlsTexts, leaf: X509Certificate, expect: MaterialChec
   const alias = aliasOf(names, expect);
   if (alias) return { alias, warnings: [aliasWarning(file, alias, list), ...bare()] };
   const has = names.map((name) => `"${name}"`).join(', ') || 'no names';
-  throw bad(file, `this agent needs a certificate for ${list}, but this one has ${has}; ${fix}`);
+  throw tlsFileError(file, `this agent needs a certificate for ${list}, but this one has ${has}; ${fix}`);
 }
 
 function aliasOf(
@@ -222,26 +222,26 @@ function bareName(
 ): readonly string[] {
   if (altNames(of.leaf, 'DNS').length > 0) return [];
   const text = 'the certificate has no subject alternative names, only a common name';
-  if (!roles.includes('client')) throw bad(file, `${text}; ${of.list} must be among them: ${of.fix}`);
+  if (!roles.includes('client')) throw tlsFileError(file, `${text}; ${of.list} must be among them: ${of.fix}`);
   return [`${file}: ${text}: programs that verify this agent's HTTPS port by name will refuse it; ${of.fix}`];
 }
 
 /** Whether two sets of TLS files have identical contents, in which case a reload has nothing to do. */
-export const sameTexts = (a: TlsTexts, b: TlsTexts): boolean =>
+export const sameTlsFileContents = (a: TlsFileContents, b: TlsFileContents): boolean =>
   a.ca.text === b.ca.text && a.certificate.text === b.certificate.text && a.key.text === b.key.text;
 
 /** Reads the CA, certificate and key files. @throws AppError `invalid` if one is missing or unreadable */
-export async function readTlsTexts(
+export async function readTlsFileContents(
   files: { readonly ca: string; readonly certificate: string; readonly key: string },
   read: (path: string) => Promise<string>,
-): Promise<TlsTexts> {
-  const one = async (what: string, file: string): Promise<NamedText> => {
+): Promise<TlsFileContents> {
+  const one = async (what: string, file: string): Promise<NamedFileContents> => {
     if (file === '') throw new AppError('invalid', `tls.${what} is missing`);
     try {
       return { file, text: await read(file) };
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : String(error);
-      throw bad(file, `tls.${what} cannot be read: ${reason}`);
+      throw tlsFileError(file, `tls.${what} cannot be read: ${reason}`);
     }
   };
   // One after the other, so that the same file is reported each time when several are missing.

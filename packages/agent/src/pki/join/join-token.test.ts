@@ -12,7 +12,7 @@ import {
   joinSecretMatches,
   parseJoinToken,
 } from './join-token.ts';
-import { machineProven, proveMachine } from './machine-proof.ts';
+import { verifyKeyProof, signKeyProof } from './machine-proof.ts';
 
 const pin = 'a'.repeat(52);
 
@@ -62,10 +62,10 @@ test('only the very secret matches the stored hash', () => {
 test('a machine proves its key for one holder on one connection', () => {
   const key = newKey();
   const binding = randomBytes(32);
-  const proof = proveMachine(key, 'node-1', binding);
-  assert.ok(machineProven(key, { holder: 'node-1', binding, proof }));
-  assert.ok(!machineProven(key, { holder: 'node-2', binding, proof }));
-  assert.ok(!machineProven(key, { holder: 'node-1', binding: randomBytes(32), proof }));
-  assert.ok(!machineProven(newKey(), { holder: 'node-1', binding, proof }));
-  assert.ok(!machineProven(key, { holder: 'node-1', binding, proof: 'garbage' }));
+  const proof = signKeyProof(key, 'node-1', binding);
+  assert.ok(verifyKeyProof(key, { holder: 'node-1', binding, proof }));
+  assert.ok(!verifyKeyProof(key, { holder: 'node-2', binding, proof }));
+  assert.ok(!verifyKeyProof(key, { holder: 'node-1', binding: randomBytes(32), proof }));
+  assert.ok(!verifyKeyProof(newKey(), { holder: 'node-1', binding, proof }));
+  assert.ok(!verifyKeyProof(key, { holder: 'node-1', binding, proof: 'garbage' }));
 });

@@ -19,12 +19,12 @@ function message(binding: Uint8Array, holder: string): Buffer {
 }
 
 /** Signs a node or server ID and a channel binding to prove possession of the key. Returns the signature in base64. */
-export function proveMachine(key: KeyObject, holder: string, binding: Uint8Array): string {
+export function signKeyProof(key: KeyObject, holder: string, binding: Uint8Array): string {
   return sign('sha256', message(binding, holder), key).toString('base64');
 }
 
-/** Verifies a proof from `proveMachine` against the public key that was certified. */
-export function machineProven(
+/** Verifies a proof from `signKeyProof` against the public key that was certified. */
+export function verifyKeyProof(
   publicKey: KeyObject,
   claim: { readonly holder: string; readonly binding: Uint8Array; readonly proof: string },
 ): boolean {

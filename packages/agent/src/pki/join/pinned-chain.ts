@@ -6,7 +6,7 @@ import type { X509Certificate } from 'node:crypto';
 import { AppError } from '#base';
 import { rootPin } from '../ca/ca.ts';
 import { readCertificates } from '../files/certificates.ts';
-import { oneLine } from '../names/peer-identity.ts';
+import { formatDistinguishedName } from '../names/peer-identity.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** Maximum number of certificates that a server may present to a joining machine. Longer chains are rejected. */
@@ -47,7 +47,7 @@ export function pinnedRoot(
   for (const root of roots) checkTime(root, expect.nowMs);
   throw new AppError(
     'denied',
-    `the server's certificate "${oneLine(leaf.subject)}" was not signed by the CA that the join token pins. Nothing secret was sent`,
+    `the server's certificate "${formatDistinguishedName(leaf.subject)}" was not signed by the CA that the join token pins. Nothing secret was sent`,
   );
 }
 
@@ -67,19 +67,19 @@ function checkTime(each: X509Certificate, nowMs: number): void {
   // Retryable, because the clock may be corrected.
   throw new AppError(
     'unavailable',
-    `the server's certificate "${oneLine(each.subject)}" ${when}, and this machine's clock says ${new Date(nowMs).toISOString()}: compare the clocks of both machines`,
+    `the server's certificate "${formatDistinguishedName(each.subject)}" ${when}, and this machine's clock says ${new Date(nowMs).toISOString()}: compare the clocks of both machines`,
   );
 }
 
 /** A machine's certificate chain and its trusted CAs, as PEM. */
-export interface HeldChain {
+export interface CertificateChainPem {
   readonly certificatePem: string;
   readonly caPem: string;
 }
 
 /** Whether a certificate chains to one of the trusted CAs for which `is` returns true. Validity periods are ignored. */
-export function leadsToCa(
-  { certificatePem, caPem }: HeldChain,
+export function chainsToCa(
+  { certificatePem, caPem }: CertificateChainPem,
   is: (ca: X509Certificate) => boolean = () => true,
 ): boolean {
   const [leaf, ...chain] = readCertificates(certificatePem, 'the certificate');
@@ -100,5 +100,5 @@ export function leadsToCa(
  * Whether a machine's certificate does not chain to the CA that a join token pins, which means that the region has a
  * different CA now.
  */
-export const isStranger = ({ pin }: Pick<JoinToken, 'pin'>, held: HeldChain): boolean =>
-  !leadsToCa(held, (ca) => rootPin(ca.toString()) === pin);
+export const chainsToOtherCa = ({ pin }: Pick<JoinToken, 'pin'>, held: CertificateChainPem): boolean =>
+  !chainsToCa(held, (ca) => rootPin(ca.toString()) === pin);

@@ -30,12 +30,12 @@ export function identityUri(identity: CertifiedIdentity): string {
  * Builds the URI of a server's etcd peer certificate: `serai://<cluster>/<region>/etcd/<server id>`. That certificate
  * lives for years, so it grants no other access.
  */
-export function statePeerUri({ clusterId, region, holder }: Omit<CertifiedIdentity, 'role'>): string {
+export function etcdPeerUri({ clusterId, region, holder }: Omit<CertifiedIdentity, 'role'>): string {
   return identityUri({ clusterId, region, role: 'server', holder }).replace(/\/server\/([^/]*)$/, '/etcd/$1');
 }
 
 /** Whether a URI SAN marks an etcd peer certificate. */
-export const isStatePeerUri = (uri: string): boolean =>
+export const isEtcdPeerUri = (uri: string): boolean =>
   uri.startsWith(scheme) && uri.slice(scheme.length).split('/')[2] === 'etcd';
 
 /** Parses a certificate's identity URI. Returns undefined for any other URI. */

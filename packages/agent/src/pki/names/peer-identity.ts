@@ -3,7 +3,7 @@
 // verified.
 
 import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
-import { type CertifiedIdentity, isStatePeerUri, parseIdentityUri } from './identity-uri.ts';
+import { type CertifiedIdentity, isEtcdPeerUri, parseIdentityUri } from './identity-uri.ts';
 import { type Role, type RoleAlias, type RoleName, roleOf } from './role-name.ts';
 
 /** The names, roles and validity in a TLS peer's verified certificate. */
@@ -27,7 +27,7 @@ export interface PeerIdentity {
 /** Extracts a peer's identity from its verified certificate. `alias` is the local agent's role alias. */
 export function peerIdentity(certificate: X509Certificate, alias?: RoleAlias): PeerIdentity {
   const uris = altNames(certificate, 'URI');
-  const forStateOnly = uris.some(isStatePeerUri);
+  const forStateOnly = uris.some(isEtcdPeerUri);
   const names = forStateOnly
     ? []
     : [...new Set([...commonNames(certificate), ...altNames(certificate, 'DNS')])];
@@ -38,7 +38,7 @@ export function peerIdentity(certificate: X509Certificate, alias?: RoleAlias): P
     certified: forStateOnly ? undefined : uris.map(parseIdentityUri).find((each) => each !== undefined),
     serial: certificate.serialNumber,
     keyId: keyIdOf(certificate),
-    issuer: oneLine(certificate.issuer),
+    issuer: formatDistinguishedName(certificate.issuer),
     notBeforeMs: certificate.validFromDate.getTime(),
     notAfterMs: certificate.validToDate.getTime(),
   };
@@ -62,7 +62,7 @@ export function spkiId(publicKey: KeyObject): string {
 }
 
 /** Formats a distinguished name on one line: `CN=a\nO=b` becomes `CN=a, O=b`. */
-export const oneLine = (name: string | undefined): string => (name ?? '').split('\n').join(', ');
+export const formatDistinguishedName = (name: string | undefined): string => (name ?? '').split('\n').join(', ');
 
 function commonNames(certificate: X509Certificate): string[] {
   return (certificate.subject ?? '').split('\n').flatMap((line) => {

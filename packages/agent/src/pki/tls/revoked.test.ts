@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PeerIdentity } from '../names/peer-identity.ts';
-import { revokedBy } from './revoked.ts';
+import { revocationCheck } from './revoked.ts';
 
 const peer: PeerIdentity = {
   names: ['client.global.nomad'],
@@ -17,19 +17,19 @@ const peer: PeerIdentity = {
 };
 
 test('nothing revoked: everybody may', () => {
-  assert.equal(revokedBy({ RevokedSerials: null, RevokedHolders: null })(peer), undefined);
+  assert.equal(revocationCheck({ RevokedSerials: null, RevokedHolders: null })(peer), undefined);
 });
 
 test('one certificate is refused by its serial, however it is written', () => {
   for (const serial of ['ABC', '0abc', '00ABC']) {
-    const reason = revokedBy({ RevokedSerials: [serial], RevokedHolders: null })(peer);
+    const reason = revocationCheck({ RevokedSerials: [serial], RevokedHolders: null })(peer);
     assert.match(reason ?? '', /certificate 0ABC was revoked/);
   }
-  assert.equal(revokedBy({ RevokedSerials: ['ABCD', ''], RevokedHolders: null })(peer), undefined);
+  assert.equal(revocationCheck({ RevokedSerials: ['ABCD', ''], RevokedHolders: null })(peer), undefined);
 });
 
 test('all certificates of a holder are refused, and of nobody else', () => {
-  const revoked = revokedBy({ RevokedSerials: null, RevokedHolders: ['client/node-1'] });
+  const revoked = revocationCheck({ RevokedSerials: null, RevokedHolders: ['client/node-1'] });
   assert.match(revoked(peer) ?? '', /all certificates of client\/node-1 were revoked/);
   const certified = peer.certified && { ...peer.certified, role: 'server' as const };
   assert.equal(revoked({ ...peer, certified }), undefined);

@@ -2,10 +2,10 @@
 // Turns a trust bundle's revocations into the revocation check of a TlsStore.
 
 import type { TrustBundle } from '@serai/api';
-import type { Revoked } from './tls-store.ts';
+import type { RevocationCheck } from './tls-store.ts';
 
 /** Returns a check for the serials and identities that a trust bundle revokes. */
-export function revokedBy(bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>): Revoked {
+export function revocationCheck(bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>): RevocationCheck {
   const serials = new Set((bundle.RevokedSerials ?? []).map(plainSerial));
   const holders = new Set(bundle.RevokedHolders ?? []);
   return ({ serial, certified }) => {

@@ -39,7 +39,7 @@ export interface TlsGeneration extends TlsSetup {
 }
 
 /** A revocation check: returns why a peer with a valid chain must be denied, or undefined if it is allowed. */
-export type Revoked = (peer: PeerIdentity) => string | undefined;
+export type RevocationCheck = (peer: PeerIdentity) => string | undefined;
 
 /** The services that a `TlsStore` uses. */
 export interface TlsStoreDependencies {
@@ -54,7 +54,7 @@ export class TlsStore {
   readonly sessions: TlsSessions;
   #number = 1;
   #current: TlsGeneration | undefined;
-  #revoked: Revoked = () => undefined;
+  #revoked: RevocationCheck = () => undefined;
   readonly #awaited: boolean;
   readonly #listeners = new Set<() => void>();
 
@@ -107,7 +107,7 @@ export class TlsStore {
   }
 
   /** Sets the revocations, closes the affected connections and returns their number. */
-  setRevoked(revoked: Revoked): number {
+  setRevoked(revoked: RevocationCheck): number {
     this.#revoked = revoked;
     return this.sessions.sweep(revoked);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of ACL tokens, policies, logins and the audit log.
 
-import { type Check, type ClusterFacts, dayMs, ofAgents, type Weakness } from '../check.ts';
+import { type SecurityCheck, type ClusterFacts, dayMs, agentCheck, type CheckFinding } from '../check.ts';
 
 type Token = ClusterFacts['tokens'][number];
 type Policy = ClusterFacts['policies'][number];
@@ -15,8 +15,8 @@ const deleteToken = ({ AccessorID }: Token): string => `serai acl token delete $
 /** Builds a check that reports each policy with a matching rule. */
 function ofPolicies(
   isWeak: (rule: Policy['parsed'][number], policy: Policy) => boolean,
-  what: (block: string, policy: Policy) => Omit<Weakness, 'where'>,
-): Check['find'] {
+  what: (block: string, policy: Policy) => Omit<CheckFinding, 'where'>,
+): SecurityCheck['find'] {
   return ({ policies }) =>
     policies.flatMap((policy) => {
       const rule = policy.parsed.find((each) => !each.grants.has('deny') && isWeak(each, policy));
@@ -36,13 +36,13 @@ const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): 
   ]);
 
 /** The security checks of ACL tokens, policies, logins and the audit log. */
-export const accessChecks: readonly Check[] = [
+export const accessChecks: readonly SecurityCheck[] = [
   {
     id: 'acl-off',
     severity: 'high',
     title: 'ACLs are enabled',
     why: 'anyone who reaches an agent can run code on every machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ ACL }) => !ACL,
       () => ({ what: 'it requires no token', fix: 'acl { enabled = true }, then serai acl bootstrap' }),
     ),
@@ -251,7 +251,7 @@ export const accessChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Token secrets are shown only once',
     why: 'one management token reveals all other tokens',
-    find: ofAgents(
+    find: agentCheck(
       ({ TokenSecretsReadable }) => TokenSecretsReadable,
       () => ({ what: 'acl.token_secrets_readable is on', fix: 'acl { token_secrets_readable = false }' }),
     ),
@@ -261,7 +261,7 @@ export const accessChecks: readonly Check[] = [
     severity: 'low',
     title: 'The maximum token TTL is reasonable',
     why: 'a token that lasts for years effectively never expires',
-    find: ofAgents(
+    find: agentCheck(
       ({ Server, TokenMaxTTL }) => Server && TokenMaxTTL / 1e6 > 366 * dayMs,
       () => ({
         what: 'it allows tokens that last more than a year',
@@ -274,7 +274,7 @@ export const accessChecks: readonly Check[] = [
     severity: 'high',
     title: 'The audit log is enabled',
     why: 'there is no record of who did what',
-    find: ofAgents(
+    find: agentCheck(
       ({ Audit }) => !Audit,
       () => ({ what: 'it has no audit log', fix: 'audit { enabled = true }' }),
     ),
@@ -284,7 +284,7 @@ export const accessChecks: readonly Check[] = [
     severity: 'low',
     title: 'Audit logging is enforced',
     why: 'requests go unrecorded while the disk is full',
-    find: ofAgents(
+    find: agentCheck(
       ({ Audit, AuditBestEffort }) => Audit && AuditBestEffort,
       () => ({
         what: 'no sink of its audit log is enforced',
@@ -297,7 +297,7 @@ export const accessChecks: readonly Check[] = [
     severity: 'low',
     title: 'The audit log has no filters',
     why: 'filtered requests leave no record',
-    find: ofAgents(
+    find: agentCheck(
       ({ AuditFilters }) => AuditFilters > 0,
       ({ AuditFilters }) => ({
         what: `${AuditFilters} filters exclude requests from its audit log`,

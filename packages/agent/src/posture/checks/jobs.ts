@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import { type Check, ofTasks, option } from '../check.ts';
+import { type SecurityCheck, taskCheck, driverOption } from '../check.ts';
 
 const secretName = /(passw(or)?d|secret|token|api_?key|private_?key|credential)/i;
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
@@ -9,13 +9,13 @@ const isSecret = ([name, value]: readonly [string, string]): boolean =>
 const builtin = (name: string): string => `serai sentinel apply -builtin ${name}`;
 
 /** The security checks of jobs and of the separation between teams. */
-export const jobChecks: readonly Check[] = [
+export const jobChecks: readonly SecurityCheck[] = [
   {
     id: 'job-secrets',
     severity: 'medium',
     title: 'Job files contain no secrets',
     why: 'anyone who can read the job can read them, in all of its versions',
-    find: ofTasks(
+    find: taskCheck(
       ({ task }) => Object.entries(task.Env ?? {}).some(isSecret),
       ({ task }) => ({
         what: `${Object.entries(task.Env ?? {}).find(isSecret)?.[0]} is in its env block`,
@@ -28,8 +28,8 @@ export const jobChecks: readonly Check[] = [
     severity: 'high',
     title: 'No task runs privileged',
     why: 'it is root on its machine',
-    find: ofTasks(
-      (placed) => /^(true|1|t)$/i.test(option(placed, 'privileged')),
+    find: taskCheck(
+      (placed) => /^(true|1|t)$/i.test(driverOption(placed, 'privileged')),
       () => ({ what: 'it runs a privileged container', fix: builtin('no-privileged') }),
     ),
   },
@@ -38,8 +38,8 @@ export const jobChecks: readonly Check[] = [
     severity: 'low',
     title: 'Containers do not use the host network',
     why: "they can reach services on the host's loopback interface",
-    find: ofTasks(
-      (placed) => option(placed, 'network_mode') === 'host',
+    find: taskCheck(
+      (placed) => driverOption(placed, 'network_mode') === 'host',
       () => ({ what: 'its container uses the host network', fix: 'network { mode = "bridge" }' }),
     ),
   },
@@ -48,8 +48,8 @@ export const jobChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Tasks see only their own processes',
     why: "they can read other processes' environments and secrets",
-    find: ofTasks(
-      (placed) => [option(placed, 'pid_mode'), option(placed, 'ipc_mode')].includes('host'),
+    find: taskCheck(
+      (placed) => [driverOption(placed, 'pid_mode'), driverOption(placed, 'ipc_mode')].includes('host'),
       () => ({ what: 'it shares the processes of its machine', fix: 'remove pid_mode and ipc_mode' }),
     ),
   },
@@ -58,10 +58,10 @@ export const jobChecks: readonly Check[] = [
     severity: 'high',
     title: 'No task controls the container runtime',
     why: 'it can start a privileged container and take over the machine',
-    find: ofTasks(
+    find: taskCheck(
       (placed) =>
         /docker\.sock|containerd\.sock|podman\.sock/.test(
-          `${option(placed, 'volumes')}${option(placed, 'mounts')}${option(placed, 'mount')}`,
+          `${driverOption(placed, 'volumes')}${driverOption(placed, 'mounts')}${driverOption(placed, 'mount')}`,
         ),
       () => ({
         what: 'it mounts the socket of the container runtime',
@@ -74,13 +74,13 @@ export const jobChecks: readonly Check[] = [
     severity: 'low',
     title: 'Images are pinned to a version',
     why: 'the same job may run different code tomorrow',
-    find: ofTasks(
+    find: taskCheck(
       (placed) => {
-        const image = option(placed, 'image');
+        const image = driverOption(placed, 'image');
         return image !== '' && !image.includes('@sha256:') && !/:(?!latest$)[\w.-]+$/.test(image);
       },
       (placed) => ({
-        what: `its image ${option(placed, 'image')} has no version`,
+        what: `its image ${driverOption(placed, 'image')} has no version`,
         fix: builtin('image-digests'),
       }),
     ),
@@ -90,7 +90,7 @@ export const jobChecks: readonly Check[] = [
     severity: 'low',
     title: 'Jobs do not request the root user',
     why: 'root can escape isolation more easily',
-    find: ofTasks(
+    find: taskCheck(
       ({ task }) => task.User === 'root' || task.User === '0',
       () => ({ what: 'it runs as root', fix: 'user = "nobody"' }),
     ),
@@ -100,7 +100,7 @@ export const jobChecks: readonly Check[] = [
     severity: 'low',
     title: 'Jobs run isolated where they can',
     why: 'the task has direct access to the machine',
-    find: ofTasks(
+    find: taskCheck(
       ({ task }) => task.Driver === 'raw_exec',
       () => ({ what: 'it uses raw_exec', fix: 'driver = "exec"' }),
     ),

@@ -2,7 +2,7 @@
 // Security checks of agents and their machines.
 
 import type { AgentFacts, PostureFile } from '@serai/api';
-import { type Check, ofAgents, type Weakness } from '../check.ts';
+import { type SecurityCheck, agentCheck, type CheckFinding } from '../check.ts';
 
 /** Host paths that give a task control of its machine. */
 const sensitive =
@@ -11,7 +11,7 @@ const sensitive =
 /** Whether a file's mode has any of these permission bits. */
 const isOpen = ({ Mode }: PostureFile, bits: number): boolean => (Mode & bits) !== 0;
 
-function ofFiles(kinds: readonly string[], bits: number, what: string): Check['find'] {
+function ofFiles(kinds: readonly string[], bits: number, what: string): SecurityCheck['find'] {
   return ({ agents }) =>
     agents.flatMap(({ Name, Files }) =>
       (Files ?? [])
@@ -30,10 +30,10 @@ const newest = (agents: readonly AgentFacts[]): string =>
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .at(-1) ?? '';
 
-function pendingChanges(agent: AgentFacts): Weakness[] {
+function pendingChanges(agent: AgentFacts): CheckFinding[] {
   const { Name, ConfigInvalid, PendingReload, PendingRestart, RefusedDowngrades } = agent;
   const where = `agent ${Name}`;
-  const changed = (keys: readonly string[] | null, fix: string): Weakness[] =>
+  const changed = (keys: readonly string[] | null, fix: string): CheckFinding[] =>
     keys?.length ? [{ where, what: `changed but not in effect: ${keys.join(', ')}`, fix }] : [];
   if (ConfigInvalid)
     return [{ where, what: 'its configuration files have errors', fix: 'serai config validate <path>' }];
@@ -48,7 +48,7 @@ function pendingChanges(agent: AgentFacts): Weakness[] {
 }
 
 /** The security checks of agent settings, file permissions and host access. */
-export const machineChecks: readonly Check[] = [
+export const machineChecks: readonly SecurityCheck[] = [
   {
     id: 'agent-silent',
     severity: 'medium',
@@ -73,7 +73,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Agents refuse to start without their ACLs and TLS',
     why: 'a missing or wrong configuration file opens the cluster',
-    find: ofAgents(
+    find: agentCheck(
       ({ AllowedDowngrades }) => (AllowedDowngrades?.length ?? 0) > 0,
       ({ AllowedDowngrades }) => ({
         what: `it may run without ${AllowedDowngrades?.join(', ')}`,
@@ -86,7 +86,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Clocks agree',
     why: 'certificates and tokens expire too early or too late',
-    find: ofAgents(
+    find: agentCheck(
       ({ Now }, { nowMs }) => Math.abs(Date.parse(Now) - nowMs) > 30_000,
       ({ Now }) => ({ what: `its clock says ${Now}`, fix: 'timedatectl set-ntp true' }),
     ),
@@ -98,7 +98,7 @@ export const machineChecks: readonly Check[] = [
     why: 'older agents lack security fixes',
     find: (facts) => {
       const latest = newest(facts.agents);
-      return ofAgents(
+      return agentCheck(
         ({ Version }) => Version !== latest,
         ({ Version }) => ({
           what: `it has version ${Version}, others ${latest}`,
@@ -112,7 +112,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'Servers do not run as root',
     why: 'a vulnerability in the server compromises the machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ Server, NodeID, UserID }) => Server && NodeID === '' && UserID === 0,
       () => ({ what: 'it runs as root though it runs no tasks', fix: 'User=serai in its systemd unit' }),
     ),
@@ -125,7 +125,7 @@ export const machineChecks: readonly Check[] = [
     find: (facts) =>
       facts.agents.length < 4
         ? []
-        : ofAgents(
+        : agentCheck(
             ({ Server, NodeID }) => Server && NodeID !== '',
             () => ({ what: 'it is server and client at once', fix: 'client { enabled = false }' }),
           )(facts),
@@ -135,7 +135,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Profiling requires a token',
     why: 'memory dumps hold secrets',
-    find: ofAgents(
+    find: agentCheck(
       ({ Debug, ACL }) => Debug && !ACL,
       () => ({ what: 'enable_debug is on and there are no ACLs', fix: 'enable_debug = false' }),
     ),
@@ -145,7 +145,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'Debug logging is off',
     why: 'verbose logs reveal job details to anyone who reads them',
-    find: ofAgents(
+    find: agentCheck(
       ({ LogLevel }) => ['trace', 'debug'].includes(LogLevel.toLowerCase()),
       ({ LogLevel }) => ({ what: `log_level is ${LogLevel}`, fix: 'log_level = "INFO"' }),
     ),
@@ -155,7 +155,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Metrics require a token',
     why: 'they name every job and machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ Metrics, ACL, HTTPOpen }) => Metrics && HTTPOpen && !ACL,
       () => ({ what: 'its metrics are open to the network', fix: 'acl { enabled = true }' }),
     ),
@@ -165,7 +165,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'The API is rate limited',
     why: 'tokens can be brute-forced, and one caller can starve the others',
-    find: ofAgents(
+    find: agentCheck(
       ({ HTTPOpen, RateLimits }) => HTTPOpen && !RateLimits,
       () => ({ what: 'requests have no limit', fix: 'limits { rate_per_address = 100 }' }),
     ),
@@ -226,7 +226,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'Agents listen on specific addresses',
     why: 'a new network interface exposes the cluster to another network',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLS }) => TLS?.Ports?.some(({ Address }) => /^(0\.0\.0\.0|\[?::\]?):/.test(Address)),
       ({ TLS }) => ({
         what: `it listens on all addresses: ${TLS?.Ports?.map(({ Port, Address }) => `${Port} ${Address}`).join(', ')}`,
@@ -239,7 +239,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'high',
     title: 'Connections to Vault use TLS',
     why: 'anyone on the network can read every secret',
-    find: ofAgents(
+    find: agentCheck(
       ({ OpenVaults }) => (OpenVaults?.length ?? 0) > 0,
       ({ OpenVaults }) => ({
         what: `the connection to Vault (${OpenVaults?.join(', ')}) is not encrypted, or its certificate is not checked`,
@@ -252,7 +252,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'Tasks log in to Vault themselves',
     why: "the servers' token can grant every policy that tasks may have",
-    find: ofAgents(
+    find: agentCheck(
       ({ VaultToken }) => VaultToken,
       () => ({
         what: 'it has a token for Vault',
@@ -265,7 +265,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'The gossip key is in the keyring, not in files',
     why: 'a copy of the configuration reveals the key, even after it was rotated',
-    find: ofAgents(
+    find: agentCheck(
       ({ GossipKeyInFile }) => GossipKeyInFile,
       () => ({
         what: 'server.encrypt is set in its configuration',
@@ -278,7 +278,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'low',
     title: 'The raw_exec driver is disabled',
     why: "anyone who can submit jobs has the agent's privileges on that machine",
-    find: ofAgents(
+    find: agentCheck(
       ({ RawExec }) => RawExec,
       ({ ACL }) => ({
         what: 'the driver raw_exec is on',
@@ -292,7 +292,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Privileged containers are not allowed',
     why: 'a privileged container is root on the machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ Privileged }) => Privileged,
       () => ({
         what: 'privileged containers are allowed',
@@ -305,7 +305,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Jobs mount only the volumes that the operator lists',
     why: 'a job that mounts / controls the machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ HostPaths }) => HostPaths,
       () => ({
         what: 'containers may mount any directory',
@@ -318,7 +318,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Tasks get few capabilities',
     why: 'some capabilities allow a container escape',
-    find: ofAgents(
+    find: agentCheck(
       ({ Capabilities }) => (Capabilities?.length ?? 0) > 0,
       ({ Capabilities }) => ({
         what: `tasks may ask for ${Capabilities?.join(', ')}`,
@@ -331,7 +331,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Tasks do not run as root',
     why: 'root can escape isolation more easily',
-    find: ofAgents(
+    find: agentCheck(
       ({ NodeID, DeniedUsers }) => NodeID !== '' && !DeniedUsers?.includes('root'),
       () => ({
         what: 'its user.denylist allows root',
@@ -344,7 +344,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: "Templates read only their task's files",
     why: 'a job can read any file on the machine',
-    find: ofAgents(
+    find: agentCheck(
       ({ TemplatesEverywhere }) => TemplatesEverywhere,
       () => ({
         what: 'the file sandbox of templates is off',
@@ -357,7 +357,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Templates cannot run commands or write files',
     why: "a job can run commands with the agent's privileges",
-    find: ofAgents(
+    find: agentCheck(
       ({ TemplateFunctions }) => TemplateFunctions,
       () => ({
         what: 'function_denylist allows plugin or writeToFile',
@@ -370,7 +370,7 @@ export const machineChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Artifact downloads are sandboxed',
     why: 'a crafted archive can reach the host file system',
-    find: ofAgents(
+    find: agentCheck(
       ({ ArtifactsUnconfined }) => ArtifactsUnconfined,
       () => ({
         what: 'disable_filesystem_isolation is on',

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Node settings that weaken the sandbox of tasks, read from node attributes and agent facts.
 
-import { type Check, ofAgents, type Weakness } from '../check.ts';
+import { type SecurityCheck, agentCheck, type CheckFinding } from '../check.ts';
 
 /** Looks at each driver of each node. `attribute` reads `driver.<driver>.<name>`. */
 function ofDrivers(
   drivers: readonly string[],
-  find: (attribute: (name: string) => string, driver: string) => Omit<Weakness, 'where'> | false,
-): Check['find'] {
+  find: (attribute: (name: string) => string, driver: string) => Omit<CheckFinding, 'where'> | false,
+): SecurityCheck['find'] {
   return ({ nodes }) =>
     nodes.flatMap(({ Name, Attributes }) =>
       drivers.flatMap((driver) => {
@@ -19,7 +19,7 @@ function ofDrivers(
 }
 
 /** The security checks of node settings that weaken the task sandbox. */
-export const sandboxChecks: readonly Check[] = [
+export const sandboxChecks: readonly SecurityCheck[] = [
   {
     id: 'sandbox-outdated',
     severity: 'high',
@@ -97,7 +97,7 @@ export const sandboxChecks: readonly Check[] = [
     title: 'Clients keep the default limits on what tasks reach and consume',
     why: 'the threat model assumes the defaults; other values can expose host networks, files and resources to jobs',
     // Node attributes cover few of these settings, and do not distinguish them from allow_privileged.
-    find: ofAgents(
+    find: agentCheck(
       ({ ChangedSandboxSettings }) => Boolean(ChangedSandboxSettings?.length),
       ({ ChangedSandboxSettings }) => ({
         what: `not the default: ${ChangedSandboxSettings?.join('; ')}`,

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks for ways in which a tenant or a local user gets more access than its policies grant.
 
-import { type Check, type ClusterFacts, ofAgents, type Weakness } from '../check.ts';
+import { type SecurityCheck, type ClusterFacts, agentCheck, type CheckFinding } from '../check.ts';
 
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;
 
 /** Formats the first few names and counts the rest: `a, b, c and 2 more`. */
-export function someNames(names: readonly string[]): string {
+export function abbreviateNames(names: readonly string[]): string {
   const more = names.length > namesShown ? ` and ${names.length - namesShown} more` : '';
   return names.slice(0, namesShown).join(', ') + more;
 }
 
 /** The command that disables raw_exec in a namespace and keeps its other settings. */
-export const disableRawExec = (namespace: string): string =>
+export const disableRawExecCommand = (namespace: string): string =>
   `serai namespace inspect ${namespace} | jq '.Capabilities.DisabledTaskDrivers += ["raw_exec"]' | serai namespace apply -json -`;
 
 const deleteToken = (accessorId: string): string => `serai consul acl token delete -id ${accessorId}`;
 
-function openBootstrap({ catalog, region }: ClusterFacts): Weakness[] {
+function openBootstrap({ catalog, region }: ClusterFacts): CheckFinding[] {
   const found = catalog?.openBootstrap;
   if (!found) return [];
   const steps = [
@@ -37,7 +37,7 @@ function openBootstrap({ catalog, region }: ClusterFacts): Weakness[] {
 }
 
 /** Each server applies its own settings, so one open server opens the catalog. Without ACLs, `acl-off` reports it. */
-const openServers = ofAgents(
+const openServers = agentCheck(
   ({ ACL, CatalogOpen }) => ACL && CatalogOpen,
   () => ({
     what: 'its catalog allows requests without a token, on all agents while this server is the leader',
@@ -45,27 +45,27 @@ const openServers = ofAgents(
   }),
 );
 
-function privilegedAnonymous({ catalog, region }: ClusterFacts): Weakness[] {
+function privilegedAnonymous({ catalog, region }: ClusterFacts): CheckFinding[] {
   if (!catalog?.anonymousPrivileges.length) return [];
   return [
     {
       where: `catalog of region ${region}`,
-      what: `its anonymous token grants ${someNames(catalog.anonymousPrivileges)} to requests without a token`,
+      what: `its anonymous token grants ${abbreviateNames(catalog.anonymousPrivileges)} to requests without a token`,
       fix: 'serai consul acl token update -id 00000000-0000-0000-0000-000000000002 -policy-name <policy that only reads nodes and services>',
     },
   ];
 }
 
-const privilegedDefaults = ofAgents(
+const privilegedDefaults = agentCheck(
   ({ CatalogDefaultPrivileges }) => (CatalogDefaultPrivileges?.length ?? 0) > 0,
   ({ CatalogDefaultPrivileges }) => ({
-    what: `its default catalog token grants ${someNames(CatalogDefaultPrivileges ?? [])} to requests without a token`,
+    what: `its default catalog token grants ${abbreviateNames(CatalogDefaultPrivileges ?? [])} to requests without a token`,
     fix: 'on that agent: serai consul acl set-agent-token default <token that only reads nodes and services>; if its configuration sets catalog.acl.tokens.default, replace that too',
   }),
 );
 
 /** The security check for Vault roles that let jobs read another namespace's secrets. */
-export const vaultRoleCheck: Check = {
+export const vaultRoleCheck: SecurityCheck = {
   id: 'vault-role',
   severity: 'high',
   title: 'Vault roles keep namespaces apart',
@@ -81,7 +81,7 @@ export const vaultRoleCheck: Check = {
 };
 
 /** The security checks for tenants or local users that get more access than their policies grant. */
-export const tenantChecks: readonly Check[] = [
+export const tenantChecks: readonly SecurityCheck[] = [
   {
     id: 'tenant-raw-exec',
     severity: 'high',
@@ -90,8 +90,8 @@ export const tenantChecks: readonly Check[] = [
     find: ({ rawExecExposures = [] }) =>
       rawExecExposures.map(({ namespace, submitters, nodes }) => ({
         where: `namespace ${namespace}`,
-        what: `${someNames(submitters)} can run raw_exec tasks on ${someNames(nodes)}`,
-        fix: disableRawExec(namespace),
+        what: `${abbreviateNames(submitters)} can run raw_exec tasks on ${abbreviateNames(nodes)}`,
+        fix: disableRawExecCommand(namespace),
       })),
   },
   {

@@ -2,7 +2,7 @@
 // Security checks of TLS, certificates and keys.
 
 import type { AgentFacts, TlsCertificateDetails } from '@serai/api';
-import { type Check, dayMs, ofAgents } from '../check.ts';
+import { type SecurityCheck, dayMs, agentCheck } from '../check.ts';
 
 const migrate = 'serai tls migrate';
 const served = ({ TLS }: AgentFacts): TlsCertificateDetails | null => TLS?.OnDisk ?? null;
@@ -11,13 +11,13 @@ const msUntil = (time: string | undefined, nowMs: number): number => Date.parse(
 const isManual = (agent: AgentFacts): boolean => served(agent) !== null && agent.TLS?.Auto === false;
 
 /** The security checks of TLS, certificates, join tokens and key rotation. */
-export const transportChecks: readonly Check[] = [
+export const transportChecks: readonly SecurityCheck[] = [
   {
     id: 'tls-http',
     severity: 'high',
     title: 'The HTTP API is encrypted',
     why: 'anyone on the network can read tokens and job files',
-    find: ofAgents(
+    find: agentCheck(
       ({ HTTPOpen, HTTPS }) => HTTPOpen && !HTTPS,
       () => ({ what: 'its HTTP port is open to the network and has no TLS', fix: migrate }),
     ),
@@ -27,7 +27,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'high',
     title: 'RPC between agents is encrypted',
     why: 'without TLS, anyone can impersonate a server or a client',
-    find: ofAgents(
+    find: agentCheck(
       ({ RPCTls }) => !RPCTls,
       () => ({ what: 'its RPC port has no TLS', fix: migrate }),
     ),
@@ -37,7 +37,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'high',
     title: 'A client certificate cannot impersonate a server',
     why: 'with one stolen client key the whole region can be taken over',
-    find: ofAgents(
+    find: agentCheck(
       ({ RPCTls, RPCServerNames }) => RPCTls && !RPCServerNames,
       () => ({
         what: "it accepts any of the CA's certificates as a server's",
@@ -50,7 +50,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'The API requires a token or a client certificate',
     why: 'anyone on the network can run jobs',
-    find: ofAgents(
+    find: agentCheck(
       ({ HTTPS, HTTPOpen, HTTPSClientCertificates, ACL }) =>
         HTTPOpen && HTTPS && !HTTPSClientCertificates && !ACL,
       () => ({ what: 'its HTTPS port requires neither', fix: 'tls { verify_https_client = true }' }),
@@ -61,7 +61,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Old TLS versions are rejected',
     why: 'TLS 1.0 and 1.1 can be broken',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLSMinVersion }) => ['tls10', 'tls11'].includes(TLSMinVersion),
       ({ TLSMinVersion }) => ({
         what: `it accepts ${TLSMinVersion}`,
@@ -74,7 +74,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'The migration to TLS is complete',
     why: 'plaintext connections are still accepted',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLSUpgradeMode }) => TLSUpgradeMode,
       () => ({
         what: 'rpc_upgrade_mode is on',
@@ -87,7 +87,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Certificates, keys and CAs are consistent',
     why: 'the agent may fail after its next restart',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLS }) => (TLS?.Problems?.length ?? 0) > 0,
       ({ TLS }) => ({ what: TLS?.Problems?.join('; ') ?? '', fix: 'serai tls status' }),
     ),
@@ -97,7 +97,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'high',
     title: 'No certificate is about to expire',
     why: 'the agent is cut off from that moment on',
-    find: ofAgents(
+    find: agentCheck(
       (agent, { nowMs }) => isManual(agent) && msUntil(served(agent)?.NotAfter, nowMs) < 14 * dayMs,
       (agent) => ({
         what: `its certificate is valid until ${served(agent)?.NotAfter}`,
@@ -110,7 +110,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'high',
     title: 'Certificates are renewed',
     why: 'the agent is cut off when the old one expires',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLS }) => (TLS?.RenewalError ?? '') !== '',
       ({ TLS }) => ({ what: `the last renewal failed: ${TLS?.RenewalError}`, fix: 'serai tls status' }),
     ),
@@ -120,7 +120,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'low',
     title: 'Certificates are short-lived',
     why: 'a stolen key works until its certificate expires',
-    find: ofAgents(
+    find: agentCheck(
       (agent) =>
         isManual(agent) &&
         Date.parse(served(agent)?.NotAfter ?? '') - Date.parse(served(agent)?.NotBefore ?? '') > 400 * dayMs,
@@ -132,7 +132,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Each certificate is for one machine',
     why: 'a wildcard certificate can impersonate every machine in the domain',
-    find: ofAgents(
+    find: agentCheck(
       (agent) => served(agent)?.Names?.some((name) => name.includes('*')),
       (agent) => ({
         what: `its certificate is for ${served(agent)?.Names?.join(', ')}`,
@@ -145,7 +145,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'medium',
     title: 'Agents serve their current certificates',
     why: 'a certificate that was replaced is still in use',
-    find: ofAgents(
+    find: agentCheck(
       ({ TLS }) =>
         TLS?.Ports?.some(
           ({ Served }) => Served && TLS.OnDisk && Served.Fingerprint !== TLS.OnDisk.Fingerprint,
@@ -175,7 +175,7 @@ export const transportChecks: readonly Check[] = [
     severity: 'high',
     title: 'No operator-provided CA is about to expire',
     why: 'all certificates that it signed expire with it',
-    find: ofAgents(
+    find: agentCheck(
       (agent, { nowMs }) =>
         agent.TLS?.Auto === false &&
         agent.TLS.CAs?.some(({ NotAfter }) => msUntil(NotAfter, nowMs) < 60 * dayMs),

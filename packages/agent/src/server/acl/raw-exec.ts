@@ -3,7 +3,7 @@
 
 import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable } from '#model';
-import { disableRawExec, type RawExecExposure, someNames } from '#posture';
+import { disableRawExecCommand, type RawExecExposure, abbreviateNames } from '#posture';
 import { isTokenExpired, rolesOf, type StateReader } from '#state';
 import { PolicyRights } from '../authz/policy-rights.ts';
 
@@ -72,9 +72,9 @@ export function rawExecWarnings(state: StateReader, subject: string, policies: r
   const reached = reachingNamespaces(state).filter(({ namespace }) => maySubmit(acl, namespace));
   const [first] = reached;
   if (!first) return [];
-  const namespaces = someNames(reached.map(({ namespace }) => namespace));
-  const nodes = someNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
+  const namespaces = abbreviateNames(reached.map(({ namespace }) => namespace));
+  const nodes = abbreviateNames([...new Set(reached.flatMap(({ nodes }) => nodes))]);
   return [
-    `${subject} allows raw_exec tasks in namespace ${namespaces}, which gives full control of node ${nodes}. Disable the driver in each namespace: ${disableRawExec(first.namespace)}`,
+    `${subject} allows raw_exec tasks in namespace ${namespaces}, which gives full control of node ${nodes}. Disable the driver in each namespace: ${disableRawExecCommand(first.namespace)}`,
   ];
 }

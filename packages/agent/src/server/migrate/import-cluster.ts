@@ -11,7 +11,7 @@ import { tokenRow } from '../acl/regions/nomad-authority.ts';
 import { withSealedSecrets } from '../acl/regions/replicated-secrets.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
 import type { ImportContext } from './context.ts';
-import { storedJob } from './imported-jobs.ts';
+import { importedJob } from './imported-jobs.ts';
 import { importRows, type PreparedRows } from './imported-rows.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
@@ -70,9 +70,9 @@ async function prepare(context: ImportContext, objects: ImportedObjects): Promis
     );
   }
   const jobs = [];
-  for (const job of objects.job) jobs.push(await storedJob(context, job, { isPacked: false }));
+  for (const job of objects.job) jobs.push(await importedJob(context, job, { isPacked: false }));
   const versions = [];
-  for (const job of objects.version) versions.push(await storedJob(context, job, { isPacked: true }));
+  for (const job of objects.version) versions.push(await importedJob(context, job, { isPacked: true }));
   const rootKeys = [];
   for (const { KeyID, Key } of objects.rootKey)
     rootKeys.push(await keyring.adopt(KeyID, Buffer.from(Key, 'base64')));

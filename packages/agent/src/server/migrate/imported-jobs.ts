@@ -27,7 +27,7 @@ const serverFields = [
 ] as const satisfies readonly (keyof Job)[];
 
 /** Converts an imported Nomad job to its stored form. `isPacked` means that its payload is Snappy-compressed. */
-export async function storedJob(
+export async function importedJob(
   context: Pick<ImportContext, 'store' | 'options' | 'vaults'>,
   sent: Input<JobSpec>,
   { isPacked }: { readonly isPacked: boolean },

@@ -17,7 +17,7 @@ import {
   type Tx,
   type VariableRow,
 } from '#state';
-import { putVolumes } from './imported-volumes.ts';
+import { putImportedVolumes } from './imported-volumes.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
 /** The imported rows that must be prepared outside the transaction, because they need time, keys or randomness. */
@@ -48,7 +48,7 @@ export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows):
   for (const deployment of of.deployment) tx.put('deployments', deployment);
   for (const evaluation of of.eval) tx.put('evals', importedEvaluation(evaluation));
   putAllocs(tx, of);
-  putVolumes(tx, of);
+  putImportedVolumes(tx, of);
   for (const service of of.service) tx.put('services', service);
   reconcileSummaries(tx);
 }

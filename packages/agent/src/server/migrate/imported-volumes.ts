@@ -8,7 +8,7 @@ import { attachesVolumes } from '../volumes/csi/claims.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
 /** Writes the imported CSI volumes and their claims. Nodes and allocations must be written first. */
-export function putVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects): void {
+export function putImportedVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects): void {
   for (const volume of csiVolume) {
     const { Namespace, ID } = volume;
     putCsiVolume(tx, { Namespace, ID, SealedSecrets: '', Volume: storedVolume(volume) });

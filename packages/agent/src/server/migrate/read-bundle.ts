@@ -16,7 +16,7 @@ export type ImportedObjects = {
 const asSent: ReadonlySet<ImportKind> = new Set(['job', 'version']);
 
 /** Parses an import stream of `[kind, object]` JSON lines. @throws AppError `invalid` that names the line */
-export async function readBundle(chunks: AsyncIterable<Uint8Array>): Promise<ImportedObjects> {
+export async function readImportStream(chunks: AsyncIterable<Uint8Array>): Promise<ImportedObjects> {
   const found = Object.fromEntries(Object.keys(importKinds).map((kind) => [kind, []])) as unknown as {
     [K in ImportKind]: unknown[];
   };

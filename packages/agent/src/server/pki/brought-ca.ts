@@ -3,7 +3,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError } from '#base';
-import { oneLine, permittedDnsNames, readCertificates, roleName } from '#pki';
+import { formatDistinguishedName, permittedDnsNames, readCertificates, roleName } from '#pki';
 
 /** A validated CA certificate chain supplied by an operator. */
 export interface BroughtCa {
@@ -30,7 +30,7 @@ export function readBroughtCa(
     const issuer = certificates[i + 1];
     if (issuer && !(each.checkIssued(issuer) && each.verify(issuer.publicKey))) {
       throw bad(
-        `is not a valid chain: "${oneLine(each.subject)}" was not signed by "${oneLine(issuer.subject)}", which follows it`,
+        `is not a valid chain: "${formatDistinguishedName(each.subject)}" was not signed by "${formatDistinguishedName(issuer.subject)}", which follows it`,
       );
     }
   }
@@ -48,7 +48,7 @@ export const pemOf = (certificates: readonly X509Certificate[]): string =>
 const selfSigned = (each: X509Certificate): boolean => each.checkIssued(each) && each.verify(each.publicKey);
 
 function checkOne(each: X509Certificate, options: { readonly region: string; readonly nowMs: number }): void {
-  const name = `"${oneLine(each.subject)}"`;
+  const name = `"${formatDistinguishedName(each.subject)}"`;
   if (!each.ca) throw bad(`${name} is not a CA`);
   if (each.validToDate.getTime() <= options.nowMs) {
     throw bad(`${name} expired at ${each.validToDate.toISOString()}`);

@@ -11,10 +11,10 @@ import {
   newKey,
   readCertificates,
   renewAtMs,
-  retryAfterMs,
+  renewalBackoffMs,
   roleName,
-  statePeerFile,
-  statePeerLifetimeMs,
+  etcdPeerCertificateFile,
+  etcdPeerLifetimeMs,
   type TlsMaterial,
   type TlsRules,
   type TlsStore,
@@ -152,7 +152,7 @@ export class OwnCertificate {
       log.error('failed to renew the server certificate', { error });
       const nowMs = clock.nowMs();
       const life = { issuedMs: nowMs, notAfterMs: nowMs + this.#options.leafLifetimeMs };
-      this.#later(retryAfterMs(this.#failures, life, random));
+      this.#later(renewalBackoffMs(this.#failures, life, random));
       this.#failures += 1;
     }
   }
@@ -203,10 +203,10 @@ export class OwnCertificate {
       const forPeers = await this.#issuing.issueOwn({
         publicKey: createPublicKey(this.#key),
         names: { dnsNames: altNames(leaf, 'DNS'), ipAddresses: altNames(leaf, 'IP Address') },
-        lifetimeMs: statePeerLifetimeMs,
+        lifetimeMs: etcdPeerLifetimeMs,
         forStateOnly: true,
       });
-      await writeFileAtomic(join(this.#options.directory, statePeerFile), forPeers);
+      await writeFileAtomic(join(this.#options.directory, etcdPeerCertificateFile), forPeers);
     }
     await this.#use(certificatePem);
   }

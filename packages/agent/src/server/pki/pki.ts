@@ -3,7 +3,7 @@
 
 import { zeroTime } from '@serai/api';
 import { ClockJumpDetector, TaskSet, type Timer } from '#base';
-import { createIntermediate, createRoot, revokedBy } from '#pki';
+import { createIntermediate, createRoot, revocationCheck } from '#pki';
 import { makePrivateDirectory } from '#secrets';
 import {
   activeAuthority,
@@ -188,7 +188,7 @@ export class Pki {
       leafLifetimeMs: this.options.leafLifetimeMs,
       nowMs: clock.nowMs(),
     });
-    const closed = tls.setRevoked(revokedBy(bundle));
+    const closed = tls.setRevoked(revocationCheck(bundle));
     if (closed > 0) log.info('connections of revoked certificates closed', { connections: closed });
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Secret } from '#base';
-import { isSealed, openSealed, sealArchive } from './encryption.ts';
+import { isEncryptedSnapshot, decryptSnapshot, encryptSnapshot } from './encryption.ts';
 
 const key = new Secret(Buffer.alloc(32, 7).toString('base64'));
 
@@ -21,33 +21,33 @@ async function all(source: AsyncIterable<Buffer>): Promise<Buffer> {
 test('what was sealed opens with the same key, whatever its size and pieces', async () => {
   for (const size of [0, 1, 64 * 1024 - 1, 64 * 1024, 64 * 1024 + 1, 300_000]) {
     const plain = Buffer.alloc(size, 'state ');
-    const sealed = await all(sealArchive(inPieces(plain, 10_000), key));
-    assert.ok(isSealed(sealed));
+    const sealed = await all(encryptSnapshot(inPieces(plain, 10_000), key));
+    assert.ok(isEncryptedSnapshot(sealed));
     assert.ok(size < 100 || !sealed.includes('state '));
-    assert.ok((await all(openSealed(inPieces(sealed, 7_777), key))).equals(plain), `${size} bytes`);
+    assert.ok((await all(decryptSnapshot(inPieces(sealed, 7_777), key))).equals(plain), `${size} bytes`);
   }
 });
 
 test('two files of the same state differ', async () => {
   const plain = Buffer.from('state');
-  const [a, b] = await Promise.all([all(sealArchive(one(plain), key)), all(sealArchive(one(plain), key))]);
+  const [a, b] = await Promise.all([all(encryptSnapshot(one(plain), key)), all(encryptSnapshot(one(plain), key))]);
   assert.ok(!a.equals(b));
 });
 
 test('a passphrase works as well; a short one is refused', async () => {
   const passphrase = new Secret('correct horse battery');
-  const sealed = await all(sealArchive(one(Buffer.from('state')), passphrase));
-  assert.equal(String(await all(openSealed(one(sealed), passphrase))), 'state');
-  await assert.rejects(all(openSealed(one(sealed), new Secret('incorrect horse battery'))), {
+  const sealed = await all(encryptSnapshot(one(Buffer.from('state')), passphrase));
+  assert.equal(String(await all(decryptSnapshot(one(sealed), passphrase))), 'state');
+  await assert.rejects(all(decryptSnapshot(one(sealed), new Secret('incorrect horse battery'))), {
     code: 'invalid',
   });
-  await assert.rejects(all(sealArchive(one(Buffer.alloc(0)), new Secret('short'))), /too short/);
+  await assert.rejects(all(encryptSnapshot(one(Buffer.alloc(0)), new Secret('short'))), /too short/);
 });
 
 test('another key, a flipped bit, a missing, moved or foreign chunk and any other end are refused', async () => {
-  const sealed = await all(sealArchive(inPieces(Buffer.alloc(200_000, 1), 50_000), key));
+  const sealed = await all(encryptSnapshot(inPieces(Buffer.alloc(200_000, 1), 50_000), key));
   const refused = (bytes: Buffer, with_ = key) =>
-    assert.rejects(all(openSealed(one(bytes), with_)), { code: 'invalid' });
+    assert.rejects(all(decryptSnapshot(one(bytes), with_)), { code: 'invalid' });
   await refused(sealed, new Secret(Buffer.alloc(32, 8).toString('base64')));
   for (const at of [0, 8, 9, 12, 26, 29, 40, 70_000, sealed.length - 1]) {
     const flipped = Buffer.from(sealed);
@@ -62,6 +62,6 @@ test('another key, a flipped bit, a missing, moved or foreign chunk and any othe
   await refused(Buffer.concat([head, second, rest]));
   await refused(Buffer.concat([head, first, second]));
   await refused(Buffer.concat([sealed, Buffer.from('x')]));
-  const other = await all(sealArchive(inPieces(Buffer.alloc(200_000, 1), 50_000), key));
+  const other = await all(encryptSnapshot(inPieces(Buffer.alloc(200_000, 1), 50_000), key));
   await refused(Buffer.concat([head, other.subarray(26)]));
 });

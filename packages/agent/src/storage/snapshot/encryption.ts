@@ -30,12 +30,12 @@ const minPassphraseLength = 12;
 const scryptCost = { N: 2 ** 16, r: 8, p: 1, maxmem: 256 * 1024 * 1024 };
 
 /** Whether a file's first bytes identify it as an encrypted snapshot. */
-export function isSealed(start: Uint8Array): boolean {
+export function isEncryptedSnapshot(start: Uint8Array): boolean {
   return magic.equals(start.subarray(0, magic.length));
 }
 
 /** Encrypts a snapshot stream. `secret` is a 32-byte key in base64, or any other string as a passphrase. */
-export async function* sealArchive(
+export async function* encryptSnapshot(
   source: AsyncIterable<Uint8Array>,
   secret: Secret,
 ): AsyncGenerator<Buffer> {
@@ -59,11 +59,11 @@ export async function* sealArchive(
 }
 
 /** Decrypts and authenticates a snapshot stream. @throws AppError `invalid` for a wrong key or any damage */
-export async function* openSealed(source: AsyncIterable<Uint8Array>, secret: Secret): AsyncGenerator<Buffer> {
+export async function* decryptSnapshot(source: AsyncIterable<Uint8Array>, secret: Secret): AsyncGenerator<Buffer> {
   const reader = new ByteReader(source);
   const head = await reader.take(headBytes);
   const kind = head[magic.length + 1] as KeyKind;
-  if (!isSealed(head) || head[magic.length] !== version || kind > keyKind.passphrase) {
+  if (!isEncryptedSnapshot(head) || head[magic.length] !== version || kind > keyKind.passphrase) {
     throw new AppError('invalid', 'this snapshot was encrypted by another program or version');
   }
   const key = await fileKey(secret, kind, head.subarray(-saltBytes));

@@ -3,11 +3,11 @@
 
 import { type ApiClient, routes } from '@serai/api';
 import { type Secret, writeFileAtomic } from '#base';
-import { sealArchive } from './encryption.ts';
-import { type ArchiveFacts, inspectArchiveFile } from './snapshot-file.ts';
+import { encryptSnapshot } from './encryption.ts';
+import { type SnapshotInfo, inspectSnapshotFile } from './snapshot-file.ts';
 
 /** Where to save a snapshot, and how. */
-export interface SaveOptions {
+export interface SaveSnapshotOptions {
   readonly path: string;
   readonly stale: boolean;
   /** Encrypts the file with this key. */
@@ -15,15 +15,15 @@ export interface SaveOptions {
 }
 
 /** Downloads a snapshot into a file that only its owner can read, and verifies it before giving it its final name. */
-export async function saveArchive(
+export async function saveSnapshotFile(
   client: ApiClient,
-  { path, stale, key }: SaveOptions,
-): Promise<ArchiveFacts> {
+  { path, stale, key }: SaveSnapshotOptions,
+): Promise<SnapshotInfo> {
   const response = await client.open(routes.operator.snapshotSave, { options: { stale } });
-  const pieces = key ? sealArchive(response.chunks(), key) : response.chunks();
-  const facts = Promise.withResolvers<ArchiveFacts>();
+  const pieces = key ? encryptSnapshot(response.chunks(), key) : response.chunks();
+  const facts = Promise.withResolvers<SnapshotInfo>();
   await writeFileAtomic(path, pieces, {
-    verify: async (written) => facts.resolve(await inspectArchiveFile(written, key)),
+    verify: async (written) => facts.resolve(await inspectSnapshotFile(written, key)),
   });
   return facts.promise;
 }

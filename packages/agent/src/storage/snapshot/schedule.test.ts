@@ -4,7 +4,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { expired, saveOnSchedule } from './schedule.ts';
+import { expiredSnapshots, saveOnSchedule } from './schedule.ts';
 
 test('the newest are kept, and what somebody else put there', () => {
   const names = ['nomad-1700000000003.snap', 'nomad-1700000000001.snap', 'nomad-1700000000002.snap'];
@@ -14,10 +14,10 @@ test('the newest are kept, and what somebody else put there', () => {
     'other-1600000000000.snap',
     'x.snap',
   ];
-  assert.deepEqual(expired([...names, ...others], { prefix: 'nomad', retain: 2 }), [
+  assert.deepEqual(expiredSnapshots([...names, ...others], { prefix: 'nomad', retain: 2 }), [
     'nomad-1700000000001.snap',
   ]);
-  assert.deepEqual(expired([...names, ...others], { prefix: 'nomad', retain: 0 }), []);
+  assert.deepEqual(expiredSnapshots([...names, ...others], { prefix: 'nomad', retain: 0 }), []);
 });
 
 test('snapshots follow each other, a failure is tried again, and too many in a row end it', async (t) => {

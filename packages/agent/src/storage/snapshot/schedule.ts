@@ -5,10 +5,10 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '#base';
 import { makeDirectory } from '#base';
-import type { ArchiveFacts } from './snapshot-file.ts';
+import type { SnapshotInfo } from './snapshot-file.ts';
 
 /** The directory, interval and retention of scheduled snapshots. */
-export interface ScheduleOptions {
+export interface SnapshotScheduleOptions {
   readonly directory: string;
   /** Files are named `<prefix>-<Unix milliseconds>.snap`. */
   readonly prefix: string;
@@ -21,18 +21,18 @@ export interface ScheduleOptions {
 }
 
 /** The clock, output and save function for scheduled snapshots. */
-export interface ScheduleDependencies {
+export interface SnapshotScheduleDependencies {
   readonly clock: Clock;
   readonly ui: { output(line: string): void; error(line: string): void };
   readonly signal: AbortSignal;
-  readonly save: (path: string) => Promise<ArchiveFacts>;
+  readonly save: (path: string) => Promise<SnapshotInfo>;
 }
 
 /** Delay after a failure in milliseconds, unless the interval is shorter. */
 const retryPauseMs = 60_000;
 
 /** Saves snapshots at an interval until the signal aborts. @throws the last error when it gives up */
-export async function saveOnSchedule(options: ScheduleOptions, with_: ScheduleDependencies): Promise<void> {
+export async function saveOnSchedule(options: SnapshotScheduleOptions, with_: SnapshotScheduleDependencies): Promise<void> {
   const { clock, ui, signal } = with_;
   makeDirectory(options.directory, 0o700);
   let failures = 0;
@@ -53,21 +53,21 @@ export async function saveOnSchedule(options: ScheduleOptions, with_: ScheduleDe
   }
 }
 
-async function saveOne(options: ScheduleOptions, { clock, ui, save }: ScheduleDependencies): Promise<void> {
+async function saveOne(options: SnapshotScheduleOptions, { clock, ui, save }: SnapshotScheduleDependencies): Promise<void> {
   const { directory, prefix, retain } = options;
   const name = `${prefix}-${clock.nowMs()}.snap`;
   const { size, index } = await save(join(directory, name));
   ui.output(`${clock.nowIso()} saved ${name}: ${size} bytes at index ${index}`);
-  for (const old of expired(await readdir(directory), { prefix, retain })) {
+  for (const old of expiredSnapshots(await readdir(directory), { prefix, retain })) {
     await rm(join(directory, old), { force: true });
     ui.output(`${clock.nowIso()} removed ${old}`);
   }
 }
 
 /** Returns the snapshot file names beyond the newest `retain`. Other files are never included. */
-export function expired(
+export function expiredSnapshots(
   names: readonly string[],
-  { prefix, retain }: Pick<ScheduleOptions, 'prefix' | 'retain'>,
+  { prefix, retain }: Pick<SnapshotScheduleOptions, 'prefix' | 'retain'>,
 ): string[] {
   if (retain === 0) return [];
   const timeOf = (name: string): number =>

@@ -7,10 +7,10 @@ import { Readable } from 'node:stream';
 import { AppError, type Secret } from '#base';
 import { readSnapshot } from '#engine';
 import { inspectArchive, type TableSize } from '#state';
-import { isSealed, openSealed } from './encryption.ts';
+import { isEncryptedSnapshot, decryptSnapshot } from './encryption.ts';
 
 /** The metadata of a snapshot file and the sizes of its tables. */
-export interface ArchiveFacts {
+export interface SnapshotInfo {
   readonly id: string;
   /** File size in bytes. */
   readonly size: number;
@@ -24,18 +24,18 @@ export interface ArchiveFacts {
  * Verifies a snapshot file, decrypting it if necessary, and describes its contents. @throws AppError `invalid` that
  * describes the problem
  */
-export async function inspectArchiveFile(path: string, key?: Secret): Promise<ArchiveFacts> {
+export async function inspectSnapshotFile(path: string, key?: Secret): Promise<SnapshotInfo> {
   const { size } = await stat(path);
-  const found = await inspectArchive({ readRows: readSnapshot }, await openArchiveFile(path, key));
+  const found = await inspectArchive({ readRows: readSnapshot }, await openSnapshotFile(path, key));
   const encrypted = await isSealedFile(path);
   return { id: found.ID, size, index: found.Index, version: found.Version, encrypted, tables: found.tables };
 }
 
 /** Opens a snapshot file as a plaintext stream for a restore. Decryption errors surface on the stream. */
-export async function openArchiveFile(path: string, key?: Secret): Promise<Readable> {
+export async function openSnapshotFile(path: string, key?: Secret): Promise<Readable> {
   const file = createReadStream(path);
   if (!(await isSealedFile(path))) return file;
-  if (key) return Readable.from(openSealed(file, key), { objectMode: false });
+  if (key) return Readable.from(decryptSnapshot(file, key), { objectMode: false });
   file.destroy();
   throw new AppError(
     'invalid',
@@ -47,7 +47,7 @@ async function isSealedFile(path: string): Promise<boolean> {
   const file = await open(path, 'r');
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(16), 0, 16, 0);
-    return isSealed(buffer.subarray(0, bytesRead));
+    return isEncryptedSnapshot(buffer.subarray(0, bytesRead));
   } finally {
     await file.close();
   }

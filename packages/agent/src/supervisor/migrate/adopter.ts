@@ -20,13 +20,13 @@ export interface AdoptedTask {
   readonly stateDir: string;
   readonly pid: number;
   readonly startTicks: number;
-  readonly executor: NomadHelper & { readonly socket: string };
+  readonly executor: NomadProcess & { readonly socket: string };
   /** Nomad's log collector for the task. */
-  readonly logger: NomadHelper | undefined;
+  readonly logger: NomadProcess | undefined;
 }
 
 /** A process that Nomad started, identified by its PID and start time. */
-export interface NomadHelper {
+export interface NomadProcess {
   readonly pid: number;
   readonly startTicks: number;
 }
@@ -43,7 +43,7 @@ const drainMs = 300;
 const maxDescendants = 64;
 
 /** Acts as the supervisor of migrated Nomad tasks, and resolves when all have exited. */
-export async function holdTasks(tasks: readonly AdoptedTask[], clock: Clock): Promise<void> {
+export async function superviseAdoptedTasks(tasks: readonly AdoptedTask[], clock: Clock): Promise<void> {
   await Promise.all(tasks.map((task) => hold(task, clock)));
 }
 
@@ -72,8 +72,8 @@ async function hold(task: AdoptedTask, clock: Clock): Promise<void> {
   } finally {
     client.close();
     commands.destroy();
-    endHelper(executor);
-    endHelper(task.logger);
+    killNomadProcess(executor);
+    killNomadProcess(task.logger);
     closeSync(alive);
   }
 }
@@ -113,7 +113,7 @@ function put(path: string, text: string): Promise<void> {
 }
 
 /** Kills a Nomad process if it is still running. */
-export function endHelper(helper: NomadHelper | undefined): void {
+export function killNomadProcess(helper: NomadProcess | undefined): void {
   if (helper && isRunning(helper.pid, helper.startTicks)) send(helper.pid, 'SIGKILL');
 }
 
@@ -121,18 +121,18 @@ export function endHelper(helper: NomadHelper | undefined): void {
 const helperNames: ReadonlySet<string> = new Set(['executor', 'logmon', 'docker_logger']);
 
 /** Returns the Nomad executor or log collector with a PID, or undefined if it has exited or the PID was reused. */
-export function helperOf(pid: number): NomadHelper | undefined {
+export function findNomadHelper(pid: number): NomadProcess | undefined {
   const [, name = ''] = commandOf(pid);
-  return helperNames.has(name) ? processOf(pid) : undefined;
+  return helperNames.has(name) ? findProcess(pid) : undefined;
 }
 
 /** Returns the process with a PID if it is a running descendant of a Nomad executor. */
-export function childOf(executor: NomadHelper, pid: number): NomadHelper | undefined {
-  return descendantsOf(executor.pid, maxDescendants).includes(pid) ? processOf(pid) : undefined;
+export function findExecutorChild(executor: NomadProcess, pid: number): NomadProcess | undefined {
+  return descendantsOf(executor.pid, maxDescendants).includes(pid) ? findProcess(pid) : undefined;
 }
 
 /** Returns the PID and start time of a process, or undefined if it is not running. */
-export function processOf(pid: number): NomadHelper | undefined {
+export function findProcess(pid: number): NomadProcess | undefined {
   const stat = readStat(pid);
   return stat && isRunning(pid, stat.startTicks) ? { pid, startTicks: stat.startTicks } : undefined;
 }

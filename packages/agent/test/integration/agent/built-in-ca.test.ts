@@ -13,7 +13,7 @@ import { must } from '#base';
 import { noTls, type TlsOptions } from '#certs';
 import { until } from '#testing';
 import { tlsRules } from '../../../src/certs/agent-tls.ts';
-import { heldPaths } from '../../../src/certs/manager/certificate-files.ts';
+import { certificatePaths } from '../../../src/certs/manager/certificate-files.ts';
 import { testAgentOptions, testServerOptions } from '../../../src/testing/agent-options.ts';
 
 const lifeMs = 60_000;
@@ -25,7 +25,7 @@ async function directory(t: TestContext): Promise<string> {
 }
 
 function autoTls(dataDir: string, kind: 'server' | 'client', token = ''): TlsOptions {
-  const files = heldPaths(join(dataDir, kind, 'pki'));
+  const files = certificatePaths(join(dataDir, kind, 'pki'));
   return {
     ...noTls,
     auto: true,

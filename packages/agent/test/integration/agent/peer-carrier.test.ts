@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, Secret, systemClock, systemRandom } from '#base';
-import { carriedUrl, EtcdEngine, etcdPeerSocket, ManagedEtcd } from '#engine';
+import { tunneledUrl, EtcdEngine, etcdPeerSocket, ManagedEtcd } from '#engine';
 import { TlsStore } from '#pki';
 import { freePorts, strictTls, TestCa, type TestCertificateOptions, until } from '#testing';
-import { PeerCarrier } from '../../../src/storage/peer-tunnel.ts';
+import { EtcdPeerTunnel } from '../../../src/storage/peer-tunnel.ts';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const ca = await TestCa.create();
@@ -27,7 +27,7 @@ async function side(
   const directory = mkdtempSync(join(tmpdir(), 'carrier-'));
   const log = nullLogger;
   const tls = new TlsStore(await from.setup(options, lax), { clock: systemClock, log });
-  const carrier = new PeerCarrier('global', { tls, clock: systemClock, log });
+  const carrier = new EtcdPeerTunnel('global', { tls, clock: systemClock, log });
   t.after(async () => {
     await carrier.stop();
     rmSync(directory, { recursive: true, force: true });
@@ -80,7 +80,7 @@ async function realEtcd(t: TestContext, name: string) {
   const { directory, carrier } = await side(t);
   const [port = 0] = await freePorts(1);
   const listenUrl = `https://127.0.0.2:${port}`;
-  const peerUrl = carriedUrl(listenUrl);
+  const peerUrl = tunneledUrl(listenUrl);
   const { certificatePem, keyPem } = await ca.issue();
   const certificate = { caPem: ca.issuer.certificatePem, certificatePem, keyPem: new Secret(keyPem) };
   const shared = { clock: systemClock, random: systemRandom, log: nullLogger };

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { Secret, systemClock, systemRandom } from '../../../src/base/index.ts';
-import { layoutOf } from '../../../src/bootstrap/layout.ts';
-import type { KnownAgent } from '../../../src/bootstrap/local-agent.ts';
+import { dataDirLayout } from '../../../src/bootstrap/layout.ts';
+import type { LocalAgent } from '../../../src/bootstrap/local-agent.ts';
 import { saveAgentContext } from '../../../src/cli/agent/save-context.ts';
 import type { CommandContext } from '../../../src/cli/command.ts';
 import { connect } from '../../../src/cli/connection/api.ts';
@@ -229,8 +229,8 @@ test('after a restored snapshot a context is saved when the agent has the other 
   const agent = {
     ...{ role: 'server', region: 'global', ownCa: true, config: { acl: { enabled: false } } },
     ...{ address: server.address, serverName: 'server.global.nomad' },
-  } as unknown as KnownAgent;
-  const saving = saveAgentContext(context, layoutOf(dataDir), agent);
+  } as unknown as LocalAgent;
+  const saving = saveAgentContext(context, dataDirLayout(dataDir), agent);
   await clock.waitForTimers(1);
   assert.equal(readContext(env), undefined, 'nothing that does not work');
   await putServerFiles(dataDir, server.issuer);

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../../src/base/index.ts';
-import { type LaunchOptions, launch } from '../../../src/bootstrap/process/launch.ts';
+import { type LaunchOptions, launchInBackground } from '../../../src/bootstrap/process/launch.ts';
 import { runningProcess } from '../../../src/bootstrap/process/pid-file.ts';
 import { processIdentity } from '../../../src/bootstrap/process/process-identity.ts';
 
@@ -37,7 +37,7 @@ const ready = "require('node:fs').writeFileSync(process.argv[1] + '/ready', Stri
 
 test('it runs on in a session of its own when it is ready, and the pid file names it', async (t) => {
   const of = await options(t, forever + ready);
-  const { process: started } = await launch(of, { clock: systemClock, signal: never });
+  const { process: started } = await launchInBackground(of, { clock: systemClock, signal: never });
   t.after(() => process.kill(started.pid, 'SIGKILL'));
   assert.deepEqual(await runningProcess(of.pidFile), started);
   assert.equal(await readFile(join(of.pidFile, '..', 'ready'), 'utf8'), String(started.pid));
@@ -48,10 +48,10 @@ test('it runs on in a session of its own when it is ready, and the pid file name
 
 test('a second one beside it is ended and told which runs', async (t) => {
   const of = await options(t, forever + ready);
-  const { process: first } = await launch(of, { clock: systemClock, signal: never });
+  const { process: first } = await launchInBackground(of, { clock: systemClock, signal: never });
   t.after(() => process.kill(first.pid, 'SIGKILL'));
   await assert.rejects(
-    launch(of, { clock: systemClock, signal: never }),
+    launchInBackground(of, { clock: systemClock, signal: never }),
     new RegExp(`an agent with pid ${first.pid} runs already`),
   );
   assert.deepEqual(await runningProcess(of.pidFile), first);
@@ -63,7 +63,7 @@ test('one that ends is an error with its last words', async (t) => {
     "console.error('a line before'); console.error('Error starting agent: the port is taken'); process.exit(3);",
   );
   await assert.rejects(
-    launch(of, { clock: systemClock, signal: never }),
+    launchInBackground(of, { clock: systemClock, signal: never }),
     /the agent exited during startup \(exit code 3\): Error starting agent: the port is taken/,
   );
   assert.ok(!existsSync(of.pidFile));
@@ -79,7 +79,7 @@ test('one that never gets ready is ended, by force if it must be, and the reason
     },
   });
   await assert.rejects(
-    launch(of, { clock: systemClock, signal: never }),
+    launchInBackground(of, { clock: systemClock, signal: never }),
     /not ready after 0\.3 s and was stopped again: there is no leader yet/,
   );
   assert.ok(seen.pid);
@@ -100,12 +100,12 @@ test('one that never gets ready says what its log has said since it was started'
   };
   const slow = { ...of, logFile, timeoutMs: 300, ready: notYet };
   const silent = { ...slow, argv: [process.execPath, '-e', forever] as const };
-  await assert.rejects(launch(silent, { clock: systemClock, signal: never }), {
+  await assert.rejects(launchInBackground(silent, { clock: systemClock, signal: never }), {
     message: 'the agent was not ready after 0.3 s and was stopped again: ca.pem: does not exist',
   });
   // Waits for what the process writes, however slow the machine is.
   const written = { ...slow, timeoutMs: 0, ready: async () => await waitFor(join(logFile, '..', 'ready')) };
-  await assert.rejects(launch(written, { clock: systemClock, signal: never }), {
+  await assert.rejects(launchInBackground(written, { clock: systemClock, signal: never }), {
     message: /\nIts log says: tls: no new certificate: error="10\.0\.0\.5:4647: connection refused"$/,
   });
 });
@@ -123,7 +123,7 @@ test('one that may have to wait for others runs on, and what it waits for is tol
       throw new Error('there is no leader yet');
     },
   });
-  const { process: started, waitsFor } = await launch(of, { clock: systemClock, signal: never });
+  const { process: started, waitsFor } = await launchInBackground(of, { clock: systemClock, signal: never });
   t.after(() => process.kill(started.pid, 'SIGKILL'));
   assert.equal(waitsFor, 'there is no leader yet');
   assert.deepEqual(await runningProcess(of.pidFile), started);
@@ -137,7 +137,7 @@ test('who waits says what its log has said, an error before a warning', async (t
   const of = await options(t, script + forever + ready, { timeoutMs: 0, mayWait: true });
   const logFile = join(of.pidFile, '..', 'log.txt');
   const written = { ...of, logFile, ready: async () => await waitFor(join(logFile, '..', 'ready')) };
-  const { process: started, waitsFor } = await launch(written, { clock: systemClock, signal: never });
+  const { process: started, waitsFor } = await launchInBackground(written, { clock: systemClock, signal: never });
   t.after(() => process.kill(started.pid, 'SIGKILL'));
   assert.equal(waitsFor, 'client: this node is held by another agent');
 });
@@ -152,11 +152,11 @@ test('an interrupted start leaves nothing', async (t) => {
       return false;
     },
   });
-  await assert.rejects(launch(of, { clock: systemClock, signal: abort.signal }), /interrupted/);
+  await assert.rejects(launchInBackground(of, { clock: systemClock, signal: abort.signal }), /interrupted/);
   assert.equal(processIdentity(seen.pid ?? 0), undefined);
 });
 
 test('a program that can’t be started is an error', async (t) => {
   const of = await options(t, '', { argv: ['/does/not/exist'] });
-  await assert.rejects(launch(of, { clock: systemClock, signal: never }), /can't start \/does\/not\/exist/);
+  await assert.rejects(launchInBackground(of, { clock: systemClock, signal: never }), /can't start \/does\/not\/exist/);
 });

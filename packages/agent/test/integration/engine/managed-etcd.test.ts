@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { MetricsRegistry, nullLogger, Secret, systemClock, systemRandom } from '#base';
-import { EtcdEngine, loseStatePlace, ManagedEtcd, type PeerCertificate, statePlace } from '#engine';
+import { EtcdEngine, recordLostMembership, ManagedEtcd, type PeerCertificate, readEtcdMembership } from '#engine';
 import { TestCa } from '#testing';
 import { freePorts, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
@@ -189,7 +189,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     await second.close();
     b.managed.leaveOnStop();
     await b.managed.stop();
-    assert.equal(statePlace(b.directory), 'former');
+    assert.equal(readEtcdMembership(b.directory), 'former');
     assert.deepEqual(
       (await a.managed.listMembers()).map(({ name }) => name),
       [a.name],
@@ -203,7 +203,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     await removed.promise;
     await third.close();
     await b.managed.stop();
-    await loseStatePlace(b.directory);
+    await recordLostMembership(b.directory);
     await b.again().start({ kind: 'join', members: await a.managed.addMember(b) });
     const fourth = await b.engine(t);
     assert.equal(await fourth.committedIndex(), 3);

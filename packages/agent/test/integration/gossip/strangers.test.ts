@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 import { Gossip, GossipKey, Keyring, type KeyringStore, localAreaTiming } from '#gossip';
-import { memberRefusal } from '../../../src/membership/server-tags.ts';
+import { memberRejection } from '../../../src/membership/server-tags.ts';
 
 const key = GossipKey.generate(systemRandom);
 const local = { host: '127.0.0.1', port: 0 };
@@ -28,7 +28,7 @@ async function member(
       metrics: nullMetrics,
       keyring,
       // As Nomad's servers: they take everybody.
-      ...(tags === serai ? { refuses: (_name, of) => memberRefusal(of, own) } : {}),
+      ...(tags === serai ? { refuses: (_name, of) => memberRejection(of, own) } : {}),
     },
   );
   await gossip.start();

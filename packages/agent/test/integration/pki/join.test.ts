@@ -14,7 +14,7 @@ import {
   Status_Leader,
 } from '@serai/api';
 import { systemClock } from '#base';
-import { parseJoinToken, peerIdentity, proveMachine } from '#pki';
+import { parseJoinToken, peerIdentity, signKeyProof } from '#pki';
 import { maxJoinFailures } from '#rpc';
 import { PkiServer, TestMachine } from '#testing';
 
@@ -192,7 +192,7 @@ test('a machine that slept comes back by its key, on its own connection only', a
   await machine.connect(t, server).rpc.call(Status_Leader, leader);
 
   const elsewhere = await server.channel(t, pin);
-  const proof = proveMachine(machine.key, machine.id, elsewhere.binding);
+  const proof = signKeyProof(machine.key, machine.id, elsewhere.binding);
   await assert.rejects(machine.rejoin(t, server, { pin, Proof: proof }), /could not prove/, 'replayed');
   const other = new TestMachine(machine.id);
   await assert.rejects(other.rejoin(t, server, { pin }), /could not prove/, 'another key');

@@ -8,12 +8,12 @@ import { createServer } from 'node:http2';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
-import { holdTasks, processOf } from '#supervisor';
+import { superviseAdoptedTasks, findProcess } from '#supervisor';
 import { until } from '#testing';
 import { TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 
 const started = (child: ChildProcess): { pid: number; startTicks: number } =>
-  processOf(child.pid ?? 0) ?? assert.fail('it does not run');
+  findProcess(child.pid ?? 0) ?? assert.fail('it does not run');
 
 /** As `nomad executor` answers: Wait when the process has ended. */
 async function executorOf(t: TestContext, child: ChildProcess, socket: string): Promise<void> {
@@ -42,7 +42,7 @@ test('a task of Nomad is signaled and waited for as one of ours', async (t) => {
   const executor = spawn('sleep', ['60']);
   t.after(() => [task, executor].map((child) => child.kill('SIGKILL')));
   await executorOf(t, task, socket);
-  const held = holdTasks(
+  const held = superviseAdoptedTasks(
     [{ ...started(task), stateDir, executor: { ...started(executor), socket }, logger: undefined }],
     systemClock,
   );

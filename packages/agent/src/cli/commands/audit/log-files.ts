@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { filesOf } from '#audit';
 import { AppError } from '#base';
-import { dataDirectory, layoutOf, readAgent } from '#bootstrap';
+import { dataDirectory, dataDirLayout, readLocalAgent } from '#bootstrap';
 import type { CommandContext } from '../../command.ts';
 import { readContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
@@ -67,9 +67,9 @@ function logIfKnown(context: CommandContext, dataDir: string): string {
 
 /** Returns the audit log path from the configuration in the data directory. */
 function usualLog(context: CommandContext, dataDir: string): string {
-  const layout = layoutOf(dataDir);
+  const layout = dataDirLayout(dataDir);
   const sinks = existsSync(layout.configFile)
-    ? Object.values(readAgent(layout, context.env).config.audit.sink)
+    ? Object.values(readLocalAgent(layout, context.env).config.audit.sink)
     : [];
   const path = sinks.find(({ type }) => type === 'file')?.path ?? '';
   return path === '' ? join(dataDir, 'audit', 'audit.log') : resolve(path);

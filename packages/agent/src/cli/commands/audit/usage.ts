@@ -5,7 +5,7 @@ import { type PostureFinding, routes } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { linesOf, outcomeOf, readCall, stages } from '#audit';
 import { AppError } from '#base';
-import { dayMs, unusedRights, usageDays } from '#posture';
+import { dayMs, unusedPermissionFindings, usageDays } from '#posture';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
@@ -37,7 +37,7 @@ export async function usageFindings(
     const { Rules } = await client.value(routes.aclPolicies.get, { params: { name: Name } });
     policies.push(parsePolicy(Rules, { name: Name }));
   }
-  return { findings: unusedRights({ sinceMs, rights, nowMs }, { tokens, policies }) };
+  return { findings: unusedPermissionFindings({ sinceMs, rights, nowMs }, { tokens, policies }) };
 }
 
 async function readUsage(

@@ -4,7 +4,7 @@ import type { StartCheck } from '#agent';
 import { AppError, systemClock } from '#base';
 import { type CompiledConfig, checkConfig, loadConfig, systemNetwork } from '#config';
 import { formatDiagnostics } from '#hcl';
-import { thisProgram } from '../../agent/run-agent.ts';
+import { agentBuildContext } from '../../agent/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
 
 export const command: Command = {
@@ -39,7 +39,7 @@ const ofThisUser = /EACCES|this user may not/;
 async function startProblems(config: CompiledConfig): Promise<StartCheck> {
   const { agentOptions, checkStart } = await import('#agent');
   try {
-    const { errors, warnings } = await checkStart(agentOptions(config, thisProgram), systemClock);
+    const { errors, warnings } = await checkStart(agentOptions(config, agentBuildContext), systemClock);
     return {
       errors: errors.filter((each) => !ofThisUser.test(each)),
       warnings: [...warnings, ...errors.filter((each) => ofThisUser.test(each))],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
-import { agentEnvironment, describeAgent, type KnownAgent, layoutOf, testLeafTtlMs } from '#bootstrap';
+import { agentEnvironment, describeAgent, type LocalAgent, dataDirLayout, testLeafTtlMs } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
@@ -38,19 +38,19 @@ automatically.`,
         `no server has started with this configuration yet: ${agent.files.caCert} does not exist. Start it ("serai agent" with the same options), then run this command again`,
       );
     const again = contextCommand(flags);
-    const directory = await saveAgentContext(context, layoutOf(config.dataDir), agent, again);
+    const directory = await saveAgentContext(context, dataDirLayout(config.dataDir), agent, again);
     if (directory === undefined) return 1;
     context.ui.output(`Commands now go to ${agent.address}: ${directory}/context.json`);
     return 0;
   },
 };
 
-function configuredAgent({ env }: CommandContext, flags: Flags): KnownAgent {
+function configuredAgent({ env }: CommandContext, flags: Flags): LocalAgent {
   const raw = loadConfig({
     paths: flags.list('config'),
     flags: flagValues(flags),
     environment: agentEnvironment(env),
   });
   const { config } = compileConfig(raw, { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(env) });
-  return { ...describeAgent(config, layoutOf(config.dataDir)), warnings: [] };
+  return { ...describeAgent(config, dataDirLayout(config.dataDir)), warnings: [] };
 }

@@ -4,8 +4,8 @@
 import { join } from 'node:path';
 import { nullLogger, systemClock } from '#base';
 import type { CompiledConfig } from '#config';
-import type { HeldTask } from '#migrate';
-import { thisProgram } from '../../agent/run-agent.ts';
+import type { RollbackTask } from '#migrate';
+import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { CommandContext } from '../../command.ts';
 
 /** The options of `import client -undo`. */
@@ -18,13 +18,13 @@ export interface UndoOptions {
 }
 
 /** Rolls back a client migration, prints what happens to each task, and returns the exit code. */
-export async function undo(context: CommandContext, options: UndoOptions): Promise<number> {
+export async function undoClientImport(context: CommandContext, options: UndoOptions): Promise<number> {
   const { config, stateDir, checkOnly, restart } = options;
   const { ui } = context;
-  const { NomadReturn, endHolder } = await import('#migrate');
+  const { NomadClientRollback, stopAdopter } = await import('#migrate');
   const { dataDir } = config;
   const place = { dataDir, stateDir };
-  using back = await NomadReturn.look(place);
+  using back = await NomadClientRollback.look(place);
   for (const task of back.running) ui.output(lineOf(task, restart));
   const own = back.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
@@ -37,19 +37,19 @@ export async function undo(context: CommandContext, options: UndoOptions): Promi
     ui.output('\nNothing was changed. Run without -check to return the tasks to Nomad.');
     return 0;
   }
-  await endHolder(context, stateDir);
-  const { agentOptions, endLeftTasks, offlineDrivers } = await import('#agent');
-  const agent = agentOptions(config, thisProgram);
+  await stopAdopter(context, stateDir);
+  const { agentOptions, stopOrphanedTasks, offlineDrivers } = await import('#agent');
+  const agent = agentOptions(config, agentBuildContext);
   await back.commit({
     drivers: offlineDrivers(agent, dataDir, systemClock),
     allocRoot: agent.client?.allocDir ?? join(dataDir, 'alloc'),
-    cleanUp: () => endLeftTasks({ dataDir, clock: systemClock, log: nullLogger }),
+    cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });
   ui.output('\nThe tasks were returned to Nomad. Start Nomad now: until then, they are unmanaged.');
   return 0;
 }
 
-function lineOf({ allocId, job, task, driver, pid, isNomads }: HeldTask, restart: boolean): string {
+function lineOf({ allocId, job, task, driver, pid, isNomads }: RollbackTask, restart: boolean): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
   if (isNomads) return `  ok   ${what} keeps running`;
   return `  ${restart ? 'new ' : 'STOP'} ${what}: Nomad does not know it`;

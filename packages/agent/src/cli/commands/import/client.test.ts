@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wayOn } from './client.ts';
+import { blockedTasksAdvice } from './client.ts';
 
 test('tasks that stay are named with the commands that move them', () => {
   const [a, b] = ['aaaaaaaa-1', 'bbbbbbbb-2'].map((allocId) => ({ allocId }));
   assert.ok(a && b);
-  const text = wayOn([a, a, b], 9);
+  const text = blockedTasksAdvice([a, a, b], 9);
   assert.match(text, /3 of 9 tasks cannot be migrated/);
   assert.deepEqual(text.match(/^ {2}serai .*$/gm), [
     '  serai node eligibility -disable -self',

@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '#base';
-import type { FoundTask } from '#migrate';
-import { thisProgram } from '../../agent/run-agent.ts';
+import type { MigratingTask } from '#migrate';
+import { agentBuildContext } from '../../agent/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { command as agentCommand, agentFlags, readConfig } from '../agent.ts';
-import { undo } from './client-undo.ts';
+import { undoClientImport } from './client-undo.ts';
 
 export const command: Command = {
   usage: 'import client -config=<path> [options]',
@@ -31,7 +31,7 @@ Options are those of "serai agent".`,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments, only options');
-    const { NomadClientTakeover, runAdopter, startHolder } = await import('#migrate');
+    const { NomadClientMigration, runAdopter, startAdopter } = await import('#migrate');
     if (flags.has('hold')) {
       await runAdopter(flags.text('hold'), context.clock);
       return 0;
@@ -43,19 +43,19 @@ Options are those of "serai agent".`,
     const stateDir = client.stateDir || join(dataDir, 'client');
     const checkOnly = flags.bool('check');
     const restart = flags.bool('restart');
-    if (flags.bool('undo')) return await undo(context, { config, stateDir, checkOnly, restart });
+    if (flags.bool('undo')) return await undoClientImport(context, { config, stateDir, checkOnly, restart });
     if (!existsSync(join(stateDir, 'state.db')) && existsSync(join(stateDir, 'state.db.nomad'))) {
       context.ui.output('The tasks of this machine were already migrated.');
       return checkOnly || flags.bool('prepare') ? 0 : await agentCommand.run(context, flags, []);
     }
     const place = { dataDir, stateDir };
     const { agentOptions, offlineDrivers } = await import('#agent');
-    const drivers = offlineDrivers(agentOptions(config, thisProgram), dataDir, systemClock);
-    const takeover = await NomadClientTakeover.look(place, drivers);
+    const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
+    const takeover = await NomadClientMigration.look(place, drivers);
     const stays = takeover.running.filter(({ problem }) => problem !== undefined);
     for (const task of takeover.running) context.ui.output(lineOf(task, restart));
     if (stays.length > 0 && !restart) {
-      context.ui.output(`\n${wayOn(stays, takeover.running.length)}`);
+      context.ui.output(`\n${blockedTasksAdvice(stays, takeover.running.length)}`);
       return 1;
     }
     if (checkOnly) {
@@ -64,7 +64,7 @@ Options are those of "serai agent".`,
       );
       return 0;
     }
-    await startHolder(context, stateDir, takeover);
+    await startAdopter(context, stateDir, takeover);
     await takeover.commit(context.clock.nowMs());
     context.ui.output(
       `\n${takeover.running.length - stays.length} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
@@ -75,14 +75,14 @@ Options are those of "serai agent".`,
   },
 };
 
-function lineOf({ job, task, allocId, driver, pid, problem }: FoundTask, restart: boolean): string {
+function lineOf({ job, task, allocId, driver, pid, problem }: MigratingTask, restart: boolean): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
   if (problem === undefined) return `  ok   ${what} keeps running`;
   return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' restarts' : ''}: ${problem}`;
 }
 
 /** Returns the instructions for tasks that cannot be migrated, out of `count` tasks in total. */
-export function wayOn(stays: readonly Pick<FoundTask, 'allocId'>[], count: number): string {
+export function blockedTasksAdvice(stays: readonly Pick<MigratingTask, 'allocId'>[], count: number): string {
   const allocs = [...new Set(stays.map(({ allocId }) => allocId.slice(0, 8)))];
   return `Nothing was changed: ${stays.length} of ${count} tasks cannot be migrated. Start Nomad again, and move them to other nodes:
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type NodeListStub, parseDuration, routes } from '@serai/api';
 import { makeDirectory } from '#base';
-import { Bundle, Capture, type CaptureOptions, Redactor, type Target, writeArchive } from '#debug';
+import { DebugBundle, DebugCapture, type DebugCaptureOptions, Redactor, type CaptureTarget, writeTarGz } from '#debug';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -43,11 +43,11 @@ Exits with 2 if part of the capture failed. The archive is still written, and it
     const directory = kept ?? (await mkdtemp(join(tmpdir(), 'serai-debug-')));
     if (kept !== undefined) makeDirectory(kept, 0o700);
     const redactor = new Redactor(knownSecrets(context, flags));
-    const bundle = new Bundle(directory, { client: api.client, redactor });
+    const bundle = new DebugBundle(directory, { client: api.client, redactor });
     try {
       announce(context, flags, options);
       const progress = (text: string): void => context.ui.output(text);
-      await new Capture(options, { bundle, clock: context.clock, progress }).run(context.signal);
+      await new DebugCapture(options, { bundle, clock: context.clock, progress }).run(context.signal);
       await bundle.write('index.json', indexOf(bundle, { options, name }));
       return await finish(context, bundle, { name, directory, kept });
     } finally {
@@ -58,14 +58,14 @@ Exits with 2 if part of the capture failed. The archive is still written, and it
 
 async function finish(
   context: CommandContext,
-  bundle: Bundle,
+  bundle: DebugBundle,
   at: { readonly name: string; readonly directory: string; readonly kept: string | undefined },
 ): Promise<number> {
   const { ui, cwd, clock } = context;
   if (at.kept === undefined) {
     const path = resolve(cwd, `${at.name}.tar.gz`);
     const archive = { path, root: at.name, nowMs: clock.nowMs() };
-    await attempting('Error creating archive', writeArchive(at.directory, archive));
+    await attempting('Error creating archive', writeTarGz(at.directory, archive));
     ui.output(`Created debug archive: ${at.name}.tar.gz`);
   } else ui.output(`Created debug directory: ${at.kept}`);
   if (bundle.refused.length > 0)
@@ -76,7 +76,7 @@ async function finish(
   return bundle.errors.length > 0 ? exitCaptureError : 0;
 }
 
-function announce({ ui }: CommandContext, flags: Flags, options: CaptureOptions): void {
+function announce({ ui }: CommandContext, flags: Flags, options: DebugCaptureOptions): void {
   ui.output('Starting debugger...\n');
   const of = (kind: string): string =>
     options.targets
@@ -91,7 +91,7 @@ function announce({ ui }: CommandContext, flags: Flags, options: CaptureOptions)
   if (asked.length > 0) ui.warn(`Consul and Vault are not queried: -${asked.join(' and -')} has no effect.`);
 }
 
-function indexOf(bundle: Bundle, about: { readonly options: CaptureOptions; readonly name: string }): string {
+function indexOf(bundle: DebugBundle, about: { readonly options: DebugCaptureOptions; readonly name: string }): string {
   const { targets, durationMs, intervalMs } = about.options;
   const index = {
     Name: about.name,
@@ -116,7 +116,7 @@ function knownSecrets(context: CommandContext, flags: Flags): string[] {
   return [token, httpAuth, password, ...variables, ...own];
 }
 
-async function captureOptions(context: CommandContext, flags: Flags, api: Api): Promise<CaptureOptions> {
+async function captureOptions(context: CommandContext, flags: Flags, api: Api): Promise<DebugCaptureOptions> {
   const durationMs = lengthOf(flags, 'duration');
   const intervalMs = lengthOf(flags, 'interval');
   if (intervalMs > durationMs)
@@ -157,7 +157,7 @@ function eventQuery(flags: Flags): string {
   return query.toString();
 }
 
-async function findTargets(context: CommandContext, flags: Flags, api: Api): Promise<Target[]> {
+async function findTargets(context: CommandContext, flags: Flags, api: Api): Promise<CaptureTarget[]> {
   const options = { stale: flags.bool('stale') };
   const { Members } = await attempting(
     'Error querying servers',

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { LogHub, nullMetrics, systemClock, systemRandom } from '#base';
-import { layoutOf, ownDataDirectory } from '#bootstrap';
+import { dataDirLayout, currentDataDirectory } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import type { CommandContext } from '../../command.ts';
 import { soundContext } from '../../context/saved-context.ts';
@@ -29,7 +29,7 @@ function configuration({ cwd, env }: CommandContext, flags: Flags): readonly str
   const given = flags.list('config');
   if (given.length > 0) return given;
   const of = { cwd, env, isRoot: process.getuid?.() === 0 };
-  const { configFile } = layoutOf(ownDataDirectory(flags.text('data-dir'), of, soundContext(env)?.dataDir));
+  const { configFile } = dataDirLayout(currentDataDirectory(flags.text('data-dir'), of, soundContext(env)?.dataDir));
   return existsSync(configFile) ? [configFile] : [];
 }
 
@@ -47,8 +47,8 @@ export function stoppedServer(context: CommandContext, flags: Flags) {
   const log = hub.logger('state');
   return {
     options: async () => {
-      const { managedOptions } = await import('#agent');
-      return { dataDir: config.dataDir, region: config.region, etcd: managedOptions(config) };
+      const { managedEtcdOptions } = await import('#agent');
+      return { dataDir: config.dataDir, region: config.region, etcd: managedEtcdOptions(config) };
     },
     dependencies: { clock: systemClock, random: systemRandom, log, metrics: nullMetrics },
   };

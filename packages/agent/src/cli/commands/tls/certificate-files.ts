@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { AppError, Secret } from '#base';
-import { bad, type Issuer, issuerFromPem, pemText, readCertificates, readPrivateKey } from '#pki';
+import { tlsFileError, type Issuer, issuerFromPem, pemText, readCertificates, readPrivateKey } from '#pki';
 
 const publicMode = 0o644;
 const privateMode = 0o600;
@@ -67,19 +67,19 @@ export async function readCa(directory: string, caFile: string, keyFile: string)
     '; pass your CA with -ca, or create one: serai tls ca create',
   );
   const [certificate, ...above] = readCertificates(text, caFile);
-  if (!certificate) throw bad(caFile, 'contains no certificate');
+  if (!certificate) throw tlsFileError(caFile, 'contains no certificate');
   const { pem } = readPrivateKey(
     await readText(directory, keyFile, '; pass the key of your CA with -key'),
     keyFile,
   );
-  if (!certificate.ca) throw bad(caFile, 'the first certificate is not a CA');
+  if (!certificate.ca) throw tlsFileError(caFile, 'the first certificate is not a CA');
   const certificatePem = certificate.toString();
   try {
     const issuer = issuerFromPem(certificatePem, new Secret(pem));
     const isRoot = certificate.checkIssued(certificate);
     return { issuer, isRoot, chainPem: [certificate, ...above].map((each) => each.toString()).join('') };
   } catch (error) {
-    throw bad(keyFile, `${AppError.from(error).message} in ${caFile}`);
+    throw tlsFileError(keyFile, `${AppError.from(error).message} in ${caFile}`);
   }
 }
 
@@ -89,6 +89,6 @@ export async function readText(directory: string, name: string, hint = ''): Prom
     return pemText(await readFile(resolve(directory, name)));
   } catch (error) {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    throw bad(name, missing ? `does not exist${hint}` : `cannot be read: ${String(error)}`);
+    throw tlsFileError(name, missing ? `does not exist${hint}` : `cannot be read: ${String(error)}`);
   }
 }

@@ -41,13 +41,13 @@ Set -ca-cert, -client-cert and -client-key (or their variables) to the files tha
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const settings = apiSettings(flags, context.env);
-    const { Fleet, Migration } = await import('#migrate');
+    const { AgentFleet, TlsMigration } = await import('#migrate');
     const { region, namespace, token, tls } = settings;
     const servers = [settings.address, ...flags.list('server')];
-    const fleet = new Fleet({ servers, region, namespace, token }, (address, name) =>
+    const fleet = new AgentFleet({ servers, region, namespace, token }, (address, name) =>
       nodeTransport({ ...settings, address, tls: { ...tls, serverName: tls.serverName || name } }),
     );
-    const migration = new Migration(
+    const migration = new TlsMigration(
       {
         grace: flags.text('heartbeat-grace'),
         waitMs: waitFlagMs(flags.text('wait')),

@@ -112,9 +112,9 @@ interface Compiled {
 
 async function takeNodeId({ ui }: CommandContext, config: CompiledConfig, nodeId: string): Promise<void> {
   if (nodeId === '') return;
-  const { giveNodeId } = await import('#storage');
+  const { storeNodeId } = await import('#storage');
   const { dataDir, server } = config;
-  const known = await giveNodeId({ dataDir, isServer: server.enabled }, nodeId);
+  const known = await storeNodeId({ dataDir, isServer: server.enabled }, nodeId);
   if (known !== nodeId)
     ui.warn(`==> WARNING: node_id has no effect: this agent already has the ID ${known}.`);
 }

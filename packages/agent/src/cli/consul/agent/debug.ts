@@ -4,7 +4,7 @@
 import { open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { makeDirectory } from '#base';
-import { Redactor, writeArchive } from '#debug';
+import { Redactor, writeTarGz } from '#debug';
 import { UsageError } from '../../command.ts';
 import { attempting, isCanceled } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
@@ -64,7 +64,7 @@ interval, and its log. Tokens known to this command are redacted, but review the
     const failed = await new Watcher(call, path).run(wanted, { durationMs, intervalMs });
     if (isArchive) {
       const archive = { path: `${path}.tar.gz`, root: basename(path), nowMs: context.clock.nowMs() };
-      await attempting('Error creating archive', writeArchive(path, archive));
+      await attempting('Error creating archive', writeTarGz(path, archive));
       await rm(path, { recursive: true, force: true });
     }
     print(`Saved debug ${isArchive ? `archive: ${path}.tar.gz` : `directory: ${path}`}`);

@@ -3,7 +3,7 @@
 
 import { type Backoff, backoffMs, type Clock, type Logger } from '#base';
 import { GrpcError, GrpcSession, type GrpcStream, type GrpcTls, grpcStatus } from '#grpc';
-import { isPassing } from './etcd-errors.ts';
+import { isTransientEtcdError } from './etcd-errors.ts';
 
 /** The endpoints and TLS settings of an etcd cluster. */
 export interface EtcdClientOptions {
@@ -100,7 +100,7 @@ export class EtcdClient {
           signal: signal ? AbortSignal.any([signal, this.#ended.signal]) : this.#ended.signal,
         });
       } catch (error) {
-        if (!(error instanceof GrpcError) || !isPassing(error) || this.#ended.signal.aborted) throw error;
+        if (!(error instanceof GrpcError) || !isTransientEtcdError(error) || this.#ended.signal.aborted) throw error;
         if (session) this.#leave(session);
         const delayMs = backoffMs(retryBackoff, attempt);
         // A call that was never sent is always safe to retry.

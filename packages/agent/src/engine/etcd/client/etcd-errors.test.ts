@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrpcError, grpcStatus } from '#grpc';
-import { isOutOfSpace, isPassing, isTooLong } from './etcd-errors.ts';
+import { isOutOfSpace, isTransientEtcdError, isTooLong } from './etcd-errors.ts';
 
 test('a member that still catches up is asked again, whichever version it has', () => {
   // As etcd 3.4 and 3.5 answer, and as 3.6 and 3.7 do.
   for (const code of [grpcStatus.unavailable, grpcStatus.failedPrecondition]) {
-    assert.ok(isPassing(new GrpcError(code, 'etcdserver: rpc not supported for learner')));
+    assert.ok(isTransientEtcdError(new GrpcError(code, 'etcdserver: rpc not supported for learner')));
   }
-  assert.ok(!isPassing(new GrpcError(grpcStatus.failedPrecondition, 'etcdserver: lease already exists')));
+  assert.ok(!isTransientEtcdError(new GrpcError(grpcStatus.failedPrecondition, 'etcdserver: lease already exists')));
 });
 
 test('a full etcd is told from one that is busy, and from an answer that is too long', () => {
   const exhausted = (message: string): GrpcError => new GrpcError(grpcStatus.resourceExhausted, message);
   const full = exhausted('etcdserver: mvcc: database space exceeded');
-  assert.ok(isOutOfSpace(full) && !isTooLong(full) && !isPassing(full));
-  assert.ok(isPassing(exhausted('etcdserver: too many requests')));
+  assert.ok(isOutOfSpace(full) && !isTooLong(full) && !isTransientEtcdError(full));
+  assert.ok(isTransientEtcdError(exhausted('etcdserver: too many requests')));
   const long = exhausted('grpc: trying to send message larger than max (3000000000 vs. 2147483647)');
-  assert.ok(isTooLong(long) && !isOutOfSpace(long) && !isPassing(long));
+  assert.ok(isTooLong(long) && !isOutOfSpace(long) && !isTransientEtcdError(long));
 });

@@ -4,7 +4,7 @@
 import { GrpcError, grpcStatus } from '#grpc';
 
 /** Whether an etcd error is transient, so that another member or a later retry may succeed. */
-export function isPassing({ grpc, message }: GrpcError): boolean {
+export function isTransientEtcdError({ grpc, message }: GrpcError): boolean {
   // A learner that is catching up. etcd 3.4 reports "unavailable", and 3.6 another code.
   if (message.includes('not supported for learner')) return true;
   if (grpc === grpcStatus.resourceExhausted) return message.includes('too many requests');

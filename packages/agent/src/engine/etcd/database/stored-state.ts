@@ -19,7 +19,7 @@ const revisionBytes = 17;
  * Reads all rows from the database file of a stopped etcd. @throws AppError `not-found` if it never held a state under
  * this prefix
  */
-export async function storedState(path: string, prefix: string): Promise<RowsAt> {
+export async function readEtcdDatabaseState(path: string, prefix: string): Promise<RowsAt> {
   const keys = new StateKeys(prefix);
   const file = await open(path, 'r');
   try {
@@ -32,9 +32,9 @@ export async function storedState(path: string, prefix: string): Promise<RowsAt>
 }
 
 /** Reads the state from a stopped etcd's database file as a snapshot stream that an engine can restore. */
-export function storedSnapshot(path: string, prefix: string): Readable {
+export function etcdDatabaseSnapshot(path: string, prefix: string): Readable {
   async function* bytes(): AsyncGenerator<Buffer> {
-    yield* encodeRowStream(await storedState(path, prefix));
+    yield* encodeRowStream(await readEtcdDatabaseState(path, prefix));
   }
   return Readable.from(bytes(), { objectMode: false });
 }

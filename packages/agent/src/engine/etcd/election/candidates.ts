@@ -7,7 +7,7 @@ import { rangeMethod, watchMethod } from '../state-view.ts';
 import { transact } from '../transact.ts';
 import {
   decodeRange,
-  decodeWatchAnswer,
+  decodeWatchResponse,
   encodeRange,
   encodeWatchStart,
   prefixEnd,
@@ -113,7 +113,7 @@ export class Candidates {
       if (signal.aborted) return;
       stream.send(encodeWatchStart({ ...this.#range, revision: revision + 1 }));
       for await (const message of stream.messages()) {
-        const answer = decodeWatchAnswer(message);
+        const answer = decodeWatchResponse(message);
         if (answer.canceled) return;
         // Read the current list instead of applying the events.
         if (answer.events.length > 0) yield await this.list();

@@ -4,7 +4,7 @@
 import type { Clock, Logger, Random } from '#base';
 import { GrpcError, grpcStatus } from '#grpc';
 import type { EtcdClient } from '../client/etcd-client.ts';
-import { isPassing } from '../client/etcd-errors.ts';
+import { isTransientEtcdError } from '../client/etcd-errors.ts';
 import { decodeTtl, encodeId, encodeLease } from '../wire/cluster.ts';
 
 /** The services that an etcd lease uses. */
@@ -51,7 +51,7 @@ export class Lease {
       this.#heldUntilMs = sentMs + decodeTtl(answer) * 1000;
     } catch (error) {
       // The first attempt succeeded, but its response was lost.
-      if (!(error instanceof GrpcError) || error.grpc !== grpcStatus.failedPrecondition || isPassing(error))
+      if (!(error instanceof GrpcError) || error.grpc !== grpcStatus.failedPrecondition || isTransientEtcdError(error))
         throw error;
       await this.renew();
     }

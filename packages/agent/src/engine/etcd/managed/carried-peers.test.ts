@@ -6,20 +6,20 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
-import { type CarriedPeers, carriedAddress, carriedUrl, PeerRoutes } from './carried-peers.ts';
+import { type TunneledPeers, tunneledAddress, tunneledUrl, PeerRoutes } from './carried-peers.ts';
 import { lonePeerUrl } from './etcd-arguments.ts';
 
 test('an address that is carried is no socket of etcd itself', () => {
-  assert.equal(carriedAddress(carriedUrl('https://10.0.0.1:8302')), '10.0.0.1:8302');
-  assert.equal(carriedAddress(carriedUrl('https://[fd00::1]:8302')), '[fd00::1]:8302');
+  assert.equal(tunneledAddress(tunneledUrl('https://10.0.0.1:8302')), '10.0.0.1:8302');
+  assert.equal(tunneledAddress(tunneledUrl('https://[fd00::1]:8302')), '[fd00::1]:8302');
   for (const url of [lonePeerUrl, 'https://10.0.0.1:8302', 'unix://client:0', 'unix://../x:1'])
-    assert.equal(carriedAddress(url), undefined, url);
+    assert.equal(tunneledAddress(url), undefined, url);
 });
 
 test('members that were known last are reached before etcd says a word', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'routes-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
-  const asked: Omit<CarriedPeers, 'directory'>[] = [];
+  const asked: Omit<TunneledPeers, 'directory'>[] = [];
   const listenUrl = 'https://10.0.0.1:8302';
   const routes = (): PeerRoutes =>
     new PeerRoutes(
@@ -31,7 +31,7 @@ test('members that were known last are reached before etcd says a word', async (
         log: nullLogger,
       },
     );
-  const [a, b, c] = ['1', '2', '3'].map((end) => carriedUrl(`https://10.0.0.${end}:8302`));
+  const [a, b, c] = ['1', '2', '3'].map((end) => tunneledUrl(`https://10.0.0.${end}:8302`));
   const first = routes();
   await first.open(a ?? '', [a ?? '', b ?? '']);
   await first.learn([a ?? '', b ?? '']);

@@ -10,15 +10,15 @@ import { lonePeerUrl } from './etcd-arguments.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
 /** Converts an etcd peer URL from `https:` to the `unix:` form that is tunneled through the agents. */
-export const carriedUrl = (url: string): string => url.replace(/^https:/, 'unix:');
+export const tunneledUrl = (url: string): string => url.replace(/^https:/, 'unix:');
 
 /** Returns the `host:port` of a tunneled peer URL, or undefined if the URL is not tunneled. */
-export function carriedAddress(url: string): string | undefined {
+export function tunneledAddress(url: string): string | undefined {
   return /^unix:\/\/([^/]+:[1-9]\d*)$/.exec(url)?.[1];
 }
 
 /** The etcd peers whose traffic is tunneled through this agent. */
-export interface CarriedPeers {
+export interface TunneledPeers {
   /** The absolute path of etcd's private directory. */
   readonly directory: string;
   /** The `https://ip:port` for incoming peers; undefined if they connect to etcd directly. */
@@ -28,7 +28,7 @@ export interface CarriedPeers {
 }
 
 /** Updates the tunnels for etcd peers: opens missing ones and closes those no longer needed. */
-export type CarryPeers = (peers: CarriedPeers) => Promise<void>;
+export type TunnelPeers = (peers: TunneledPeers) => Promise<void>;
 
 /** The file with the last known peers. etcd lists its members only once it has a quorum. */
 const fileName = 'carried-peers';
@@ -41,7 +41,7 @@ interface PeerRoutesOptions {
 }
 
 interface PeerRoutesDependencies {
-  readonly carry: CarryPeers | undefined;
+  readonly carry: TunnelPeers | undefined;
   readonly members: Pick<EtcdMembers, 'list'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -62,7 +62,7 @@ export class PeerRoutes {
   /** Opens the tunnels before etcd starts. `first` is used if no peers are stored. */
   async open(own: string, first: readonly string[]): Promise<void> {
     this.#own = own;
-    if (carriedAddress(own) === undefined) this.#known = own;
+    if (tunneledAddress(own) === undefined) this.#known = own;
     // A lone member forgets its former peers.
     if (own === lonePeerUrl) return await rm(this.#path, { force: true });
     const stored = await readFile(this.#path, 'utf8').catch(() => '');
@@ -71,13 +71,13 @@ export class PeerRoutes {
 
   async learn(urls: readonly string[]): Promise<void> {
     const { directory, listenUrl } = this.#options;
-    const others = [...new Set(urls)].sort().filter((url) => url !== this.#own && carriedAddress(url));
+    const others = [...new Set(urls)].sort().filter((url) => url !== this.#own && tunneledAddress(url));
     const known = [this.#own, ...others].join('\n');
     if (known === this.#known) return;
     await this.#with.carry?.({
       directory,
-      listenUrl: carriedAddress(this.#own) === undefined ? undefined : listenUrl,
-      others: others.flatMap((url) => carriedAddress(url) ?? []),
+      listenUrl: tunneledAddress(this.#own) === undefined ? undefined : listenUrl,
+      others: others.flatMap((url) => tunneledAddress(url) ?? []),
     });
     if (others.length > 0) await writeFileAtomic(this.#path, others.join('\n'));
     else await rm(this.#path, { force: true });

@@ -79,7 +79,7 @@ export function etcdArguments(of: EtcdArguments): string[] {
 
 /** Accepts only server certificates, since every agent has one from the same CA. */
 function peerTls({ peerName, version }: EtcdArguments): string[] {
-  const skipAddress = isBefore(version, '3.6')
+  const skipAddress = isOlderVersion(version, '3.6')
     ? '--experimental-peer-skip-client-san-verification=true'
     : '--peer-skip-client-san-verification=true';
   return [
@@ -94,7 +94,7 @@ function peerTls({ peerName, version }: EtcdArguments): string[] {
 }
 
 /** Whether one `major.minor` version is lower than another. */
-export function isBefore(version: string, other: string): boolean {
+export function isOlderVersion(version: string, other: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const [otherMajor = 0, otherMinor = 0] = other.split('.').map(Number);
   return major < otherMajor || (major === otherMajor && minor < otherMinor);

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdStatus } from '../wire/cluster.ts';
-import { keepLeadersTogether } from './leader-place.ts';
+import { colocateLeaders } from './leader-place.ts';
 
 /** Server a, whose etcd is member 1, beside b and a learner c. */
 function stage(t: TestContext, leads: bigint) {
@@ -34,7 +34,7 @@ function stage(t: TestContext, leads: bigint) {
     },
   };
   const stop = new AbortController();
-  const running = keepLeadersTogether({ leaders, members, clock, log: nullLogger }, stop.signal);
+  const running = colocateLeaders({ leaders, members, clock, log: nullLogger }, stop.signal);
   t.after(async () => {
     stop.abort();
     await running;

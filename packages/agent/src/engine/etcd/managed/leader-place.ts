@@ -11,7 +11,7 @@ const lookMs = 2_000;
 const steadyMs = 3_000;
 
 /** The services needed to keep etcd's leader on the region's leader. */
-export interface LeaderPlaceDependencies {
+export interface LeaderColocationDependencies {
   /** Yields the etcd member name of the region's leader, or '' if it is unknown. */
   readonly leaders: (signal: AbortSignal) => AsyncIterable<string>;
   readonly members: Pick<EtcdMembers, 'status' | 'list' | 'moveLeader'>;
@@ -20,7 +20,7 @@ export interface LeaderPlaceDependencies {
 }
 
 /** Transfers etcd's leadership to the server that leads the region, until the signal aborts. */
-export async function keepLeadersTogether(of: LeaderPlaceDependencies, signal: AbortSignal): Promise<void> {
+export async function colocateLeaders(of: LeaderColocationDependencies, signal: AbortSignal): Promise<void> {
   const { leaders, clock, log } = of;
   let known = { name: '', sinceMs: 0 };
   const follow = async (): Promise<void> => {
@@ -37,7 +37,7 @@ export async function keepLeadersTogether(of: LeaderPlaceDependencies, signal: A
   await followed;
 }
 
-async function moveTo(name: string, { members, log }: LeaderPlaceDependencies): Promise<void> {
+async function moveTo(name: string, { members, log }: LeaderColocationDependencies): Promise<void> {
   const { memberId, leaderId } = await members.status();
   if (leaderId !== memberId) return;
   const next = (await members.list()).find((member) => member.name === name);

@@ -21,18 +21,18 @@ import {
 } from '#base';
 import { GrpcError } from '#grpc';
 import { EtcdClient } from '../client/etcd-client.ts';
-import { isPassing } from '../client/etcd-errors.ts';
+import { isTransientEtcdError } from '../client/etcd-errors.ts';
 import type { EtcdStatus } from '../wire/cluster.ts';
-import { type CarryPeers, carriedAddress, PeerRoutes } from './carried-peers.ts';
+import { type TunnelPeers, tunneledAddress, PeerRoutes } from './carried-peers.ts';
 import { etcdArguments, lonePeerUrl, managedFiles, type PeerMember } from './etcd-arguments.ts';
 import { EtcdLog } from './etcd-log.ts';
 import { EtcdMembers } from './etcd-members.ts';
 import { EtcdProcess } from './etcd-process.ts';
-import { keepLeadersTogether, type LeaderPlaceDependencies } from './leader-place.ts';
-import { checkPeerPort, ownPort } from './peer-port.ts';
-import { restartInTurn } from './restart-turn.ts';
-import { loseStatePlace, readMember, type StoredMember, setAside, writeStored } from './state-place.ts';
-import { Upkeep } from './upkeep.ts';
+import { colocateLeaders, type LeaderColocationDependencies } from './leader-place.ts';
+import { checkPeerPort, peerPortAdvice } from './peer-port.ts';
+import { rollingRestart } from './restart-turn.ts';
+import { recordLostMembership, readMemberFile, type StoredMember, setEtcdDataAside, writeMemberFile } from './state-place.ts';
+import { EtcdMaintenance } from './upkeep.ts';
 
 /** The CA, certificate and key, as PEM, with which this server's etcd authenticates to its peers. */
 export interface PeerCertificate {
@@ -47,7 +47,7 @@ export interface PeerCertificate {
  * How a managed etcd is bootstrapped on its first start: alone, together with other new members, or by joining a
  * cluster.
  */
-export type FirstStart =
+export type EtcdBootstrap =
   /** A single server, which others may join later. */
   | { readonly kind: 'alone' }
   /** All members start together, with the same `token`. */
@@ -85,7 +85,7 @@ export interface ManagedEtcdDependencies {
   /** Called when the others have removed this member, so that it has stopped and must rejoin. */
   readonly onRemoved?: (() => void) | undefined;
   /** Omitted if every member's certificate covers its address. */
-  readonly carryPeers?: CarryPeers | undefined;
+  readonly carryPeers?: TunnelPeers | undefined;
 }
 
 /**
@@ -117,7 +117,7 @@ export class ManagedEtcd {
   readonly #process: EtcdProcess;
   readonly #output: EtcdLog;
   readonly #tasks: TaskSet;
-  readonly #upkeep: Upkeep;
+  readonly #upkeep: EtcdMaintenance;
   readonly #routes: PeerRoutes;
   #member: StoredMember | undefined;
   #version = '';
@@ -141,7 +141,7 @@ export class ManagedEtcd {
     this.#routes = new PeerRoutes(options, {
       ...{ clock, log, members: this.members, carry: dependencies.carryPeers },
     });
-    this.#upkeep = new Upkeep(
+    this.#upkeep = new EtcdMaintenance(
       { quotaBytes: options.quotaBytes },
       { members: this.members, clock, log, metrics },
     );
@@ -161,7 +161,7 @@ export class ManagedEtcd {
   }
 
   /** Starts etcd. Resolves once the process runs; it serves requests only with a quorum. */
-  async start(first: FirstStart): Promise<void> {
+  async start(first: EtcdBootstrap): Promise<void> {
     const { directory, binary } = this.#options;
     await makeDurableDirectory(directory, 0o700);
     // Anyone who can enter the directory can read and write all state.
@@ -178,9 +178,9 @@ export class ManagedEtcd {
   }
 
   /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. */
-  leadBeside(leaders: LeaderPlaceDependencies['leaders']): void {
+  leadBeside(leaders: LeaderColocationDependencies['leaders']): void {
     const of = { ...this.#with, members: this.members, leaders };
-    this.#tasks.run('colocate etcd leader', (signal) => keepLeadersTogether(of, signal));
+    this.#tasks.run('colocate etcd leader', (signal) => colocateLeaders(of, signal));
   }
 
   /**
@@ -236,7 +236,7 @@ export class ManagedEtcd {
     const stopped = this.#tasks.stop();
     await this.#inOrder(() => this.#process.stop());
     await stopped;
-    if (hasLeft) await loseStatePlace(this.#options.directory);
+    if (hasLeft) await recordLostMembership(this.#options.directory);
     if (this.#directoryFd !== undefined) closeSync(this.#directoryFd);
     this.#directoryFd = undefined;
   }
@@ -247,7 +247,7 @@ export class ManagedEtcd {
    */
   async addMember(member: PeerMember): Promise<PeerMember[]> {
     if (member.name !== this.#options.name && member.peerUrl === this.#options.peerUrl) {
-      throw new AppError('denied', `${member.peerUrl} is the address of this server's own etcd: ${ownPort}`);
+      throw new AppError('denied', `${member.peerUrl} is the address of this server's own etcd: ${peerPortAdvice}`);
     }
     if (this.#member?.peerUrl === lonePeerUrl) await this.#openToPeers();
     const known = await this.members.list();
@@ -297,7 +297,7 @@ export class ManagedEtcd {
         await this.#process.stop();
         await this.#run();
       };
-      await restartInTurn(() => this.#inOrder(restart), { ...this.#with, client: this.client }, signal);
+      await rollingRestart(() => this.#inOrder(restart), { ...this.#with, client: this.client }, signal);
     });
   }
 
@@ -329,7 +329,7 @@ export class ManagedEtcd {
 
   /** Ignores an error if etcd exited because of its removal before it could respond. */
   async #endedBy(error: unknown, signal: AbortSignal): Promise<void> {
-    if (!(error instanceof GrpcError && isPassing(error))) throw error;
+    if (!(error instanceof GrpcError && isTransientEtcdError(error))) throw error;
     await this.#process.ended(signal);
     await this.#output.caughtUp();
     if (!this.#output.wasRemoved) throw error;
@@ -366,7 +366,7 @@ export class ManagedEtcd {
     const member = this.#member;
     if (!member) throw new AppError('internal', 'the etcd member is not loaded yet');
     const domain = this.#with.certificate()?.alias?.domain;
-    const isCarried = carriedAddress(member.peerUrl) !== undefined;
+    const isCarried = tunneledAddress(member.peerUrl) !== undefined;
     return etcdArguments({
       ...member,
       name,
@@ -434,11 +434,11 @@ export class ManagedEtcd {
     this.#caPem = current.caPem;
   }
 
-  async #loadMember(first: FirstStart): Promise<StoredMember> {
+  async #loadMember(first: EtcdBootstrap): Promise<StoredMember> {
     const { directory } = this.#options;
-    const stored = readMember(directory);
+    const stored = readMemberFile(directory);
     if (stored === 'lost') {
-      await setAside(directory);
+      await setEtcdDataAside(directory);
       return this.#saveMember(firstMember(first, this.#options));
     }
     if (stored !== undefined) return stored;
@@ -453,7 +453,7 @@ export class ManagedEtcd {
   }
 
   async #saveMember(member: StoredMember): Promise<StoredMember> {
-    await writeStored(this.#options.directory, member);
+    await writeMemberFile(this.#options.directory, member);
     this.#member = member;
     return member;
   }
@@ -476,7 +476,7 @@ export class ManagedEtcd {
   }
 }
 
-function firstMember(first: FirstStart, { name, peerUrl }: ManagedEtcdOptions): StoredMember {
+function firstMember(first: EtcdBootstrap, { name, peerUrl }: ManagedEtcdOptions): StoredMember {
   if (first.kind === 'alone') {
     const members = [{ name, peerUrl: lonePeerUrl }];
     return { peerUrl: lonePeerUrl, members, joins: false, token: name };

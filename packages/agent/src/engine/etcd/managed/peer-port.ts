@@ -17,7 +17,7 @@ export async function checkPeerPort(listenUrl: string): Promise<void> {
     const reason = code === 'EADDRINUSE' ? 'is taken' : `cannot be opened (${message})`;
     throw new AppError(
       'conflict',
-      `port ${port} of ${hostname}, for etcd on the other servers, ${reason}: ${ownPort}`,
+      `port ${port} of ${hostname}, for etcd on the other servers, ${reason}: ${peerPortAdvice}`,
     );
   } finally {
     server.close();
@@ -25,4 +25,4 @@ export async function checkPeerPort(listenUrl: string): Promise<void> {
 }
 
 /** Advice for the error when two servers on one machine use the same etcd peer port. */
-export const ownPort = 'give each server on a machine its own, as server { state { peer_port = 4651 } }';
+export const peerPortAdvice = 'give each server on a machine its own, as server { state { peer_port = 4651 } }';

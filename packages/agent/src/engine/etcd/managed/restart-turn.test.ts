@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { nullLogger, seededRandom } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdClient } from '../client/etcd-client.ts';
-import { restartInTurn } from './restart-turn.ts';
+import { rollingRestart } from './restart-turn.ts';
 
 /** TxnResponse with `succeeded`, field 2. */
 const succeeded = Buffer.of(0x10, 1);
@@ -16,7 +16,7 @@ function member() {
     if (etcd.refuses) throw new Error('raft proposal dropped');
     return method.endsWith('/Txn') && !etcd.isOthersTurn ? succeeded : Buffer.alloc(0);
   };
-  const done = restartInTurn(
+  const done = rollingRestart(
     async () => void etcd.restarts++,
     { client: { call } as unknown as EtcdClient, clock, random: seededRandom(1), log: nullLogger },
     new AbortController().signal,

@@ -20,7 +20,7 @@ const electionMs = 15_000;
 const lookMs = 250;
 
 /** The services needed for a rolling restart of etcd members. */
-export interface RestartTurnDependencies {
+export interface RollingRestartDependencies {
   /** Connected to the local member. */
   readonly client: EtcdClient;
   readonly clock: Clock;
@@ -32,9 +32,9 @@ export interface RestartTurnDependencies {
  * Restarts this etcd member when it holds the restart lock, and releases the lock once the member is part of the quorum
  * again.
  */
-export async function restartInTurn(
+export async function rollingRestart(
   restart: () => Promise<void>,
-  dependencies: RestartTurnDependencies,
+  dependencies: RollingRestartDependencies,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, log } = dependencies;
@@ -62,7 +62,7 @@ export async function restartInTurn(
 }
 
 async function takeTurn(
-  dependencies: RestartTurnDependencies,
+  dependencies: RollingRestartDependencies,
   signal: AbortSignal,
 ): Promise<Lease | undefined> {
   const { client, clock } = dependencies;

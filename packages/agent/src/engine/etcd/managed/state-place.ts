@@ -24,7 +24,7 @@ export interface StoredMember {
  *                         ▲                                │
  *                         └──────────(joins again)─────────┘
  */
-export type StatePlace = 'none' | 'member' | 'former';
+export type EtcdMembership = 'none' | 'member' | 'former';
 
 /** The file's contents after the membership was lost. */
 const lost = { lost: true } as const;
@@ -32,8 +32,8 @@ const lost = { lost: true } as const;
 const asideName = `${managedFiles.data}.former`;
 
 /** Reads a server's etcd membership status from its etcd directory. @throws if the file is damaged */
-export function statePlace(directory: string): StatePlace {
-  const stored = readMember(directory);
+export function readEtcdMembership(directory: string): EtcdMembership {
+  const stored = readMemberFile(directory);
   if (stored === undefined) return 'none';
   return stored === 'lost' ? 'former' : 'member';
 }
@@ -42,8 +42,8 @@ export function statePlace(directory: string): StatePlace {
  * Whether this server is the only etcd member, because no other ever joined or after `recover-state`. It then has no
  * peers to wait for.
  */
-export function holdsStateAlone(directory: string): boolean {
-  const stored = readMember(directory);
+export function isOnlyEtcdMember(directory: string): boolean {
+  const stored = readMemberFile(directory);
   return stored !== undefined && stored !== 'lost' && stored.peerUrl === lonePeerUrl;
 }
 
@@ -56,7 +56,7 @@ const MemberFile = struct('EtcdMember', {
 });
 
 /** Reads member.json from a managed etcd's directory. Returns undefined if it does not exist. */
-export function readMember(directory: string): StoredMember | 'lost' | undefined {
+export function readMemberFile(directory: string): StoredMember | 'lost' | undefined {
   let text: string;
   try {
     text = readFileSync(join(directory, managedFiles.member), 'utf8');
@@ -72,13 +72,13 @@ export function readMember(directory: string): StoredMember | 'lost' | undefined
  * Records that this server lost its etcd membership, and sets its data aside. etcd must be stopped. If interrupted, the
  * next call completes it.
  */
-export async function loseStatePlace(directory: string): Promise<void> {
-  await writeStored(directory, lost);
-  await setAside(directory);
+export async function recordLostMembership(directory: string): Promise<void> {
+  await writeMemberFile(directory, lost);
+  await setEtcdDataAside(directory);
 }
 
 /** Moves etcd's data directory aside, replacing any earlier copy. Does nothing if there is no data. */
-export async function setAside(directory: string): Promise<void> {
+export async function setEtcdDataAside(directory: string): Promise<void> {
   const data = join(directory, managedFiles.data);
   if (!existsSync(data)) return;
   const aside = join(directory, asideName);
@@ -87,6 +87,6 @@ export async function setAside(directory: string): Promise<void> {
 }
 
 /** Atomically writes member.json in a managed etcd's directory. */
-export async function writeStored(directory: string, stored: StoredMember | typeof lost): Promise<void> {
+export async function writeMemberFile(directory: string, stored: StoredMember | typeof lost): Promise<void> {
   await writeFileAtomic(join(directory, managedFiles.member), `${JSON.stringify(stored)}\n`);
 }

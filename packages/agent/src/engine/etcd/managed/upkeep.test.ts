@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { MetricsRegistry, nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdMembers } from './etcd-members.ts';
-import { Upkeep } from './upkeep.ts';
+import { EtcdMaintenance } from './upkeep.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -47,7 +47,7 @@ function harness(database: Database) {
   };
   const clock = new VirtualClock();
   const metrics = new MetricsRegistry({ nowMs: () => clock.nowMs() });
-  const upkeep = new Upkeep(
+  const upkeep = new EtcdMaintenance(
     { quotaBytes: 1000 * mebibyte },
     { members: members as unknown as EtcdMembers, clock, log: nullLogger, metrics },
   );

@@ -7,7 +7,7 @@ import type { EtcdAlarm, EtcdStatus } from '../wire/cluster.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
 /** The services that etcd maintenance uses. */
-export interface UpkeepDependencies {
+export interface EtcdMaintenanceDependencies {
   readonly members: EtcdMembers;
   readonly clock: Clock;
   readonly log: Logger;
@@ -32,14 +32,14 @@ export function wantsDefragmentation({ dbBytes, dbBytesInUse }: EtcdStatus): boo
 }
 
 /** Periodically promotes a managed etcd's learners, defragments it, and clears its space alarms. */
-export class Upkeep {
+export class EtcdMaintenance {
   readonly #quotaBytes: number;
-  readonly #with: UpkeepDependencies;
+  readonly #with: EtcdMaintenanceDependencies;
   #alarmed = '';
   #alarmedMs = 0;
   #triedRevision = 0;
 
-  constructor(options: { readonly quotaBytes: number }, dependencies: UpkeepDependencies) {
+  constructor(options: { readonly quotaBytes: number }, dependencies: EtcdMaintenanceDependencies) {
     this.#quotaBytes = options.quotaBytes;
     this.#with = dependencies;
   }

@@ -25,7 +25,7 @@ export interface KeyRange {
 }
 
 /** A comparison on which an etcd transaction depends. */
-export type Guard =
+export type EtcdCompare =
   | { readonly key: string; readonly value: 'greater' | 'less'; readonly than: string }
   | { readonly key: string; readonly createRevision: number };
 
@@ -37,7 +37,7 @@ export type KeyOperation =
 
 /** An etcd transaction: runs `operations` if all `guards` hold, or else `otherwise`. */
 export interface Transaction {
-  readonly guards: readonly Guard[];
+  readonly guards: readonly EtcdCompare[];
   readonly operations: readonly KeyOperation[];
   readonly otherwise?: readonly KeyOperation[];
 }
@@ -84,7 +84,7 @@ function writeOperation(writer: ProtoWriter, field: number, operation: KeyOperat
 const compareTo = { create: 1, value: 3 };
 const compareAs = { equal: 0, greater: 1, less: 2 };
 
-function writeGuard(writer: ProtoWriter, guard: Guard): void {
+function writeGuard(writer: ProtoWriter, guard: EtcdCompare): void {
   if ('than' in guard) {
     writer.bytes(7, guard.than);
     writer.bytes(3, guard.key);
@@ -204,7 +204,7 @@ export interface KeyEvent {
 }
 
 /** One message of an etcd watch stream. */
-export interface WatchAnswer {
+export interface WatchResponse {
   readonly revision: number;
   readonly created: boolean;
   readonly canceled: boolean;
@@ -216,7 +216,7 @@ export interface WatchAnswer {
 }
 
 /** Decodes an etcd WatchResponse. */
-export function decodeWatchAnswer(message: Buffer): WatchAnswer {
+export function decodeWatchResponse(message: Buffer): WatchResponse {
   const answer = { revision: 0, created: false, canceled: false, compactRevision: 0, reason: '' };
   const events: KeyEvent[] = [];
   for (const { number, value, bytes } of protoFields(message)) {

@@ -6,9 +6,9 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, list, ptr, str, struct } from '@serai/api';
 import type { Clock } from '#base';
-import { type LaunchDependencies, launch, runningProcess, selfCommand } from '#bootstrap';
+import { type LaunchDependencies, launchInBackground, runningProcess, selfCommand } from '#bootstrap';
 import type { AdoptedTask } from '#supervisor';
-import { holdTasks } from '#supervisor';
+import { superviseAdoptedTasks } from '#supervisor';
 
 /**
  * Timeout in milliseconds for the process that adopts a Nomad client's tasks to start. It inspects each process
@@ -20,17 +20,17 @@ const lookMs = 20;
 const names = { pid: 'taken-over.pid', tasks: 'taken-over.json', errors: 'taken-over.err' } as const;
 
 /** Starts the adopter process for migrated tasks, replacing one that an interrupted command left. */
-export async function startHolder(
+export async function startAdopter(
   context: AdopterDependencies,
   stateDir: string,
   { processes, notes }: { readonly processes: readonly AdoptedTask[]; readonly notes: readonly string[] },
 ): Promise<void> {
-  await endHolder(context, stateDir);
+  await stopAdopter(context, stateDir);
   if (processes.length === 0) return;
   for (const path of notes) await rm(path, { force: true });
   const file = join(stateDir, names.tasks);
   await writeFile(file, JSON.stringify(processes), { mode: 0o600 });
-  await launch(
+  await launchInBackground(
     {
       argv: selfCommand(context.program, ['import', 'client', `-hold=${file}`]),
       env: context.env,
@@ -44,7 +44,7 @@ export async function startHolder(
 }
 
 /** Kills the adopter process. Its tasks keep running, but a running Serai agent would consider them lost. */
-export async function endHolder({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
+export async function stopAdopter({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
   const pidFile = join(stateDir, names.pid);
   for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {
     process.kill(known.pid, 'SIGKILL');
@@ -73,7 +73,7 @@ const TasksFile = list(
 /** The body of the adopter process: supervises the Nomad tasks listed in a file, and resolves when all have exited. */
 export async function runAdopter(tasksFile: string, clock: Clock): Promise<void> {
   const tasks = decode(TasksFile, JSON.parse(await readFile(tasksFile, 'utf8')), tasksFile) ?? [];
-  await holdTasks(
+  await superviseAdoptedTasks(
     tasks.map((task) => ({ ...task, logger: task.logger ?? undefined })),
     clock,
   );

@@ -12,7 +12,7 @@ import {
   Template,
 } from '@serai/api';
 import { mockAlloc, mockJob } from '#testing';
-import { obstacleOf } from './blockers.ts';
+import { migrationBlocker } from './blockers.ts';
 import type { NomadTask } from './nomad-state.ts';
 
 const process: NomadTask['driver'] = {
@@ -35,7 +35,7 @@ function obstacle(
     Tasks: (each.Tasks ?? []).map((one) => ({ ...one, Services: null, Templates: null, ...task, Name: 't' })),
   }));
   const alloc = mockAlloc({ Job: { ...job, TaskGroups }, TaskGroup: TaskGroups[0]?.Name ?? '' });
-  return obstacleOf({ alloc }, { name: 't', driver }, isHeld);
+  return migrationBlocker({ alloc }, { name: 't', driver }, isHeld);
 }
 
 test('processes and containers go on, whoever looks after them', () => {

@@ -5,7 +5,7 @@ import type { ServiceCheck, Task, TaskGroup } from '@serai/api';
 import type { NomadAlloc, NomadTask } from './nomad-state.ts';
 
 /** The drivers whose processes are children of Nomad's executor. */
-export const byExecutor: ReadonlySet<string> = new Set(['raw_exec', 'exec', 'java']);
+export const executorDrivers: ReadonlySet<string> = new Set(['raw_exec', 'exec', 'java']);
 /** The executor drivers that isolate the task, so that Serai cannot run commands inside it. */
 const inContainer: ReadonlySet<string> = new Set(['exec', 'java']);
 
@@ -15,7 +15,7 @@ interface Definition {
 }
 
 /** Looks up a task and its group in an allocation's job. */
-export function definitionOf({ alloc }: Pick<NomadAlloc, 'alloc'>, name: string): Definition {
+export function taskDefinition({ alloc }: Pick<NomadAlloc, 'alloc'>, name: string): Definition {
   const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
   return { group, task: group?.Tasks?.find(({ Name }) => Name === name) };
 }
@@ -24,12 +24,12 @@ export function definitionOf({ alloc }: Pick<NomadAlloc, 'alloc'>, name: string)
  * Returns why a Nomad task can't keep running under Serai, or undefined if it can. `isHeld` says whether its executor
  * is running.
  */
-export function obstacleOf(
+export function migrationBlocker(
   alloc: Pick<NomadAlloc, 'alloc'>,
   { name, driver }: Pick<NomadTask, 'name' | 'driver'>,
   isHeld: boolean,
 ): string | undefined {
-  const { group, task } = definitionOf(alloc, name);
+  const { group, task } = taskDefinition(alloc, name);
   const mode = group?.Networks?.[0]?.Mode ?? '';
   if (mode !== '' && mode !== 'host')
     return `Nomad created its network ("${mode}") and would have to remove it`;
@@ -37,7 +37,7 @@ export function obstacleOf(
     return 'it uses a CSI volume that Nomad has mounted';
   const driverName = task?.Driver ?? '';
   if (driverName === 'docker') return driver?.ContainerID ? undefined : 'its container is unknown';
-  if (!byExecutor.has(driverName)) return `driver "${driverName}" cannot migrate a running Nomad task`;
+  if (!executorDrivers.has(driverName)) return `driver "${driverName}" cannot migrate a running Nomad task`;
   if (inContainer.has(driverName) && runsScripts({ group, task }))
     return 'its checks or templates run scripts in the container that Nomad created for it';
   if (driver?.ReattachConfig?.Network !== 'unix' || !isHeld)

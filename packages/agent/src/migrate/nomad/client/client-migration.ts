@@ -9,19 +9,19 @@ import { AppError, nullLogger, systemRandom } from '#base';
 import { AllocStore, emptySetup, type TaskRecord } from '#client';
 import type { DriverRegistry } from '#drivers';
 import { adoptedContainer, emptyTaskSetup, type TaskSetup } from '#drivers';
-import { type AdoptedTask, childOf, endHelper, helperOf, lookUpIdentity } from '#supervisor';
-import { byExecutor, definitionOf, obstacleOf } from './blockers.ts';
+import { type AdoptedTask, findExecutorChild, killNomadProcess, findNomadHelper, lookUpIdentity } from '#supervisor';
+import { executorDrivers, taskDefinition, migrationBlocker } from './blockers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
 
 /** The directories of the client that is being migrated. */
-export interface TakeoverPlace {
+export interface ClientDirectories {
   /** The agent's data directory. */
   readonly dataDir: string;
   readonly stateDir: string;
 }
 
 /** A task found in a Nomad client's state, with the reason why it can't be migrated, if any. */
-export interface FoundTask {
+export interface MigratingTask {
   readonly allocId: string;
   readonly job: string;
   readonly task: string;
@@ -34,23 +34,23 @@ export interface FoundTask {
 }
 
 /** File name of a Nomad client's database in its state directory. `.nomad` is appended after the migration. */
-export const databaseName = 'state.db';
+export const nomadDatabaseName = 'state.db';
 
 /** The migration of a stopped Nomad client's running tasks to Serai, without restarting them. */
-export class NomadClientTakeover {
-  readonly running: readonly FoundTask[];
-  readonly #place: TakeoverPlace;
+export class NomadClientMigration {
+  readonly running: readonly MigratingTask[];
+  readonly #place: ClientDirectories;
   readonly #allocs: readonly NomadAlloc[];
 
-  private constructor(place: TakeoverPlace, allocs: readonly NomadAlloc[], running: readonly FoundTask[]) {
+  private constructor(place: ClientDirectories, allocs: readonly NomadAlloc[], running: readonly MigratingTask[]) {
     this.#place = place;
     this.#allocs = allocs;
     this.running = running;
   }
 
   /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is still running */
-  static async look(place: TakeoverPlace, drivers: DriverRegistry): Promise<NomadClientTakeover> {
-    const path = join(place.stateDir, databaseName);
+  static async look(place: ClientDirectories, drivers: DriverRegistry): Promise<NomadClientMigration> {
+    const path = join(place.stateDir, nomadDatabaseName);
     if (!existsSync(path))
       throw new AppError('not-found', `no Nomad client has run here: there is no ${path}`);
     const allocs = await readNomadState(path);
@@ -60,11 +60,11 @@ export class NomadClientTakeover {
       const { health, description } = await drivers.get(driver).fingerprint(AbortSignal.timeout(10_000));
       return health === 'healthy' ? undefined : `driver "${driver}" is not usable here: ${description}`;
     };
-    const running: FoundTask[] = [];
+    const running: MigratingTask[] = [];
     for (const alloc of allocs)
       for (const found of alloc.tasks) {
         if (!found.driver) continue;
-        const driver = definitionOf(alloc, found.name).task?.Driver ?? '';
+        const driver = taskDefinition(alloc, found.name).task?.Driver ?? '';
         if (!refusals.has(driver)) refusals.set(driver, await refusalOf(driver));
         running.push({
           allocId: alloc.alloc.ID,
@@ -72,12 +72,12 @@ export class NomadClientTakeover {
           task: found.name,
           driver,
           pid: found.driver.Pid,
-          problem: refusals.get(driver) ?? obstacleOf(alloc, found, isHeld(found)),
+          problem: refusals.get(driver) ?? migrationBlocker(alloc, found, isHeld(found)),
           found,
           alloc,
         });
       }
-    return new NomadClientTakeover(place, allocs, running);
+    return new NomadClientMigration(place, allocs, running);
   }
 
   /** The processes that the adopter must supervise before `commit`. */
@@ -106,7 +106,7 @@ export class NomadClientTakeover {
       await store.save({ alloc, tasks, deploymentStatus, setup: emptySetup });
     }
     await store.settled();
-    const database = join(stateDir, databaseName);
+    const database = join(stateDir, nomadDatabaseName);
     await rename(database, `${database}.nomad`);
   }
 
@@ -123,31 +123,31 @@ export class NomadClientTakeover {
       : containerOf(of, task, nowMs);
     // The agent collects container logs itself.
     if (!process) {
-      endHelper(helperOf(task.loggerPid));
-      endHelper(helperOf(task.driver?.ReattachConfig?.Pid ?? 0));
+      killNomadProcess(findNomadHelper(task.loggerPid));
+      killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }
     const id = `${allocId}/${task.name}/${systemRandom.uuid().slice(0, 8)}`;
     return { state: task.state, driverTask: { id, driver, handle, setup: await setupOf(task) }, restarts };
   }
 
-  #adopted({ found, problem, driver, allocId }: FoundTask): AdoptedTask | undefined {
-    const executor = helperOf(found.driver?.ReattachConfig?.Pid ?? 0);
-    if (problem !== undefined || !found.driver || !executor || !byExecutor.has(driver)) return undefined;
+  #adopted({ found, problem, driver, allocId }: MigratingTask): AdoptedTask | undefined {
+    const executor = findNomadHelper(found.driver?.ReattachConfig?.Pid ?? 0);
+    if (problem !== undefined || !found.driver || !executor || !executorDrivers.has(driver)) return undefined;
     return {
       stateDir: join(this.#place.stateDir, 'tasks', allocId, found.name),
       pid: found.driver.Pid,
       // 0 if it has exited; its executor still has the exit status.
-      startTicks: childOf(executor, found.driver.Pid)?.startTicks ?? 0,
+      startTicks: findExecutorChild(executor, found.driver.Pid)?.startTicks ?? 0,
       executor: { ...executor, socket: found.driver.ReattachConfig?.Addr ?? '' },
-      logger: helperOf(found.loggerPid),
+      logger: findNomadHelper(found.loggerPid),
     };
   }
 }
 
-const isHeld = ({ driver }: NomadTask): boolean => helperOf(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
+const isHeld = ({ driver }: NomadTask): boolean => findNomadHelper(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
 
 function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number): unknown {
-  const logs = definitionOf(of, name).task?.LogConfig;
+  const logs = taskDefinition(of, name).task?.LogConfig;
   if (!logs) throw new AppError('invalid', `task "${name}" has no log configuration`);
   return adoptedContainer(driver?.ContainerID ?? '', { taskName: name, logs, atMs });
 }
@@ -159,8 +159,8 @@ async function setupOf({ env, user }: NomadTask): Promise<TaskSetup> {
 
 /** Kills the executor first, so that it cannot report the task's exit. */
 function endProcess({ driver }: NomadTask): void {
-  const executor = helperOf(driver?.ReattachConfig?.Pid ?? 0);
-  const process = executor && childOf(executor, driver?.Pid ?? 0);
-  endHelper(executor);
-  endHelper(process);
+  const executor = findNomadHelper(driver?.ReattachConfig?.Pid ?? 0);
+  const process = executor && findExecutorChild(executor, driver?.Pid ?? 0);
+  killNomadProcess(executor);
+  killNomadProcess(process);
 }

@@ -16,13 +16,13 @@ import {
 } from '#client';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
-import { processOf } from '#supervisor';
-import { definitionOf } from './blockers.ts';
-import { databaseName, type TakeoverPlace } from './client-migration.ts';
+import { findProcess } from '#supervisor';
+import { taskDefinition } from './blockers.ts';
+import { nomadDatabaseName, type ClientDirectories } from './client-migration.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
 
 /** A task that runs under a Serai agent, as seen by a migration rollback. */
-export interface HeldTask {
+export interface RollbackTask {
   readonly allocId: string;
   readonly job: string;
   readonly task: string;
@@ -45,21 +45,21 @@ export interface RollbackDependencies {
 }
 
 /** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
-export class NomadReturn implements Disposable {
-  readonly running: readonly HeldTask[];
-  readonly #place: TakeoverPlace;
+export class NomadClientRollback implements Disposable {
+  readonly running: readonly RollbackTask[];
+  readonly #place: ClientDirectories;
   readonly #lock: DirectoryLock;
 
-  private constructor(place: TakeoverPlace, running: readonly HeldTask[], lock: DirectoryLock) {
+  private constructor(place: ClientDirectories, running: readonly RollbackTask[], lock: DirectoryLock) {
     this.running = running;
     this.#place = place;
     this.#lock = lock;
   }
 
   /** Reads both states and changes nothing. @throws AppError if nothing was migrated, or an agent is running */
-  static async look(place: TakeoverPlace): Promise<NomadReturn> {
+  static async look(place: ClientDirectories): Promise<NomadClientRollback> {
     const { dataDir, stateDir } = place;
-    const notes = join(stateDir, databaseName);
+    const notes = join(stateDir, nomadDatabaseName);
     // Both exist if a migration or a rollback was interrupted.
     const path = existsSync(notes) && existsSync(join(stateDir, 'allocs')) ? notes : `${notes}.nomad`;
     if (!existsSync(path))
@@ -67,7 +67,7 @@ export class NomadReturn implements Disposable {
     const allocs = await readNomadState(path);
     const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
     const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
-    return new NomadReturn(place, heldTasks(records, allocs), lock);
+    return new NomadClientRollback(place, heldTasks(records, allocs), lock);
   }
 
   [Symbol.dispose](): void {
@@ -77,7 +77,7 @@ export class NomadReturn implements Disposable {
   /** Restores Nomad's database and stops the tasks that it does not know. Stop the adopter first. Safe to repeat. */
   async commit(dependencies: RollbackDependencies): Promise<void> {
     const { stateDir } = this.#place;
-    const notes = join(stateDir, databaseName);
+    const notes = join(stateDir, nomadDatabaseName);
     if (!existsSync(notes)) await rename(`${notes}.nomad`, notes);
     for (const task of this.running)
       if (task.isNomads)
@@ -88,7 +88,7 @@ export class NomadReturn implements Disposable {
   }
 
   async #end(
-    { allocId, task, record, stop }: HeldTask,
+    { allocId, task, record, stop }: RollbackTask,
     { drivers, allocRoot }: RollbackDependencies,
   ): Promise<void> {
     const { stateDir } = this.#place;
@@ -104,7 +104,7 @@ export class NomadReturn implements Disposable {
 }
 
 /** Lists the running tasks in Serai's state, and whether Nomad's state has the same process. */
-function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[]): readonly HeldTask[] {
+function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[]): readonly RollbackTask[] {
   const known = new Map(
     allocs.flatMap(({ alloc, tasks }) => tasks.map((task) => [`${alloc.ID}/${task.name}`, task.driver])),
   );
@@ -112,10 +112,10 @@ function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[
     Object.entries(tasks).flatMap(([task, { driverTask: record }]) => {
       if (record === null) return [];
       const { pid, containerId } = placeOf(record);
-      if (containerId === '' && !processOf(pid)) return [];
+      if (containerId === '' && !findProcess(pid)) return [];
       const nomads = known.get(`${alloc.ID}/${task}`);
       const isNomads = containerId === '' ? nomads?.Pid === pid : nomads?.ContainerID === containerId;
-      const stop = stopParameters(definitionOf({ alloc }, task).task, clientDefaults.maxKillTimeoutMs);
+      const stop = stopParameters(taskDefinition({ alloc }, task).task, clientDefaults.maxKillTimeoutMs);
       const { ID: allocId, JobID: job } = alloc;
       return [{ allocId, job, task, driver: record.driver, pid, isNomads, record, stop }];
     }),

@@ -2,10 +2,10 @@
 // Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
 import type { ImportKind } from '@serai/api';
-import { inParallel, type Json, type OldApi, part, pathPart, text } from './nomad-api.ts';
+import { inParallel, type Json, type NomadApi, memberOf, urlSegment, stringOf } from './nomad-api.ts';
 
 /** What an export of a Nomad cluster includes besides its API objects. */
-export interface BundleOptions {
+export interface ExportOptions {
   readonly region: string;
   readonly rootKeys: readonly { readonly KeyID: string; readonly Key: string }[];
 }
@@ -13,7 +13,7 @@ export interface BundleOptions {
 type Add = (kind: ImportKind, value: unknown) => void;
 
 /** Exports all objects of a Nomad cluster as JSON lines, buffered in memory so that the export is quick. */
-export async function bundleOf(api: OldApi, options: BundleOptions): Promise<readonly Uint8Array[]> {
+export async function exportCluster(api: NomadApi, options: ExportOptions): Promise<readonly Uint8Array[]> {
   const lines: Uint8Array[] = [];
   const add: Add = (kind, value) => lines.push(Buffer.from(`${JSON.stringify([kind, value])}\n`));
   const versions = await addJobs(api, add);
@@ -31,16 +31,16 @@ export async function bundleOf(api: OldApi, options: BundleOptions): Promise<rea
   return [cluster, ...lines];
 }
 
-const inNamespace = (of: Json): string => `namespace=${pathPart(text(of['Namespace']) || 'default')}`;
+const inNamespace = (of: Json): string => `namespace=${urlSegment(stringOf(of['Namespace']) || 'default')}`;
 
 const versionKey = (job: unknown): string =>
-  JSON.stringify(['Namespace', 'ID', 'CreateIndex', 'Version'].map((name) => part(job, name)));
+  JSON.stringify(['Namespace', 'ID', 'CreateIndex', 'Version'].map((name) => memberOf(job, name)));
 
 /** Exports all jobs, and returns the keys of the exported versions. */
-async function addJobs(api: OldApi, add: Add): Promise<Set<string>> {
+async function addJobs(api: NomadApi, add: Add): Promise<Set<string>> {
   const sent = new Set<string>();
   await inParallel(await api.list('jobs?namespace=*'), async (stub) => {
-    const path = `job/${pathPart(text(stub['ID']))}`;
+    const path = `job/${urlSegment(stringOf(stub['ID']))}`;
     const where = inNamespace(stub);
     const [job, versions] = await Promise.all([
       api.find<Json>(`${path}?${where}`),
@@ -61,12 +61,12 @@ async function addJobs(api: OldApi, add: Add): Promise<Set<string>> {
   return sent;
 }
 
-async function addNodes(api: OldApi, add: Add, versions: Set<string>): Promise<void> {
+async function addNodes(api: NomadApi, add: Add, versions: Set<string>): Promise<void> {
   await inParallel(await api.list('nodes'), async ({ ID }) => {
-    const node = await api.find<Json>(`node/${text(ID)}`);
+    const node = await api.find<Json>(`node/${stringOf(ID)}`);
     if (!node) return;
     add('node', node);
-    for (const alloc of await api.list(`node/${text(ID)}/allocations`)) {
+    for (const alloc of await api.list(`node/${stringOf(ID)}/allocations`)) {
       const job = alloc['Job'] as Json | undefined;
       // A version that only its allocations still refer to, or that of a purged job.
       if (job && !versions.has(versionKey(job))) {
@@ -78,35 +78,35 @@ async function addNodes(api: OldApi, add: Add, versions: Set<string>): Promise<v
   });
   for (const { Namespace, Services } of await api.list('services?namespace=*')) {
     await inParallel((Services ?? []) as readonly Json[], async ({ ServiceName }) => {
-      const where = `namespace=${pathPart(text(Namespace))}`;
-      for (const service of await api.list(`service/${pathPart(text(ServiceName))}?${where}`))
+      const where = `namespace=${urlSegment(stringOf(Namespace))}`;
+      for (const service of await api.list(`service/${urlSegment(stringOf(ServiceName))}?${where}`))
         add('service', service);
     });
   }
 }
 
-async function addSettings(api: OldApi, add: Add): Promise<void> {
+async function addSettings(api: NomadApi, add: Add): Promise<void> {
   for (const namespace of await api.list('namespaces')) add('namespace', namespace);
   for (const pool of await api.list('node/pools')) add('nodePool', pool);
 }
 
-async function addVolumes(api: OldApi, add: Add): Promise<void> {
+async function addVolumes(api: NomadApi, add: Add): Promise<void> {
   await inParallel(await api.list('volumes?type=csi&namespace=*'), async (stub) => {
-    const path = `volume/csi/${pathPart(text(stub['ID']))}`;
+    const path = `volume/csi/${urlSegment(stringOf(stub['ID']))}`;
     const volume = await api.find<Json>(`${path}?${inNamespace(stub)}`);
     if (volume) add('csiVolume', volume);
   });
 }
 
-async function addVariables(api: OldApi, add: Add): Promise<void> {
+async function addVariables(api: NomadApi, add: Add): Promise<void> {
   await inParallel(await api.list('vars?namespace=*'), async (stub) => {
-    const path = text(stub['Path']).split('/').map(pathPart).join('/');
+    const path = stringOf(stub['Path']).split('/').map(urlSegment).join('/');
     const variable = await api.find<Json>(`var/${path}?${inNamespace(stub)}`);
     if (variable) add('variable', variable);
   });
 }
 
-async function addAcls(api: OldApi, add: Add): Promise<void> {
+async function addAcls(api: NomadApi, add: Add): Promise<void> {
   const each = async (kind: ImportKind, list: string, one: (stub: Json) => string): Promise<void> => {
     const stubs = await api.list(list).catch(withoutAcls);
     await inParallel(stubs, async (stub) => {
@@ -114,11 +114,11 @@ async function addAcls(api: OldApi, add: Add): Promise<void> {
       if (found) add(kind, found);
     });
   };
-  await each('policy', 'acl/policies', ({ Name }) => `acl/policy/${pathPart(text(Name))}`);
-  await each('role', 'acl/roles', ({ ID }) => `acl/role/${text(ID)}`);
-  await each('token', 'acl/tokens', ({ AccessorID }) => `acl/token/${text(AccessorID)}`);
-  await each('authMethod', 'acl/auth-methods', ({ Name }) => `acl/auth-method/${pathPart(text(Name))}`);
-  await each('bindingRule', 'acl/binding-rules', ({ ID }) => `acl/binding-rule/${text(ID)}`);
+  await each('policy', 'acl/policies', ({ Name }) => `acl/policy/${urlSegment(stringOf(Name))}`);
+  await each('role', 'acl/roles', ({ ID }) => `acl/role/${stringOf(ID)}`);
+  await each('token', 'acl/tokens', ({ AccessorID }) => `acl/token/${stringOf(AccessorID)}`);
+  await each('authMethod', 'acl/auth-methods', ({ Name }) => `acl/auth-method/${urlSegment(stringOf(Name))}`);
+  await each('bindingRule', 'acl/binding-rules', ({ ID }) => `acl/binding-rule/${stringOf(ID)}`);
 }
 
 function withoutAcls(error: unknown): readonly Json[] {

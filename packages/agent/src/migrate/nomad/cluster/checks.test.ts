@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { nullLogger, systemClock } from '#base';
 import { DriverRegistry } from '#drivers';
 import { Supervisor } from '#supervisor';
-import { checksOf, type NewFacts, ownDrivers } from './checks.ts';
-import type { OldFacts } from './inventory.ts';
+import { preflightFindings, type TargetSettings, builtInDrivers } from './checks.ts';
+import type { NomadInventory } from './inventory.ts';
 
-const own: NewFacts = { region: 'global', acls: true, rpcTls: 'off', rpc: ['10.0.0.9:4647'] };
-const old: OldFacts = {
+const own: TargetSettings = { region: 'global', acls: true, rpcTls: 'off', rpc: ['10.0.0.9:4647'] };
+const old: NomadInventory = {
   region: 'global',
   servers: [{ name: 's1', version: '1.6.5', status: 'alive' }],
   rpc: ['10.0.0.1:4647'],
@@ -23,8 +23,8 @@ const old: OldFacts = {
   scheduler: {},
 };
 
-function found(level: 'note' | 'stop', change: Partial<OldFacts>, to: Partial<NewFacts> = {}): string {
-  const findings = checksOf({ ...old, ...change }, { ...own, ...to }, [], {
+function found(level: 'note' | 'stop', change: Partial<NomadInventory>, to: Partial<TargetSettings> = {}): string {
+  const findings = preflightFindings({ ...old, ...change }, { ...own, ...to }, [], {
     byHand: false,
     hasRootKeys: true,
   });
@@ -37,7 +37,7 @@ test('a cluster that can be taken over has nothing to mend', () => {
 });
 
 test('what would go wrong stops it, and says what to do', () => {
-  const server = (version: string): Partial<OldFacts> => ({
+  const server = (version: string): Partial<NomadInventory> => ({
     servers: [{ name: 's1', version, status: 'alive' }],
   });
   for (const version of ['1.7.0', '1.10.2', '2.0.0', '1.3.9', ''])
@@ -76,5 +76,5 @@ test('the drivers that come with Serai are known as such', () => {
   const parts = { clock: systemClock, log: nullLogger };
   const supervisor = new Supervisor({ cacheDir: '/nonexistent' }, parts);
   const registry = new DriverRegistry({ plugins: {} }, { ...parts, supervisor, coreMhz: 0 });
-  assert.deepEqual([...ownDrivers].sort(), registry.names.filter((name) => !name.startsWith('mock')).sort());
+  assert.deepEqual([...builtInDrivers].sort(), registry.names.filter((name) => !name.startsWith('mock')).sort());
 });

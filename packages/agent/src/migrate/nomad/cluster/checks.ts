@@ -2,18 +2,18 @@
 // Preflight checks of a cluster migration: what blocks it, and what will be different afterward. Pure.
 
 import { isIP } from 'node:net';
-import type { OldFacts, OldNode } from './inventory.ts';
-import { type Json, part, text } from './nomad-api.ts';
+import type { NomadInventory, NomadNode } from './inventory.ts';
+import { type Json, memberOf, stringOf } from './nomad-api.ts';
 
 /** The result of one preflight check of a cluster migration. */
-export interface Finding {
+export interface PreflightFinding {
   /** `stop` blocks the migration. */
   readonly level: 'ok' | 'note' | 'stop';
   readonly text: string;
 }
 
 /** The settings of the Serai servers that a cluster migrates to. */
-export interface NewFacts {
+export interface TargetSettings {
   readonly region: string;
   readonly acls: boolean;
   readonly rpcTls: 'off' | 'both' | 'required';
@@ -22,30 +22,30 @@ export interface NewFacts {
 }
 
 /** Whether a Nomad client can be pointed at the new servers through its API. */
-export interface Reach {
-  readonly node: OldNode;
+export interface ClientReachability {
+  readonly node: NomadNode;
   /** Why it cannot; undefined if it can. */
   readonly problem: string | undefined;
 }
 
 /** The operator's choices that affect the preflight checks of a migration. */
-export interface CheckOptions {
+export interface PreflightOptions {
   /** The operator will repoint unreachable clients manually. */
   readonly byHand: boolean;
   readonly hasRootKeys: boolean;
 }
 
-const stop = (line: string): Finding => ({ level: 'stop', text: line });
-const note = (line: string): Finding => ({ level: 'note', text: line });
-const ok = (line: string): Finding => ({ level: 'ok', text: line });
+const stop = (line: string): PreflightFinding => ({ level: 'stop', text: line });
+const note = (line: string): PreflightFinding => ({ level: 'note', text: line });
+const ok = (line: string): PreflightFinding => ({ level: 'ok', text: line });
 
 /** Runs the preflight checks of a cluster migration: versions, ACLs, TLS, clients and jobs. */
-export function checksOf(
-  old: OldFacts,
-  own: NewFacts,
-  reach: readonly Reach[],
-  options: CheckOptions,
-): readonly Finding[] {
+export function preflightFindings(
+  old: NomadInventory,
+  own: TargetSettings,
+  reach: readonly ClientReachability[],
+  options: PreflightOptions,
+): readonly PreflightFinding[] {
   return [
     ...versionFindings(old),
     ...stateFindings(old),
@@ -60,7 +60,7 @@ const newest = [1, 6] as const;
 /** The first Nomad version with native services and variables. */
 const oldest = [1, 4] as const;
 
-function versionFindings({ servers, nodes }: OldFacts): Finding[] {
+function versionFindings({ servers, nodes }: NomadInventory): PreflightFinding[] {
   const all = [
     ...servers.map(({ name, version }) => ({ name: `server ${name}`, version })),
     ...nodes.map(({ name, version }) => ({ name: `client ${name}`, version })),
@@ -76,8 +76,8 @@ function versionFindings({ servers, nodes }: OldFacts): Finding[] {
   return [ok(`Nomad ${[...new Set(all.map(({ version }) => version))].sort().join(', ')}`)];
 }
 
-function stateFindings({ servers, acls, tokenType, jobs, running }: OldFacts): Finding[] {
-  const found: Finding[] = [];
+function stateFindings({ servers, acls, tokenType, jobs, running }: NomadInventory): PreflightFinding[] {
+  const found: PreflightFinding[] = [];
   for (const { name, status } of servers)
     if (status === 'failed') found.push(note(`server ${name} has failed; the others have the same state`));
   if (acls && tokenType !== 'management')
@@ -89,8 +89,8 @@ function stateFindings({ servers, acls, tokenType, jobs, running }: OldFacts): F
   return found;
 }
 
-function ownFindings(old: OldFacts, own: NewFacts): Finding[] {
-  const found: Finding[] = [];
+function ownFindings(old: NomadInventory, own: TargetSettings): PreflightFinding[] {
+  const found: PreflightFinding[] = [];
   if (own.region !== old.region)
     found.push(
       stop(
@@ -121,12 +121,12 @@ const counted = (count: number, what: string): string => `${count} ${what}${coun
 const isLocal = (address: string): boolean => /^(127\.|\[?::1|localhost)/.test(address);
 
 function clientFindings(
-  old: OldFacts,
-  own: NewFacts,
-  reach: readonly Reach[],
-  { byHand }: CheckOptions,
-): Finding[] {
-  const found: Finding[] = [];
+  old: NomadInventory,
+  own: TargetSettings,
+  reach: readonly ClientReachability[],
+  { byHand }: PreflightOptions,
+): PreflightFinding[] {
+  const found: PreflightFinding[] = [];
   const local = own.rpc.filter(isLocal);
   if (local.length > 0 && old.nodes.some(({ address }) => !isLocal(address)))
     found.push(
@@ -153,10 +153,10 @@ function clientFindings(
   return found;
 }
 
-function jobFindings({ jobs, csiVolumes }: OldFacts, { hasRootKeys }: CheckOptions): Finding[] {
-  const found: Finding[] = [];
+function jobFindings({ jobs, csiVolumes }: NomadInventory, { hasRootKeys }: PreflightOptions): PreflightFinding[] {
+  const found: PreflightFinding[] = [];
   const using = (what: string, has: (job: Json) => boolean, then: string): void => {
-    const names = jobs.filter((job) => job['Stop'] !== true && has(job)).map((job) => text(job['ID']));
+    const names = jobs.filter((job) => job['Stop'] !== true && has(job)).map((job) => stringOf(job['ID']));
     if (names.length > 0) found.push(note(`${what} (${shortList(names)}): ${then}`));
   };
   using(
@@ -166,7 +166,7 @@ function jobFindings({ jobs, csiVolumes }: OldFacts, { hasRootKeys }: CheckOptio
   );
   using(
     'jobs with plugin drivers',
-    (job) => driversOf(job).some((name) => !ownDrivers.has(name)),
+    (job) => driversOf(job).some((name) => !builtInDrivers.has(name)),
     'they keep running on Nomad clients, which you must keep for them',
   );
   using(
@@ -191,13 +191,13 @@ function jobFindings({ jobs, csiVolumes }: OldFacts, { hasRootKeys }: CheckOptio
 }
 
 /** The task drivers that Serai includes. */
-export const ownDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
+export const builtInDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
 
 function driversOf(job: Json): readonly string[] {
   const list = (of: unknown, name: string): readonly unknown[] =>
-    (part(of, name) ?? []) as readonly unknown[];
+    (memberOf(of, name) ?? []) as readonly unknown[];
   return list(job, 'TaskGroups').flatMap((group) =>
-    list(group, 'Tasks').map((task) => text(part(task, 'Driver'))),
+    list(group, 'Tasks').map((task) => stringOf(memberOf(task, 'Driver'))),
   );
 }
 
@@ -213,7 +213,7 @@ function shortList(names: readonly string[]): string {
 }
 
 /** Returns the URL of a Nomad client's HTTP API. */
-export function urlOf({ address, secure }: Pick<OldNode, 'address' | 'secure'>): string {
+export function nodeUrl({ address, secure }: Pick<NomadNode, 'address' | 'secure'>): string {
   const host = isIP(address) === 6 ? `[${address}]` : address;
   return `${secure ? 'https' : 'http'}://${host}`;
 }

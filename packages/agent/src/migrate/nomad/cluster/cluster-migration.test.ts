@@ -7,13 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, systemClock } from '#base';
-import type { Finding } from './checks.ts';
-import { Move, type MoveDependencies, type NewDoor, type OldDoor, undo } from './cluster-migration.ts';
-import type { OldFacts, OldNode } from './inventory.ts';
-import { Journal } from './journal.ts';
+import type { PreflightFinding } from './checks.ts';
+import { ClusterMigration, type ClusterMigrationDependencies, type MigrationTarget, type MigrationSource, rollBackClusterMigration } from './cluster-migration.ts';
+import type { NomadInventory, NomadNode } from './inventory.ts';
+import { MigrationJournal } from './journal.ts';
 
 const nodes = ['a', 'b'].map(
-  (id): OldNode => ({
+  (id): NomadNode => ({
     id,
     name: id,
     status: 'ready',
@@ -34,7 +34,7 @@ class Clusters {
   /** the change that it does not live through, and whether that is done by then */
   killedAt = { change: 0, isDone: false };
 
-  get facts(): OldFacts {
+  get facts(): NomadInventory {
     return {
       region: 'global',
       servers: [],
@@ -50,7 +50,7 @@ class Clusters {
     };
   }
 
-  get old(): OldDoor {
+  get old(): MigrationSource {
     return {
       facts: this.facts,
       schedule: (config) => this.#change({ scheduler: config }),
@@ -60,7 +60,7 @@ class Clusters {
     };
   }
 
-  get new(): NewDoor {
+  get new(): MigrationTarget {
     return {
       facts: { region: 'global', acls: false, rpcTls: 'off', rpc: newServers },
       import: async (_, { trial }) => {
@@ -92,10 +92,10 @@ function scene(t: TestContext): {
   const directory = mkdtempSync(join(tmpdir(), 'serai-move-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const clusters = new Clusters();
-  const parts = async (): Promise<MoveDependencies> => ({
+  const parts = async (): Promise<ClusterMigrationDependencies> => ({
     old: clusters.old,
     own: clusters.new,
-    journal: await Journal.open(join(directory, 'journal.json'), 'http://old'),
+    journal: await MigrationJournal.open(join(directory, 'journal.json'), 'http://old'),
     clock: systemClock,
     signal: new AbortController().signal,
     say: () => {},
@@ -103,13 +103,13 @@ function scene(t: TestContext): {
   const run = async ({ findings = [], checkOnly = false }: Options = {}): Promise<boolean> => {
     const reach = nodes.map((node) => ({ node, problem: undefined }));
     const options = { findings, reach, checkOnly, waitMs: 1_000, snapshotPath: join(directory, 'snap') };
-    return await new Move(options, await parts()).run();
+    return await new ClusterMigration(options, await parts()).run();
   };
-  return { clusters, run, back: async () => await undo(await parts()) };
+  return { clusters, run, back: async () => await rollBackClusterMigration(await parts()) };
 }
 
 interface Options {
-  readonly findings?: readonly Finding[];
+  readonly findings?: readonly PreflightFinding[];
   readonly checkOnly?: boolean;
 }
 

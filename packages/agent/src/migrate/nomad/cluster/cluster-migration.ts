@@ -2,25 +2,25 @@
 // The steps that move a live Nomad cluster to Serai servers. Each skips what is already done.
 
 import { AppError, type Clock } from '#base';
-import { until } from '../../poll.ts';
-import type { Finding, NewFacts, Reach } from './checks.ts';
-import type { OldFacts, OldNode } from './inventory.ts';
-import type { Journal } from './journal.ts';
+import { pollUntil } from '../../poll.ts';
+import type { PreflightFinding, TargetSettings, ClientReachability } from './checks.ts';
+import type { NomadInventory, NomadNode } from './inventory.ts';
+import type { MigrationJournal } from './journal.ts';
 import type { Json } from './nomad-api.ts';
 
 /** The operations that a cluster migration needs from the old Nomad cluster. */
-export interface OldDoor {
-  readonly facts: OldFacts;
+export interface MigrationSource {
+  readonly facts: NomadInventory;
   /** Sets the scheduler configuration, which freezes or unfreezes the cluster. */
   schedule(config: Json): Promise<void>;
   bundle(): Promise<readonly Uint8Array[]>;
-  servers(node: OldNode): Promise<readonly string[]>;
-  setServers(node: OldNode, servers: readonly string[]): Promise<void>;
+  servers(node: NomadNode): Promise<readonly string[]>;
+  setServers(node: NomadNode, servers: readonly string[]): Promise<void>;
 }
 
 /** The operations that a cluster migration needs from the new Serai servers. */
-export interface NewDoor {
-  readonly facts: NewFacts;
+export interface MigrationTarget {
+  readonly facts: TargetSettings;
   import(
     lines: readonly Uint8Array[],
     options: { readonly trial: boolean },
@@ -30,26 +30,26 @@ export interface NewDoor {
   }>;
   save(path: string): Promise<void>;
   restore(path: string): Promise<void>;
-  knows(node: OldNode): Promise<boolean>;
+  knows(node: NomadNode): Promise<boolean>;
   /** Resolves if the node's agent responds through these servers. */
-  reach(node: OldNode): Promise<void>;
+  reach(node: NomadNode): Promise<void>;
   running(): Promise<ReadonlySet<string>>;
 }
 
 /** The two clusters, the journal and the progress output of a cluster migration. */
-export interface MoveDependencies {
-  readonly old: OldDoor;
-  readonly own: NewDoor;
-  readonly journal: Journal;
+export interface ClusterMigrationDependencies {
+  readonly old: MigrationSource;
+  readonly own: MigrationTarget;
+  readonly journal: MigrationJournal;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
 }
 
 /** The preflight results and settings of a cluster migration. */
-export interface MoveOptions {
-  readonly findings: readonly Finding[];
-  readonly reach: readonly Reach[];
+export interface ClusterMigrationOptions {
+  readonly findings: readonly PreflightFinding[];
+  readonly reach: readonly ClientReachability[];
   readonly checkOnly: boolean;
   /** How long to wait for each client to reach the new servers, in milliseconds. */
   readonly waitMs: number;
@@ -61,12 +61,12 @@ const steps = 6;
 const signs = { ok: 'ok  ', note: 'note', stop: 'STOP' } as const;
 
 /** Migrates a live Nomad cluster: checks it, freezes it, imports its state and switches its clients. Resumable. */
-export class Move {
-  readonly #deps: MoveDependencies;
-  readonly #options: MoveOptions;
+export class ClusterMigration {
+  readonly #deps: ClusterMigrationDependencies;
+  readonly #options: ClusterMigrationOptions;
   #step = 0;
 
-  constructor(options: MoveOptions, dependencies: MoveDependencies) {
+  constructor(options: ClusterMigrationOptions, dependencies: ClusterMigrationDependencies) {
     this.#options = options;
     this.#deps = dependencies;
   }
@@ -101,11 +101,11 @@ export class Move {
   }
 
   /** Has the new servers validate the export without applying it. */
-  async #trial(): Promise<Finding[]> {
+  async #trial(): Promise<PreflightFinding[]> {
     try {
       const { remarks } = await this.#deps.own.import(await this.#deps.old.bundle(), { trial: true });
-      const fine: Finding = { level: 'ok', text: 'the new servers can import everything' };
-      return [fine, ...remarks.map((text): Finding => ({ level: 'note', text }))];
+      const fine: PreflightFinding = { level: 'ok', text: 'the new servers can import everything' };
+      return [fine, ...remarks.map((text): PreflightFinding => ({ level: 'note', text }))];
     } catch (error) {
       return [{ level: 'stop', text: AppError.from(error).message }];
     }
@@ -161,7 +161,7 @@ export class Move {
     }
     for (const node of told) {
       const wait = { clock, signal, forMs: waitMs };
-      await until(`client ${node.name}`, wait, async () => {
+      await pollUntil(`client ${node.name}`, wait, async () => {
         await own.reach(node);
         return true;
       });
@@ -228,12 +228,12 @@ function wordOf(kind: string, count: number): string {
 }
 
 /** Rolls back the steps of a cluster migration that its journal records. */
-export async function undo({
+export async function rollBackClusterMigration({
   old,
   own,
   journal,
   say,
-}: Omit<MoveDependencies, 'clock' | 'signal'>): Promise<void> {
+}: Omit<ClusterMigrationDependencies, 'clock' | 'signal'>): Promise<void> {
   const { clients, scheduler, snapshot, imported } = journal.progress;
   if (!journal.hasBegun) {
     say('There is nothing to roll back.');

@@ -3,32 +3,32 @@
 
 import { type ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
-import { openArchiveFile, saveArchive } from '#storage';
-import { type BundleOptions, bundleOf } from './bundle.ts';
-import { type Reach, urlOf } from './checks.ts';
-import type { NewDoor, OldDoor } from './cluster-migration.ts';
-import { type OldNode, readFacts } from './inventory.ts';
-import { inParallel, type Json, OldApi, part } from './nomad-api.ts';
+import { openSnapshotFile, saveSnapshotFile } from '#storage';
+import { type ExportOptions, exportCluster } from './bundle.ts';
+import { type ClientReachability, nodeUrl } from './checks.ts';
+import type { MigrationTarget, MigrationSource } from './cluster-migration.ts';
+import { type NomadNode, readInventory } from './inventory.ts';
+import { inParallel, type Json, NomadApi, memberOf } from './nomad-api.ts';
 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
 
 /** Reads a Nomad cluster's inventory and returns it as a migration source. `clientAt` connects to one of its clients. */
-export async function oldCluster(
+export async function openMigrationSource(
   client: ApiClient,
-  { rootKeys, clientAt }: Pick<BundleOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
-): Promise<OldDoor & { readonly agentOf: (node: OldNode) => OldApi }> {
-  const api = new OldApi(client);
-  const facts = await readFacts(api);
-  const agentOf = (node: OldNode): OldApi =>
-    new OldApi(clientAt(urlOf(node)), {
+  { rootKeys, clientAt }: Pick<ExportOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
+): Promise<MigrationSource & { readonly agentOf: (node: NomadNode) => NomadApi }> {
+  const api = new NomadApi(client);
+  const facts = await readInventory(api);
+  const agentOf = (node: NomadNode): NomadApi =>
+    new NomadApi(clientAt(nodeUrl(node)), {
       timeoutMs: agentTimeoutMs,
     });
   return {
     facts,
     agentOf,
     schedule: (config) => api.put('operator/scheduler/configuration', config),
-    bundle: () => bundleOf(api, { region: facts.region, rootKeys }),
+    bundle: () => exportCluster(api, { region: facts.region, rootKeys }),
     servers: async (node) => (await agentOf(node).find<readonly string[]>('agent/servers')) ?? [],
     setServers: async (node, servers) => {
       const query = servers.map((each) => `address=${encodeURIComponent(each)}`).join('&');
@@ -38,19 +38,19 @@ export async function oldCluster(
 }
 
 /** Checks whether each client that is not down can be pointed at other servers. */
-export async function reachOf({
+export async function checkClientReachability({
   facts,
   agentOf,
-}: Pick<Awaited<ReturnType<typeof oldCluster>>, 'facts' | 'agentOf'>): Promise<readonly Reach[]> {
+}: Pick<Awaited<ReturnType<typeof openMigrationSource>>, 'facts' | 'agentOf'>): Promise<readonly ClientReachability[]> {
   const there = facts.nodes.filter(({ status }) => status !== 'down');
   return await inParallel(there, async (node) => ({ node, problem: await problemOf(agentOf(node)) }));
 }
 
-async function problemOf(agent: OldApi): Promise<string | undefined> {
+async function problemOf(agent: NomadApi): Promise<string | undefined> {
   try {
     const self = await agent.find<Json>('agent/self');
     // Such a client always uses the server in its own process.
-    if (part(part(self, 'stats'), 'nomad') !== undefined)
+    if (memberOf(memberOf(self, 'stats'), 'nomad') !== undefined)
       return 'its agent is a server, too: after the import restart it with server { enabled = false }';
     return undefined;
   } catch (error) {
@@ -59,13 +59,13 @@ async function problemOf(agent: OldApi): Promise<string | undefined> {
 }
 
 /** Reads a Serai cluster's settings and returns it as a migration target. */
-export async function newCluster(client: ApiClient): Promise<NewDoor> {
+export async function openMigrationTarget(client: ApiClient): Promise<MigrationTarget> {
   const { config } = await client.value(routes.agent.self, {});
   const { RPC } = await client.value(routes.agent.tls, {});
   return {
     facts: {
-      region: String(part(config, 'Region') ?? ''),
-      acls: part(part(config, 'ACL'), 'Enabled') === true,
+      region: String(memberOf(config, 'Region') ?? ''),
+      acls: memberOf(memberOf(config, 'ACL'), 'Enabled') === true,
       rpcTls: RPC as 'off' | 'both' | 'required',
       rpc: (await client.value(routes.status.peers, {})) ?? [],
     },
@@ -73,9 +73,9 @@ export async function newCluster(client: ApiClient): Promise<NewDoor> {
       const report = await client.value(routes.operator.import, { query: { trial }, body: piecesOf(lines) });
       return { counts: report.Counts ?? {}, remarks: report.Remarks ?? [] };
     },
-    save: async (path) => void (await saveArchive(client, { path, stale: false, key: undefined })),
+    save: async (path) => void (await saveSnapshotFile(client, { path, stale: false, key: undefined })),
     restore: async (path) => {
-      await client.value(routes.operator.snapshotRestore, { body: await openArchiveFile(path) });
+      await client.value(routes.operator.snapshotRestore, { body: await openSnapshotFile(path) });
     },
     knows: async (node) =>
       ((await client.value(routes.nodes.list, {})) ?? []).some(({ ID }) => ID === node.id),

@@ -2,10 +2,10 @@
 // Reads the inventory of a Nomad cluster before a migration.
 
 import { AppError } from '#base';
-import { inParallel, type Json, type OldApi, part, pathPart, text } from './nomad-api.ts';
+import { inParallel, type Json, type NomadApi, memberOf, urlSegment, stringOf } from './nomad-api.ts';
 
 /** A server of the Nomad cluster that is being migrated. */
-export interface OldServer {
+export interface NomadServer {
   readonly name: string;
   readonly version: string;
   /** alive, failed, left */
@@ -13,7 +13,7 @@ export interface OldServer {
 }
 
 /** A client of the Nomad cluster that is being migrated. */
-export interface OldNode {
+export interface NomadNode {
   readonly id: string;
   readonly name: string;
   readonly status: string;
@@ -24,9 +24,9 @@ export interface OldNode {
 }
 
 /** The servers, clients, jobs and security settings of the Nomad cluster that is being migrated. */
-export interface OldFacts {
+export interface NomadInventory {
   readonly region: string;
-  readonly servers: readonly OldServer[];
+  readonly servers: readonly NomadServer[];
   /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
   readonly acls: boolean;
@@ -34,7 +34,7 @@ export interface OldFacts {
   readonly tokenType: string;
   /** RPC uses TLS. */
   readonly tls: boolean;
-  readonly nodes: readonly OldNode[];
+  readonly nodes: readonly NomadNode[];
   /** The full definition of every job. */
   readonly jobs: readonly Json[];
   /** The IDs of the running allocations, by node ID. */
@@ -44,39 +44,39 @@ export interface OldFacts {
 }
 
 /** Reads a Nomad cluster's inventory. @throws AppError without a management token, or `unavailable` without a leader */
-export async function readFacts(api: OldApi): Promise<OldFacts> {
+export async function readInventory(api: NomadApi): Promise<NomadInventory> {
   await checkLeader(api);
   const self = await api.find<Json>('agent/self').catch(refusedToken);
-  const config = part(self, 'config');
-  const acls = part(part(config, 'ACL'), 'Enabled') === true;
+  const config = memberOf(self, 'config');
+  const acls = memberOf(memberOf(config, 'ACL'), 'Enabled') === true;
   const token = acls ? await api.find<Json>('acl/token/self').catch(refusedToken) : undefined;
   const members = await api.find<Json>('agent/members').catch(refusedToken);
-  const region = text(part(members, 'ServerRegion')) || text(part(config, 'Region'));
+  const region = stringOf(memberOf(members, 'ServerRegion')) || stringOf(memberOf(config, 'Region'));
   const stubs = await api.list('nodes');
-  const nodes = await inParallel(stubs, async (stub) => await api.find<Json>(`node/${text(stub['ID'])}`));
+  const nodes = await inParallel(stubs, async (stub) => await api.find<Json>(`node/${stringOf(stub['ID'])}`));
   const jobStubs = await api.list('jobs?namespace=*');
   const jobs = await inParallel(jobStubs, async (stub) => {
-    const query = `namespace=${pathPart(text(stub['Namespace']) || 'default')}`;
-    return await api.find<Json>(`job/${pathPart(text(stub['ID']))}?${query}`);
+    const query = `namespace=${urlSegment(stringOf(stub['Namespace']) || 'default')}`;
+    return await api.find<Json>(`job/${urlSegment(stringOf(stub['ID']))}?${query}`);
   });
   return {
     region,
     servers: serversOf(members, region),
     rpc: (await api.find<readonly string[]>('status/peers')) ?? [],
     acls,
-    tokenType: text(token?.['Type']),
-    tls: part(part(config, 'TLSConfig'), 'EnableRPC') === true,
+    tokenType: stringOf(token?.['Type']),
+    tls: memberOf(memberOf(config, 'TLSConfig'), 'EnableRPC') === true,
     nodes: nodes.flatMap((node) => (node ? [nodeOf(node)] : [])),
     jobs: jobs.flatMap((job) => (job ? [job] : [])),
     running: runningOf(await api.list('allocations?namespace=*&task_states=false')),
     csiVolumes: (await api.list('volumes?type=csi&namespace=*')).length,
     scheduler:
-      (part(await api.find('operator/scheduler/configuration'), 'SchedulerConfig') as Json | undefined) ?? {},
+      (memberOf(await api.find('operator/scheduler/configuration'), 'SchedulerConfig') as Json | undefined) ?? {},
   };
 }
 
 /** Without a leader, nothing can be read. */
-async function checkLeader(api: OldApi): Promise<void> {
+async function checkLeader(api: NomadApi): Promise<void> {
   const leader = await api.find('status/leader').catch((error: unknown) => {
     if (/no cluster leader/i.test(AppError.from(error).message)) return '';
     throw error;
@@ -86,7 +86,7 @@ async function checkLeader(api: OldApi): Promise<void> {
       'invalid',
       'this address is not a Nomad agent: set -address to the HTTP port of one, as in http://old-server:4646',
     );
-  if (text(leader) === '')
+  if (stringOf(leader) === '')
     throw new AppError(
       'unavailable',
       'the old cluster has no leader: restore a majority of its servers, or recover one with raft/peers.json as Nomad documents. Its tasks keep running',
@@ -103,24 +103,24 @@ function refusedToken(error: unknown): never {
   );
 }
 
-function serversOf(members: unknown, region: string): OldServer[] {
-  const list = (part(members, 'Members') ?? []) as readonly Json[];
+function serversOf(members: unknown, region: string): NomadServer[] {
+  const list = (memberOf(members, 'Members') ?? []) as readonly Json[];
   return list
-    .filter((member) => text(part(member['Tags'], 'region')) === region)
+    .filter((member) => stringOf(memberOf(member['Tags'], 'region')) === region)
     .map((member) => ({
-      name: text(member['Name']),
-      version: text(part(member['Tags'], 'build')),
-      status: text(member['Status']),
+      name: stringOf(member['Name']),
+      version: stringOf(memberOf(member['Tags'], 'build')),
+      status: stringOf(member['Status']),
     }));
 }
 
-function nodeOf(node: Json): OldNode {
+function nodeOf(node: Json): NomadNode {
   return {
-    id: text(node['ID']),
-    name: text(node['Name']),
-    status: text(node['Status']),
-    version: text(part(node['Attributes'], 'nomad.version')),
-    address: text(node['HTTPAddr']),
+    id: stringOf(node['ID']),
+    name: stringOf(node['Name']),
+    status: stringOf(node['Status']),
+    version: stringOf(memberOf(node['Attributes'], 'nomad.version')),
+    address: stringOf(node['HTTPAddr']),
     secure: node['TLSEnabled'] === true,
   };
 }
@@ -129,8 +129,8 @@ function runningOf(stubs: readonly Json[]): ReadonlyMap<string, readonly string[
   const running = new Map<string, string[]>();
   for (const stub of stubs) {
     if (stub['ClientStatus'] !== 'running') continue;
-    const id = text(stub['NodeID']);
-    running.set(id, [...(running.get(id) ?? []), text(stub['ID'])]);
+    const id = stringOf(stub['NodeID']);
+    running.set(id, [...(running.get(id) ?? []), stringOf(stub['ID'])]);
   }
   return running;
 }

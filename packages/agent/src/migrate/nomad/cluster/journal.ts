@@ -7,7 +7,7 @@ import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './nomad-api.ts';
 
 /** The completed steps of a cluster migration, with what is needed to roll them back. */
-export interface Progress {
+export interface MigrationProgress {
   /** URL of the old cluster */
   readonly from: string;
   /** The old cluster's scheduler configuration before it was frozen. */
@@ -27,7 +27,7 @@ const StoredProgress = struct('Progress', {
   clients: map(list(str)),
 });
 
-function parseProgress(json: string): Progress {
+function parseProgress(json: string): MigrationProgress {
   const { from, scheduler, snapshot, imported, clients } = decode(StoredProgress, JSON.parse(json));
   if (imported !== '' && imported !== 'begun' && imported !== 'done') throw new Error('unknown import state');
   return {
@@ -40,23 +40,23 @@ function parseProgress(json: string): Progress {
 }
 
 /** The file that records a cluster migration's progress, so that it can be resumed or rolled back. */
-export class Journal {
+export class MigrationJournal {
   readonly path: string;
-  #progress: Progress;
+  #progress: MigrationProgress;
 
-  private constructor(path: string, progress: Progress) {
+  private constructor(path: string, progress: MigrationProgress) {
     this.path = path;
     this.#progress = progress;
   }
 
   /** Loads the journal, or starts an empty one. @throws AppError `conflict` if it belongs to another cluster */
-  static async open(path: string, from: string): Promise<Journal> {
+  static async open(path: string, from: string): Promise<MigrationJournal> {
     const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
       throw error;
     });
-    if (text === undefined) return new Journal(path, { from, clients: {} });
-    let progress: Progress;
+    if (text === undefined) return new MigrationJournal(path, { from, clients: {} });
+    let progress: MigrationProgress;
     try {
       progress = parseProgress(text);
     } catch {
@@ -70,10 +70,10 @@ export class Journal {
         'conflict',
         `${path} belongs to the import of ${progress.from}: finish or undo that one, or choose another file with -journal`,
       );
-    return new Journal(path, progress);
+    return new MigrationJournal(path, progress);
   }
 
-  get progress(): Progress {
+  get progress(): MigrationProgress {
     return this.#progress;
   }
 
@@ -83,7 +83,7 @@ export class Journal {
   }
 
   /** Durably records a step. Call it before performing the step. */
-  async note(change: Partial<Progress>): Promise<void> {
+  async note(change: Partial<MigrationProgress>): Promise<void> {
     this.#progress = { ...this.#progress, ...change };
     await writeFileAtomic(this.path, `${JSON.stringify(this.#progress, null, 2)}\n`);
   }

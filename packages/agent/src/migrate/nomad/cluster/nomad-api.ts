@@ -16,7 +16,7 @@ const answerTimeoutMs = 60_000;
 export type Json = Readonly<Record<string, unknown>>;
 
 /** An untyped client for the HTTP API of the Nomad cluster that is being migrated. */
-export class OldApi {
+export class NomadApi {
   readonly #client: ApiClient;
   /** The highest index of any response so far. */
   index = 0;
@@ -80,11 +80,11 @@ export async function inParallel<T, R>(
 }
 
 /** Returns a JSON value if it is a string, or else ''. */
-export const text = (value: unknown): string => (typeof value === 'string' ? value : '');
+export const stringOf = (value: unknown): string => (typeof value === 'string' ? value : '');
 
 /** Returns a member of a JSON object, or undefined if the value is not an object. */
-export const part = (value: unknown, name: string): unknown =>
+export const memberOf = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? (value as Json)[name] : undefined;
 
 /** Escapes a name for use in a URL path or query. */
-export const pathPart = (name: string): string => encodeURIComponent(name);
+export const urlSegment = (name: string): string => encodeURIComponent(name);

@@ -4,7 +4,7 @@
 
 import { Join_Claim, Join_Rejoin, zeroTime } from '@serai/api';
 import { AppError, matchesGlob, Secret } from '#base';
-import { joinSecretHash, joinSecretMatches, machineProven, requestedKey, spkiId } from '#pki';
+import { joinSecretHash, joinSecretMatches, verifyKeyProof, requestedKey, spkiId } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
   holderOf,
@@ -170,7 +170,7 @@ async function rejoin(
     known !== undefined &&
     known.KeyID === spkiId(publicKey) &&
     binding !== undefined &&
-    machineProven(publicKey, { holder, binding, proof: args.Proof });
+    verifyKeyProof(publicKey, { holder, binding, proof: args.Proof });
   if (!proven || !mayRejoin(known)) {
     logRejoin(context, { args, rpc, reason: known ? 'invalid proof' : 'unknown holder' });
     throw new AppError(

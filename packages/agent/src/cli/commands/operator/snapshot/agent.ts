@@ -43,7 +43,7 @@ Configuration files use the blocks of Nomad's snapshot agent: nomad, snapshot an
     if (keyFile !== '' && !key) throw new UsageError(`"${keyFile}" contains no key`);
     const { client } = connect({ ...context, env: { ...context.env, ...environmentOf(nomad) } }, flags);
     const stale = flags.has('stale') ? flags.bool('stale') : snapshot.stale;
-    const { saveArchive, saveOnSchedule } = await import('#storage');
+    const { saveSnapshotFile, saveOnSchedule } = await import('#storage');
     await saveOnSchedule(
       {
         directory: resolve(
@@ -59,7 +59,7 @@ Configuration files use the blocks of Nomad's snapshot agent: nomad, snapshot an
         clock: context.clock,
         ui: context.ui,
         signal: context.signal,
-        save: (path) => saveArchive(client, { path, stale, key }),
+        save: (path) => saveSnapshotFile(client, { path, stale, key }),
       },
     );
     return 0;

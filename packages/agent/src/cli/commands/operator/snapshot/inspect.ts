@@ -15,8 +15,8 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the file');
     const path = resolve(context.cwd, args[0] ?? '');
-    const { inspectArchiveFile } = await import('#storage');
-    const found = await inspectArchiveFile(path, await snapshotKeyOf(context, flags));
+    const { inspectSnapshotFile } = await import('#storage');
+    const found = await inspectSnapshotFile(path, await snapshotKeyOf(context, flags));
     if (flags.bool('json')) {
       context.ui.output(formatJson(found));
       return 0;

@@ -16,10 +16,10 @@ export const command: Command = {
     exactArgs(args, 1, 'the file');
     const path = resolve(context.cwd, args[0] ?? '');
     const key = await snapshotKeyOf(context, flags);
-    const { inspectArchiveFile, openArchiveFile } = await import('#storage');
-    await inspectArchiveFile(path, key);
+    const { inspectSnapshotFile, openSnapshotFile } = await import('#storage');
+    await inspectSnapshotFile(path, key);
     const { client } = connect(context, flags);
-    await client.value(routes.operator.snapshotRestore, { body: await openArchiveFile(path, key) });
+    await client.value(routes.operator.snapshotRestore, { body: await openSnapshotFile(path, key) });
     context.ui.output('Snapshot Restored');
     return 0;
   },

@@ -29,8 +29,8 @@ protect it or encrypt it.`,
     }
     const { client } = connect(context, flags);
     const path = resolve(context.cwd, name);
-    const { saveArchive } = await import('#storage');
-    const found = await saveArchive(client, { path, stale: flags.bool('stale'), key });
+    const { saveSnapshotFile } = await import('#storage');
+    const found = await saveSnapshotFile(client, { path, stale: flags.bool('stale'), key });
     context.ui.output(`State file written to ${name}`);
     context.ui.output(`  Size: ${found.size} bytes`);
     context.ui.output(`  Index: ${found.index}`);

@@ -11,11 +11,16 @@ export * from './embedded/embedded-engine.ts';
 export { BoltFile } from './etcd/database/bolt-file.ts';
 export { etcdDatabaseSnapshot, readEtcdDatabaseState } from './etcd/database/stored-state.ts';
 export * from './etcd/etcd-engine.ts';
-export { type TunneledPeers, type TunnelPeers, tunneledUrl } from './etcd/managed/carried-peers.ts';
 export { etcdPeerSocket, type PeerMember } from './etcd/managed/etcd-arguments.ts';
 export * from './etcd/managed/managed-etcd.ts';
+export {
+  type EtcdMembership,
+  isOnlyEtcdMember,
+  readEtcdMembership,
+  recordLostMembership,
+} from './etcd/managed/member-file.ts';
 export { checkPeerPort, peerPortAdvice } from './etcd/managed/peer-port.ts';
-export { isOnlyEtcdMember, recordLostMembership, type EtcdMembership, readEtcdMembership } from './etcd/managed/state-place.ts';
+export { type TunneledPeers, type TunnelPeers, tunneledUrl } from './etcd/managed/tunneled-peers.ts';
 export { MemoryEngine } from './memory/memory-engine.ts';
 export * from './open-engine.ts';
 export { readSnapshot } from './read-snapshot.ts';

@@ -7,8 +7,8 @@ import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from './contract.ts';
 import { EmbeddedEngine } from './embedded/embedded-engine.ts';
 import { EtcdEngine } from './etcd/etcd-engine.ts';
-import type { TunnelPeers } from './etcd/managed/carried-peers.ts';
 import { type EtcdBootstrap, ManagedEtcd, type PeerCertificate } from './etcd/managed/managed-etcd.ts';
+import type { TunnelPeers } from './etcd/managed/tunneled-peers.ts';
 import { managedRequestLimits, type RequestLimits } from './etcd/request-limits.ts';
 
 /** The choice and settings of a storage engine: embedded, an etcd that the agent manages, or an external etcd. */

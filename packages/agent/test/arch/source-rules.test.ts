@@ -106,7 +106,7 @@ const renamers: Readonly<Record<string, string>> = {
   'base/safe-dir/remove.ts': 'moves deep trees up to remove them',
   'engine/embedded/disk.ts': 'the disk interface of the embedded engine',
   'engine/embedded/embedded-engine.ts': 'publishes a synced checkpoint only after its log exists',
-  'engine/etcd/managed/state-place.ts': 'moves a data directory aside',
+  'engine/etcd/managed/member-file.ts': 'moves a data directory aside',
   'storage/migrate-state.ts': 'moves a data directory aside',
   'storage/recover-state.ts': 'moves a data directory aside',
   'migrate/nomad/client/client-migration.ts': "moves Nomad's database aside",

@@ -5,10 +5,10 @@
 import { dirname } from 'node:path';
 import type { Clock, Lifecycle, Logger, Metrics, Random } from '#base';
 import type { AgentTls, TlsOptions } from '../agent-tls.ts';
-import { TrustBundleWatcher, type TrustBundleWatcherDependencies } from './bundle-follower.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { CertificateManager, type ObtainCertificateOptions } from './certificate-manager.ts';
 import { Enrollment, type EnrollmentOptions } from './enrollment.ts';
+import { TrustBundleWatcher, type TrustBundleWatcherDependencies } from './trust-bundle-watcher.ts';
 
 /** The identity of an agent and its `tls` block. */
 export interface AgentCertificateOptions extends EnrollmentOptions {

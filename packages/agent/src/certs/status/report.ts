@@ -9,7 +9,7 @@ import { pemText, readCertificates } from '#pki';
 import { tlsSelector } from '#rpc';
 import type { AgentTls } from '../agent-tls.ts';
 import { certificateFacts } from './certificate-facts.ts';
-import { tlsProblems } from './differences.ts';
+import { tlsProblems } from './problems.ts';
 import { servedCertificate } from './served.ts';
 
 /** A port on which the agent listens. */

@@ -12,7 +12,7 @@ import {
   joinSecretMatches,
   parseJoinToken,
 } from './join-token.ts';
-import { verifyKeyProof, signKeyProof } from './machine-proof.ts';
+import { signKeyProof, verifyKeyProof } from './key-proof.ts';
 
 const pin = 'a'.repeat(52);
 

@@ -23,16 +23,22 @@ import { GrpcError } from '#grpc';
 import { EtcdClient } from '../client/etcd-client.ts';
 import { isTransientEtcdError } from '../client/etcd-errors.ts';
 import type { EtcdStatus } from '../wire/cluster.ts';
-import { type TunnelPeers, tunneledAddress, PeerRoutes } from './carried-peers.ts';
 import { etcdArguments, lonePeerUrl, managedFiles, type PeerMember } from './etcd-arguments.ts';
 import { EtcdLog } from './etcd-log.ts';
 import { EtcdMembers } from './etcd-members.ts';
 import { EtcdProcess } from './etcd-process.ts';
-import { colocateLeaders, type LeaderColocationDependencies } from './leader-place.ts';
+import { colocateLeaders, type LeaderColocationDependencies } from './leader-colocation.ts';
+import { EtcdMaintenance } from './maintenance.ts';
+import {
+  readMemberFile,
+  recordLostMembership,
+  type StoredMember,
+  setEtcdDataAside,
+  writeMemberFile,
+} from './member-file.ts';
 import { checkPeerPort, peerPortAdvice } from './peer-port.ts';
-import { rollingRestart } from './restart-turn.ts';
-import { recordLostMembership, readMemberFile, type StoredMember, setEtcdDataAside, writeMemberFile } from './state-place.ts';
-import { EtcdMaintenance } from './upkeep.ts';
+import { rollingRestart } from './rolling-restart.ts';
+import { PeerRoutes, type TunnelPeers, tunneledAddress } from './tunneled-peers.ts';
 
 /** The CA, certificate and key, as PEM, with which this server's etcd authenticates to its peers. */
 export interface PeerCertificate {
@@ -247,7 +253,10 @@ export class ManagedEtcd {
    */
   async addMember(member: PeerMember): Promise<PeerMember[]> {
     if (member.name !== this.#options.name && member.peerUrl === this.#options.peerUrl) {
-      throw new AppError('denied', `${member.peerUrl} is the address of this server's own etcd: ${peerPortAdvice}`);
+      throw new AppError(
+        'denied',
+        `${member.peerUrl} is the address of this server's own etcd: ${peerPortAdvice}`,
+      );
     }
     if (this.#member?.peerUrl === lonePeerUrl) await this.#openToPeers();
     const known = await this.members.list();

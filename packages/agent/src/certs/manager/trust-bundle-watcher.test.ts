@@ -6,7 +6,7 @@ import { make, Pki_Bundle, type RequestOf, TrustBundle } from '@serai/api';
 import { AppError, nullLogger, seededRandom } from '#base';
 import { type PeerIdentity, TlsStore } from '#pki';
 import { FakeRpc, VirtualClock } from '#testing';
-import { TrustBundleWatcher } from './bundle-follower.ts';
+import { TrustBundleWatcher } from './trust-bundle-watcher.ts';
 
 type Answer = { readonly Bundle: TrustBundle | null; readonly Index: number };
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { MetricsRegistry, nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdMembers } from './etcd-members.ts';
-import { EtcdMaintenance } from './upkeep.ts';
+import { EtcdMaintenance } from './maintenance.ts';
 
 const mebibyte = 1024 * 1024;
 

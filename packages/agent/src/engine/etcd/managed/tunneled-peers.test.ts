@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
-import { type TunneledPeers, tunneledAddress, tunneledUrl, PeerRoutes } from './carried-peers.ts';
 import { lonePeerUrl } from './etcd-arguments.ts';
+import { PeerRoutes, type TunneledPeers, tunneledAddress, tunneledUrl } from './tunneled-peers.ts';
 
 test('an address that is carried is no socket of etcd itself', () => {
   assert.equal(tunneledAddress(tunneledUrl('https://10.0.0.1:8302')), '10.0.0.1:8302');

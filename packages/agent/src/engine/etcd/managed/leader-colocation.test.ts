@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdStatus } from '../wire/cluster.ts';
-import { colocateLeaders } from './leader-place.ts';
+import { colocateLeaders } from './leader-colocation.ts';
 
 /** Server a, whose etcd is member 1, beside b and a learner c. */
 function stage(t: TestContext, leads: bigint) {

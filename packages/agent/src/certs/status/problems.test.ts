@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AgentTlsStatus, make, TlsCertificateDetails, TlsPortStatus } from '@serai/api';
-import { tlsProblems } from './differences.ts';
+import { tlsProblems } from './problems.ts';
 
 const nowMs = Date.parse('2026-06-01T00:00:00Z');
 const facts = (over: Partial<TlsCertificateDetails> = {}): TlsCertificateDetails =>

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { nullLogger, seededRandom } from '#base';
 import { VirtualClock } from '#testing';
 import type { EtcdClient } from '../client/etcd-client.ts';
-import { rollingRestart } from './restart-turn.ts';
+import { rollingRestart } from './rolling-restart.ts';
 
 /** TxnResponse with `succeeded`, field 2. */
 const succeeded = Buffer.of(0x10, 1);

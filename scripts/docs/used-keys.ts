@@ -2,7 +2,10 @@
 // Determines which configuration keys have an effect, by giving the agent a configuration that records each read.
 
 import { agentOptions } from '../../packages/agent/src/agent/from-config.ts';
-import { externalEtcdOptions, managedEtcdOptions } from '../../packages/agent/src/agent/servers/state-engine.ts';
+import {
+  externalEtcdOptions,
+  managedEtcdOptions,
+} from '../../packages/agent/src/agent/servers/state-engine.ts';
 import { Secret, systemRandom } from '../../packages/agent/src/base/index.ts';
 import {
   type CompiledConfig,

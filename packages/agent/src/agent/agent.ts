@@ -6,7 +6,7 @@ import type { HttpServer, ReloadOverrides } from '#http';
 import type { RpcCaller } from '#rpc';
 import { consumeLeaveMarker } from '#storage';
 import { type AgentBase, agentBase } from './build/agent-base.ts';
-import { buildAgent, type RunningAgent, type RestartReason } from './build/build-agent.ts';
+import { buildAgent, type RestartReason, type RunningAgent } from './build/build-agent.ts';
 import type { StartOptions } from './build/certificates.ts';
 import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';

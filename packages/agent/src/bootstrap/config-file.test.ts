@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Secret, writeFileAtomic } from '#base';
 import { type AgentSettings, clientConfigHcl, makeDataDirectory, serverConfigHcl } from './config-file.ts';
-import { dataDirectory, type DataDirLayout, dataDirLayout, currentDataDirectory } from './layout.ts';
+import { currentDataDirectory, type DataDirLayout, dataDirectory, dataDirLayout } from './layout.ts';
 import { agentEnvironment, readLocalAgent, warningText } from './local-agent.ts';
 import { systemdUnit } from './systemd-unit.ts';
 
@@ -110,7 +110,11 @@ test('the data directory is the machine’s for root, the user’s for others', 
 test('up and down mean the agent that commands go to, where one of them made it', async (t) => {
   const { dataDir, configFile } = await layout(t);
   const of = { cwd: '/w', env: {}, isRoot: true };
-  assert.equal(currentDataDirectory('', of, dataDir), '/var/lib/serai', 'it is gone, or was started otherwise');
+  assert.equal(
+    currentDataDirectory('', of, dataDir),
+    '/var/lib/serai',
+    'it is gone, or was started otherwise',
+  );
   await makeDataDirectory(dataDirLayout(dataDir));
   await writeFileAtomic(configFile, '');
   assert.equal(currentDataDirectory('', of, dataDir), dataDir);

@@ -27,7 +27,10 @@ export function runsRawExec({ client, plugin }: CompiledConfig): boolean {
 }
 
 /** Disables raw_exec in serai.hcl and in the running agent. @throws AppError if it is still enabled in either */
-export async function disableRawExecDriver(context: BootstrapDependencies, layout: DataDirLayout): Promise<void> {
+export async function disableRawExecDriver(
+  context: BootstrapDependencies,
+  layout: DataDirLayout,
+): Promise<void> {
   const status = readAgentStatus(layout);
   if (status && !runsOwnFile(status.config, layout)) {
     if (!runsRawExec(status.config)) return;

@@ -5,11 +5,11 @@
 export { type AgentAccess, issuedFiles } from './agent-access.ts';
 export {
   type AgentStatus,
+  AgentStatusFile,
   agentProcess,
   type ConfigOrigin,
   readAgentStatus,
   runsOwnFile,
-  AgentStatusFile,
   withSecretDigests,
 } from './agent-status.ts';
 export { prepareFirstStartCleanup } from './attempt.ts';
@@ -20,9 +20,15 @@ export {
   makeDataDirectory,
   serverConfigHcl,
 } from './config-file.ts';
-export { runsRawExec, disableRawExecDriver } from './disable-raw-exec.ts';
+export { disableRawExecDriver, runsRawExec } from './disable-raw-exec.ts';
 export { newGossipKey } from './gossip-key.ts';
-export { dataDirectory, type DataDirLayout, dataDirLayout, currentDataDirectory, serviceUserDirectory } from './layout.ts';
+export {
+  currentDataDirectory,
+  type DataDirLayout,
+  dataDirectory,
+  dataDirLayout,
+  serviceUserDirectory,
+} from './layout.ts';
 export {
   agentEnvironment,
   describeAgent,

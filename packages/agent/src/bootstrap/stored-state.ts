@@ -9,7 +9,11 @@ import { type DataDirLayout, storedRole } from './layout.ts';
 type Writer = 'up' | 'join' | 'join -server';
 
 /** Checks that `writer` may create the missing serai.hcl. @throws UsageError that lists the ways to continue */
-export async function checkNewConfig(layout: DataDirLayout, confirmed: boolean, writer: Writer): Promise<void> {
+export async function checkNewConfig(
+  layout: DataDirLayout,
+  confirmed: boolean,
+  writer: Writer,
+): Promise<void> {
   const role = storedRole(layout);
   if (role === undefined) return;
   const { dataDir, configFile, memberFile } = layout;

@@ -3,6 +3,6 @@
 // flags or terminals.
 
 export { DebugBundle } from './bundle.ts';
-export { DebugCapture, type DebugCaptureOptions, type CaptureTarget } from './capture.ts';
+export { type CaptureTarget, DebugCapture, type DebugCaptureOptions } from './capture.ts';
 export { Redactor } from './redact.ts';
 export { writeTarGz } from './tar.ts';

@@ -64,7 +64,10 @@ export const damagedSnapshot: DamageErrorFactory = (why) =>
  * Decodes a row stream: the header immediately, and the rows on demand. Damage throws the error from `damaged`.
  * Iteration completes only after the trailer is verified.
  */
-export async function decodeRowStream(chunks: AsyncIterable<Buffer>, damaged: DamageErrorFactory): Promise<RowsAt> {
+export async function decodeRowStream(
+  chunks: AsyncIterable<Buffer>,
+  damaged: DamageErrorFactory,
+): Promise<RowsAt> {
   const reader = new FrameReader(chunks);
   const first = await reader.next();
   if (typeof first === 'string' || first.kind !== frameKind.header) {

@@ -10,7 +10,7 @@ import { clusterOf, ensureCluster } from '#state';
 import { type JoinAttempts, joinWithRetry } from './joiner.ts';
 import { openKeyring } from './keyring-source.ts';
 import { MembersFile, membersFile } from './known-members.ts';
-import { fetchEtcdMembers, fetchKeyring, type EtcdMemberList } from './peer-queries.ts';
+import { type EtcdMemberList, fetchEtcdMembers, fetchKeyring } from './peer-queries.ts';
 import { lacksClusterId, memberRejection, serverTags } from './server-tags.ts';
 import type { GossipSettings } from './settings.ts';
 

@@ -100,7 +100,8 @@ export function peerUrlConflict(
   servers: readonly Pick<Member, 'name' | 'tags'>[],
   { serverId, peerUrl }: Pick<EtcdBootstrapOptions, 'serverId' | 'peerUrl'>,
 ): string | undefined {
-  return servers.find(({ tags }) => tags[etcdBootstrapTags.peer] === peerUrl && tags['id'] !== serverId)?.name;
+  return servers.find(({ tags }) => tags[etcdBootstrapTags.peer] === peerUrl && tags['id'] !== serverId)
+    ?.name;
 }
 
 /** Returns the region's alive servers, including this one. */

@@ -6,12 +6,16 @@
 export { readCompose } from './compose/document.ts';
 export { composeJobName, projectFiles, readProjectEnv } from './compose/project.ts';
 export { convertStack } from './compose/stack.ts';
-export { stopAdopter, runAdopter, startAdopter } from './nomad/client/adopter-process.ts';
+export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';
-export { type RollbackTask, NomadClientRollback } from './nomad/client/client-rollback.ts';
+export { NomadClientRollback, type RollbackTask } from './nomad/client/client-rollback.ts';
 export { preflightFindings } from './nomad/cluster/checks.ts';
 export { ClusterMigration, rollBackClusterMigration } from './nomad/cluster/cluster-migration.ts';
-export { openMigrationTarget, openMigrationSource, checkClientReachability } from './nomad/cluster/clusters.ts';
+export {
+  checkClientReachability,
+  openMigrationSource,
+  openMigrationTarget,
+} from './nomad/cluster/clusters.ts';
 export { MigrationJournal } from './nomad/cluster/journal.ts';
 export { readKeystore } from './nomad/cluster/keystore.ts';
 export { AgentFleet } from './tls/fleet.ts';

@@ -3,6 +3,6 @@
 // facts are gathered.
 
 export * from './check.ts';
-export { disableRawExecCommand, abbreviateNames, vaultRoleCheck } from './checks/tenants.ts';
+export { abbreviateNames, disableRawExecCommand, vaultRoleCheck } from './checks/tenants.ts';
 export * from './report.ts';
 export * from './usage.ts';

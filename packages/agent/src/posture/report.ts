@@ -2,7 +2,7 @@
 // Runs all security checks and computes the score.
 
 import type { PostureFinding, PostureReport } from '@serai/api';
-import type { SecurityCheck, ClusterFacts, Severity } from './check.ts';
+import type { ClusterFacts, SecurityCheck, Severity } from './check.ts';
 import { accessChecks } from './checks/access.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
@@ -44,7 +44,7 @@ export function postureReport(facts: ClusterFacts): PostureReport {
   };
 }
 
-function findingsOf(check: Check, facts: ClusterFacts): PostureFinding[] {
+function findingsOf(check: SecurityCheck, facts: ClusterFacts): PostureFinding[] {
   const found = check.find(facts).map((weakness) => ({
     Check: check.id,
     Severity: weakness.severity ?? check.severity,

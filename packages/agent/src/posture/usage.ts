@@ -28,7 +28,10 @@ export interface GrantedPermissions {
 }
 
 /** Finds policy rules that no token used, and management tokens that only did what a client token could. */
-export function unusedPermissionFindings(usage: TokenUsage, { tokens, policies }: GrantedPermissions): readonly PostureFinding[] {
+export function unusedPermissionFindings(
+  usage: TokenUsage,
+  { tokens, policies }: GrantedPermissions,
+): readonly PostureFinding[] {
   if (usage.nowMs - usage.sinceMs < usageDays * dayMs) return [];
   const wide = policies.flatMap(({ name, rules }) => {
     const holders = tokens.filter(({ Policies }) => Policies?.includes(name));

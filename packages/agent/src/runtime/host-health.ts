@@ -69,10 +69,7 @@ export class HostHealthMonitor {
   readonly #tasks: TaskSet;
   #diskBytes: number | undefined;
 
-  constructor(
-    of: Pick<HostSample, 'directory' | 'holdsEtcd'>,
-    dependencies: HostHealthDependencies,
-  ) {
+  constructor(of: Pick<HostSample, 'directory' | 'holdsEtcd'>, dependencies: HostHealthDependencies) {
     this.#of = of;
     this.#with = dependencies;
     this.#tasks = new TaskSet(dependencies.log);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemRandom } from '#base';
-import { storeNodeId, loadServerId } from './data-directory.ts';
+import { loadServerId, storeNodeId } from './data-directory.ts';
 
 test('an agent takes the ID that it is given, once', async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), 'serai-node-id-'));

@@ -2,7 +2,7 @@
 // A server's data on disk: the data directory, migration between storage engines, disaster recovery, snapshot files and
 // the tunnel for etcd peer traffic. Must not know about a running server.
 
-export { storeNodeId, loadServerId, prepareDataDirectory, consumeLeaveMarker } from './data-directory.ts';
+export { consumeLeaveMarker, loadServerId, prepareDataDirectory, storeNodeId } from './data-directory.ts';
 export { migrateState } from './migrate-state.ts';
 export { EtcdPeerTunnel } from './peer-tunnel.ts';
 export { recoverState, stateIndex } from './recover-state.ts';

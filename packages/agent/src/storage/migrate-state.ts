@@ -95,7 +95,10 @@ interface Copy extends StateMigrationOptions {
   readonly serverId: string;
 }
 
-async function copy(options: Copy, dependencies: OfflineStateDependencies): Promise<Omit<StateMigration, 'kept'>> {
+async function copy(
+  options: Copy,
+  dependencies: OfflineStateDependencies,
+): Promise<Omit<StateMigration, 'kept'>> {
   const source = await open(options, options.from, dependencies);
   try {
     const before = await stateDigest(source);
@@ -116,7 +119,11 @@ async function copy(options: Copy, dependencies: OfflineStateDependencies): Prom
   }
 }
 
-async function open(options: Copy, kind: EngineKind, dependencies: OfflineStateDependencies): Promise<Engine> {
+async function open(
+  options: Copy,
+  kind: EngineKind,
+  dependencies: OfflineStateDependencies,
+): Promise<Engine> {
   const engineOptions: EngineOptions = kind === 'embedded' ? { kind } : options.etcd;
   const { engine, managed } = await openEngine(engineOptions, options, {
     ...dependencies,

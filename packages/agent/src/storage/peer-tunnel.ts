@@ -6,7 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { AppError, type Clock, type Logger } from '#base';
-import { type TunneledPeers, etcdPeerSocket } from '#engine';
+import { etcdPeerSocket, type TunneledPeers } from '#engine';
 import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } from '#pki';
 
 /**

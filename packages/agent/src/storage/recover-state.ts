@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { AppError } from '#base';
 import {
   DirectoryLock,
+  etcdDatabaseSnapshot,
   makeManagedEtcd,
   managedDirectory,
   nodeDisk,
   openEngine,
-  etcdDatabaseSnapshot,
   readEtcdDatabaseState,
 } from '#engine';
 import { loadServerId } from './data-directory.ts';
-import { type StateMigrationOptions, type OfflineStateDependencies, stateDigest } from './migrate-state.ts';
+import { type OfflineStateDependencies, type StateMigrationOptions, stateDigest } from './migrate-state.ts';
 
 /** The result of recovering a server's state. */
 export interface StateRecovery {

@@ -10,11 +10,11 @@ export * from './identity.ts';
 export {
   type AdoptedTask,
   findExecutorChild,
-  killNomadProcess,
   findNomadHelper,
-  superviseAdoptedTasks,
-  type NomadProcess,
   findProcess,
+  killNomadProcess,
+  type NomadProcess,
+  superviseAdoptedTasks,
 } from './migrate/adopter.ts';
 export * from './session.ts';
 export * from './signals.ts';

@@ -13,10 +13,10 @@ import {
   type Role,
   roleName,
   signCertificate,
+  type TlsFileContents,
   type TlsMaterial,
   type TlsRules,
   type TlsSetup,
-  type TlsFileContents,
   tlsMaterial,
 } from '#pki';
 

@@ -17,6 +17,7 @@ const lookupTimeoutMs = 3_000;
 const anonymous: Identity = { accessorId: '' };
 const unidentified: Identity = { accessorId: '', name: 'unidentified token' };
 
+/** The services that `CatalogAuthenticator` uses. */
 export interface CatalogAuthenticatorDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
@@ -26,6 +27,7 @@ export interface CatalogAuthenticatorDependencies {
   readonly defaultToken: () => string;
 }
 
+/** Identifies callers of the Consul API for the audit log, with a cache. It never denies a request. */
 export class CatalogAuthenticator implements Authenticator {
   readonly #region: string;
   readonly #deps: CatalogAuthenticatorDependencies;

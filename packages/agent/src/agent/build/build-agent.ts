@@ -45,7 +45,7 @@ import type { AgentBase } from './agent-base.ts';
 import { type AgentTlsParts, type StartOptions, startTls } from './certificates.ts';
 import { HttpPorts } from './http-ports.ts';
 import { nodeHttpRequester } from './node-request.ts';
-import { type ReloadAgent, createReloader } from './reload.ts';
+import { createReloader, type ReloadAgent } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 
 /**

@@ -46,7 +46,13 @@ export async function startTls(
   const certificate = server ? undefined : await obtain('client');
   // A shared state is reached over TLS, so the certificate is needed first.
   const early = state.kind !== 'embedded';
-  if (server && early && wanted.auto && options.servers.length > 0 && !canReachStateAlone(options, clock.nowMs()))
+  if (
+    server &&
+    early &&
+    wanted.auto &&
+    options.servers.length > 0 &&
+    !canReachStateAlone(options, clock.nowMs())
+  )
     await obtain('server');
   const context = { server: server !== null, region, early };
   const tls = await AgentTls.load(wanted, context, { clock, log, metrics });

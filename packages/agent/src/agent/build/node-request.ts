@@ -10,7 +10,13 @@ import { type TlsStore, tlsConnect } from '#pki';
 const defaultPort = 4646;
 
 /** Returns the function with which a client downloads from another client's HTTP API. */
-export function nodeHttpRequester({ region, store }: { readonly region: string; readonly store: TlsStore }): AskNode {
+export function nodeHttpRequester({
+  region,
+  store,
+}: {
+  readonly region: string;
+  readonly store: TlsStore;
+}): AskNode {
   return async ({ address, secure, path, token }, signal) => {
     const { host, port = defaultPort } = splitHostPort(address) ?? { host: address };
     const raw = await connected(host, port, signal);

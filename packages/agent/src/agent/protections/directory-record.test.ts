@@ -52,7 +52,10 @@ test('each weakened setting is rejected by name, unless exactly it is allowed', 
       ({ message }: Error) =>
         message.includes(`with ${lost.join(', ')}, and`) && message.includes(`downgrade=${lost.join(',')}`),
     );
-    assert.throws(() => checkRecordedProtections(allowing(lost.slice(1))), new RegExp(`with ${lost[0]}, and`));
+    assert.throws(
+      () => checkRecordedProtections(allowing(lost.slice(1))),
+      new RegExp(`with ${lost[0]}, and`),
+    );
     await recordProtections(allowing(lost));
     checkRecordedProtections(allowing(lost));
   }
@@ -75,14 +78,20 @@ test('a client that an earlier release joined keeps its ACLs and TLS', (t) => {
   mkdirSync(join(dataDir, 'client/pki'), { recursive: true });
   for (const file of ['client/pki/certificate.pem', 'serai.hcl']) writeFileSync(join(dataDir, file), '');
   assert.throws(() => checkRecordedProtections(options('tls { auto = true }')), /with acl\.enabled, and/);
-  assert.throws(() => checkRecordedProtections(options('acl { enabled = true }')), /with tls\.http, tls\.rpc/);
+  assert.throws(
+    () => checkRecordedProtections(options('acl { enabled = true }')),
+    /with tls\.http, tls\.rpc/,
+  );
   checkRecordedProtections(options('tls { auto = true }\nacl { enabled = true }'));
 });
 
 test('a client state directory keeps its protections under another data directory', async (t) => {
   const client = `client { state_dir = "${setUp(t).dataDir}" }`;
   await recordProtections(setUp(t, false).options(`${secured}${client}`));
-  assert.throws(() => checkRecordedProtections(setUp(t, false).options(client)), /was secured with acl\.enabled/);
+  assert.throws(
+    () => checkRecordedProtections(setUp(t, false).options(client)),
+    /was secured with acl\.enabled/,
+  );
 });
 
 test('a damaged record is an error, not an empty record', (t) => {

@@ -9,7 +9,9 @@ import { hasProtectionsRecord } from './directory-record.ts';
 import { requireProtections, tlsProtections } from './protections.ts';
 
 /** Rejects a state or snapshot that was more protected than this server is. */
-export function stateProtectionCheck(running: () => AgentOptions): NonNullable<ServerDependencies['checkState']> {
+export function stateProtectionCheck(
+  running: () => AgentOptions,
+): NonNullable<ServerDependencies['checkState']> {
   return (tables, origin) => {
     const options = running();
     // Nodes only suggest how the servers were configured, so a directory's record takes precedence.

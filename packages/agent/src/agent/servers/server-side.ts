@@ -10,24 +10,24 @@ import type { Auditor, LoggedCall } from '#audit';
 import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type Random } from '#base';
 import type { AgentTls } from '#certs';
 import {
-  tunneledUrl,
   checkPeerPort,
   type EtcdBootstrap,
+  type EtcdMembership,
   isOnlyEtcdMember,
-  recordLostMembership,
   managedDirectory,
   type OpenedEngine,
-  type EtcdMembership,
   readEtcdMembership,
+  recordLostMembership,
+  tunneledUrl,
 } from '#engine';
 import type { GossipSettings } from '#membership';
 import {
   type AgentGossip,
   bootstrapGossip,
-  planEtcdBootstrap,
   hasLostState,
   MembersFile,
   membersFile,
+  planEtcdBootstrap,
   startGossip,
 } from '#membership';
 import type { TlsMaterial } from '#pki';

@@ -6,12 +6,12 @@ import { join, resolve } from 'node:path';
 import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
 import { type CompiledConfig, splitHostPort } from '#config';
 import {
-  type TunnelPeers,
   type EngineOptions,
   embeddedDirectory,
   managedDirectory,
   type OpenedEngine,
   openEngine,
+  type TunnelPeers,
 } from '#engine';
 import { hasLostState } from '#membership';
 import { readEtcdPeerCertificate, type TlsStore } from '#pki';
@@ -126,7 +126,8 @@ export async function startStateEngine(
 ): Promise<OpenedEngine> {
   refuseOtherState(options, place.directory);
   const { tls, clock, ownCa } = dependencies;
-  const forPeers = () => (ownCa ? readEtcdPeerCertificate(join(place.directory, 'pki'), clock.nowMs()) : undefined);
+  const forPeers = () =>
+    ownCa ? readEtcdPeerCertificate(join(place.directory, 'pki'), clock.nowMs()) : undefined;
   const opened = await openEngine(options, place, {
     ...dependencies,
     certificate: () => forPeers() ?? tls.current?.material,

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { AppError, makeDurableDirectory, writeFileAtomic } from '#base';
 import {
   backdateMs,
+  chainsToCa,
   keyPem,
   type Lifetime,
-  chainsToCa,
   newKey,
   type PeerIdentity,
   peerIdentity,

@@ -8,16 +8,21 @@ import { make, Pki_Renew, type TrustBundle } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, type Random, TaskSet } from '#base';
 import { certificateRequest, renewAtMs, renewalBackoffMs, roleName } from '#pki';
 import type { RpcCaller } from '#rpc';
-import type { StoredCredentials, CertificateFiles } from './certificate-files.ts';
+import type { CertificateFiles, StoredCredentials } from './certificate-files.ts';
 import {
-  isRetryableEnrollmentError,
   type Enrollment,
   type EnrollmentOptions,
   type Issued,
+  isRetryableEnrollmentError,
   readJoinTokenFile,
 } from './enrollment.ts';
 import { newJoinTokenTimeMs } from './new-token.ts';
-import { type CertificateStep, rootRotationSpreadMs, nextCertificateStep, renewalUrgency } from './next-step.ts';
+import {
+  type CertificateStep,
+  nextCertificateStep,
+  renewalUrgency,
+  rootRotationSpreadMs,
+} from './next-step.ts';
 
 /** The identity that the certificate manager requests certificates for, and its join token. */
 export interface CertificateManagerOptions extends EnrollmentOptions {
@@ -181,7 +186,8 @@ export class CertificateManager {
     } catch (caught) {
       if (of.signal.aborted) throw caught;
       const error = AppError.from(caught);
-      if (step.kind === 'join' && !isRetryableEnrollmentError(error)) this.#refusedTokenMs = this.#newTokenMs();
+      if (step.kind === 'join' && !isRetryableEnrollmentError(error))
+        this.#refusedTokenMs = this.#newTokenMs();
       if (of.fatal(error)) throw error;
       this.#failed(step, error);
     }
@@ -314,7 +320,11 @@ export class CertificateManager {
     const { joinTokenFile } = this.#options;
     if (joinTokenFile === '' || caPem === undefined || !certificate) return undefined;
     const certificateFile = this.#dependencies.files.paths.certificate;
-    const atMs = newJoinTokenTimeMs(joinTokenFile, { caPem, certificatePem: certificate.pem, certificateFile });
+    const atMs = newJoinTokenTimeMs(joinTokenFile, {
+      caPem,
+      certificatePem: certificate.pem,
+      certificateFile,
+    });
     return atMs === this.#refusedTokenMs ? undefined : atMs;
   }
 

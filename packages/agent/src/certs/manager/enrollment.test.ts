@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Join_Claim, Join_Rejoin, make } from '@serai/api';
 import { AppError, nullLogger, systemRandom } from '#base';
-import { createJoinToken, formatJoinToken, verifyKeyProof, newKey } from '#pki';
+import { createJoinToken, formatJoinToken, newKey, verifyKeyProof } from '#pki';
 import { connectionError } from '#rpc';
 import { FakeRpc, VirtualClock } from '#testing';
-import { isRetryableEnrollmentError, type JoinDialer, Enrollment, readJoinTokenFile } from './enrollment.ts';
+import { Enrollment, isRetryableEnrollmentError, type JoinDialer, readJoinTokenFile } from './enrollment.ts';
 
 const key = newKey();
 const pin = 'a'.repeat(52);

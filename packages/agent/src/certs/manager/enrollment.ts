@@ -5,7 +5,7 @@ import type { KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type IssuedCertificate, Join_Claim, Join_Rejoin, make, type Static } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
-import { certificateRequest, type JoinToken, parseJoinToken, signKeyProof, type Role, roleName } from '#pki';
+import { certificateRequest, type JoinToken, parseJoinToken, type Role, roleName, signKeyProof } from '#pki';
 import { connectionFailure, type JoinChannel, type JoinDialOptions, joinDial } from '#rpc';
 
 /** A certificate that the region's CA issued, with the current trust bundle. */

@@ -5,7 +5,12 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { seededRandom } from '#base';
 import { newKey, renewAtMs } from '#pki';
-import { type CertificateManagerState, rootRotationSpreadMs, nextCertificateStep, renewalUrgency } from './next-step.ts';
+import {
+  type CertificateManagerState,
+  nextCertificateStep,
+  renewalUrgency,
+  rootRotationSpreadMs,
+} from './next-step.ts';
 
 const key = newKey();
 const lifetime = { issuedMs: 1_000_000, notAfterMs: 2_000_000 };
@@ -79,7 +84,10 @@ test('a clock that is two years behind is named, and nothing is asked for by it'
 test('another root is moved to at a random time, age notwithstanding', () => {
   const moving = { activeRootId: 'r2', moveAtMs: 1_200_000 };
   assert.deepEqual(nextCertificateStep(view(moving)), { kind: 'wait', untilMs: 1_200_000 });
-  assert.deepEqual(nextCertificateStep(view({ ...moving, nowMs: 1_200_000 })), { kind: 'renew', why: 'rotation' });
+  assert.deepEqual(nextCertificateStep(view({ ...moving, nowMs: 1_200_000 })), {
+    kind: 'renew',
+    why: 'rotation',
+  });
 });
 
 test('before the servers said which root is active nobody moves', () => {

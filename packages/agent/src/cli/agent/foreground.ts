@@ -4,8 +4,8 @@
 import { AppError } from '#base';
 import type { DataDirLayout } from '#bootstrap';
 import {
-  type LocalAgent,
   type IdentifiedProcess,
+  type LocalAgent,
   processIdentity,
   readLocalAgent,
   removePidFile,

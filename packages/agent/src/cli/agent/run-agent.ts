@@ -4,7 +4,7 @@
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, RestartReason } from '#agent';
 import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
-import { type ConfigOrigin, AgentStatusFile, withoutBootstrapWarning } from '#bootstrap';
+import { AgentStatusFile, type ConfigOrigin, withoutBootstrapWarning } from '#bootstrap';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -78,7 +78,11 @@ export const agentBuildContext = {
 /** How long log lines are buffered during startup, in milliseconds. After that, they show what the agent waits for. */
 const heldMs = 5_000;
 
-async function oneAgent(context: CommandContext, config: CompiledConfig, run: RunAgentOptions): Promise<AgentEnd> {
+async function oneAgent(
+  context: CommandContext,
+  config: CompiledConfig,
+  run: RunAgentOptions,
+): Promise<AgentEnd> {
   const { Agent, agentOptions, checkStart } = await import('#agent');
   const { releaseMemoryWhenIdle } = await import('#runtime');
   const options = agentOptions(config, agentBuildContext);

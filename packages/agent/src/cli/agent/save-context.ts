@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { Secret } from '#base';
-import type { LocalAgent, DataDirLayout } from '#bootstrap';
+import type { DataDirLayout, LocalAgent } from '#bootstrap';
 import { operatorToken } from '#bootstrap';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { AgentSettings } from '#bootstrap';
 import type { NetworkInfo } from '#config';
 import { parseFlags } from '../flags.ts';
-import { explicitSetupFlags, setupFlags, settingsFromFlags } from './setup-flags.ts';
+import { explicitSetupFlags, settingsFromFlags, setupFlags } from './setup-flags.ts';
 
 const network = (...addresses: string[]): NetworkInfo => ({
   hostName: 'h',

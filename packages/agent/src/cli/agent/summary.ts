@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The summary that "serai up" and "serai join" print: what is enabled, and where.
 
-import type { LocalAgent, DataDirLayout, BackgroundAgent } from '#bootstrap';
+import type { BackgroundAgent, DataDirLayout, LocalAgent } from '#bootstrap';
 import { runsRawExec } from '#bootstrap';
 import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork } from '#config';
 import { formatKeyValue } from '../output/ui.ts';

@@ -4,10 +4,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { AppError, nullLogger, writeFileAtomic } from '#base';
 import {
   agentProcess,
-  type IdentifiedProcess,
+  currentDataDirectory,
   type DataDirLayout,
   dataDirLayout,
-  currentDataDirectory,
+  type IdentifiedProcess,
   processIdentity,
   removePidFile,
 } from '#bootstrap';
@@ -78,7 +78,11 @@ function hasLeft({ memberFile }: DataDirLayout): boolean {
   return existsSync(memberFile) && readFileSync(memberFile, 'utf8').includes('"lost":true');
 }
 
-async function stop({ clock, signal }: CommandContext, running: IdentifiedProcess, tasks: boolean): Promise<void> {
+async function stop(
+  { clock, signal }: CommandContext,
+  running: IdentifiedProcess,
+  tasks: boolean,
+): Promise<void> {
   const limitMs = tasks ? endWithTasksMs : endMs;
   try {
     // SIGUSR2 makes the agent stop its tasks before it exits.

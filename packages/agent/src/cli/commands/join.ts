@@ -5,16 +5,16 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
 import {
-  prepareFirstStartCleanup,
   checkNewConfig,
   clientConfigHcl,
-  dataDirectory,
-  rejoinWithToken,
-  joinedServerConfigHcl,
   type DataDirLayout,
+  dataDirectory,
   dataDirLayout,
+  joinedServerConfigHcl,
   makeDataDirectory,
+  prepareFirstStartCleanup,
   readLocalAgent,
+  rejoinWithToken,
   startAgent,
   systemdUnit,
 } from '#bootstrap';
@@ -23,11 +23,11 @@ import { parseJoinToken } from '#pki';
 import { runInForeground } from '../agent/foreground.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
-  dataDirFlag,
   canEnableCatalog,
+  dataDirFlag,
   newConfigFlag,
-  setupFlags,
   settingsFromFlags,
+  setupFlags,
   startFlags,
 } from '../agent/setup-flags.ts';
 import { formatAgentSummary } from '../agent/summary.ts';

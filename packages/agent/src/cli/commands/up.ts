@@ -3,38 +3,38 @@
 import { existsSync, statSync } from 'node:fs';
 import { writeFileAtomic } from '#base';
 import {
-  prepareFirstStartCleanup,
   checkNewConfig,
-  describeAgent,
+  currentDataDirectory,
   type DataDirLayout,
   dataDirLayout,
+  describeAgent,
+  disableRawExecDriver,
   makeDataDirectory,
   newGossipKey,
-  currentDataDirectory,
-  readLocalAgent,
+  prepareFirstStartCleanup,
   readAgentStatus,
+  readLocalAgent,
   serverConfigHcl,
   serviceUserDirectory,
   startAgent,
   systemdUnit,
-  disableRawExecDriver,
 } from '#bootstrap';
 import { systemNetwork } from '#config';
 import { runInForeground } from '../agent/foreground.ts';
 import { reportPendingChanges } from '../agent/pending-changes.ts';
 import { saveAgentContext } from '../agent/save-context.ts';
 import {
+  canEnableCatalog,
   dataDirFlag,
   explicitSetupFlags,
-  canEnableCatalog,
   newConfigFlag,
-  setupFlags,
   settingsFromFlags,
+  setupFlags,
   startFlags,
   uiAddressOf,
   uiPortFlag,
 } from '../agent/setup-flags.ts';
-import { nextSteps, formatAgentSummary } from '../agent/summary.ts';
+import { formatAgentSummary, nextSteps } from '../agent/summary.ts';
 import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
@@ -106,7 +106,11 @@ function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: DataD
 }
 
 /** Writes the configuration unless there is one. */
-async function prepare(context: CommandContext, flags: Flags, layout: DataDirLayout): Promise<Place['forget']> {
+async function prepare(
+  context: CommandContext,
+  flags: Flags,
+  layout: DataDirLayout,
+): Promise<Place['forget']> {
   if (existsSync(layout.configFile) || readAgentStatus(layout)) {
     // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
     const disablesRawExec = !flags.bool('raw-exec');

@@ -98,7 +98,9 @@ function newestChanges(changes: readonly Change[]): Iterable<Change> {
 
 async function* checkpointRows(file: DiskFile, path: string): AsyncGenerator<Row> {
   const to = await file.size();
-  const { rows } = await decodeRowStream(chunksOf(file, { from: 0, to }), (why) => corruptFileError(path, why));
+  const { rows } = await decodeRowStream(chunksOf(file, { from: 0, to }), (why) =>
+    corruptFileError(path, why),
+  );
   yield* rows;
 }
 

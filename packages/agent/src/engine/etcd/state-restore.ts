@@ -61,7 +61,11 @@ async function pointTo(
   );
 }
 
-async function writeRows(rows: AsyncIterable<Row>, generation: string, parts: RestoreDependencies): Promise<void> {
+async function writeRows(
+  rows: AsyncIterable<Row>,
+  generation: string,
+  parts: RestoreDependencies,
+): Promise<void> {
   const { client, keys, limits } = parts;
   let block: Row[] = [];
   let bytes = 0;

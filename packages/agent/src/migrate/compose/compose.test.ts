@@ -12,7 +12,7 @@ import { readCompose } from './document.ts';
 import { parseEnvFile } from './env-file.ts';
 import { interpolate } from './interpolate.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
-import { portMappings, commandWords } from './values.ts';
+import { commandWords, portMappings } from './values.ts';
 
 const files: Readonly<Record<string, string>> = {
   './site.conf': 'listen ${port};\n{{ x }}\n',
@@ -225,7 +225,13 @@ test('files of variables as people write them', () => {
 });
 
 test('commands are split as by a shell, ports in every form', () => {
-  assert.deepEqual(commandWords(`sh -c "echo \\"a b\\" 'c'" '' x\\ y`), ['sh', '-c', `echo "a b" 'c'`, '', 'x y']);
+  assert.deepEqual(commandWords(`sh -c "echo \\"a b\\" 'c'" '' x\\ y`), [
+    'sh',
+    '-c',
+    `echo "a b" 'c'`,
+    '',
+    'x y',
+  ]);
   assert.deepEqual(
     portMappings(['3000-3001:4000-4001', 80, { target: 5, published: '6', protocol: 'udp' }]).map((port) => [
       port.published,

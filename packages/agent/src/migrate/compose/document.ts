@@ -4,7 +4,7 @@
 import { LineCounter, parseDocument } from 'yaml';
 import { AppError } from '#base';
 import { type Interpolation, interpolate } from './interpolate.ts';
-import { isYamlMapping, type YamlMapping, scalarString, mappingOf, stringList } from './values.ts';
+import { isYamlMapping, mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
 
 /**
  * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are

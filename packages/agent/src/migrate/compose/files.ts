@@ -5,7 +5,15 @@ import { posix } from 'node:path';
 import { AppError, shellQuote } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 import type { ServiceContext } from './service-context.ts';
-import { isYamlMapping, type ComposeMount, tmpfsMounts, volumeMounts, type YamlMapping, scalarString, mappingOf } from './values.ts';
+import {
+  type ComposeMount,
+  isYamlMapping,
+  mappingOf,
+  scalarString,
+  tmpfsMounts,
+  volumeMounts,
+  type YamlMapping,
+} from './values.ts';
 
 /** The HCL that mounts a Compose service's files. */
 export interface MountedFiles {

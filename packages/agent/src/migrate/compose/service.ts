@@ -5,7 +5,16 @@ import { AppError } from '#base';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import type { ServiceContext } from './service-context.ts';
-import { sizeInBytes, isYamlMapping, keyValuePairs, type YamlMapping, scalarString, mappingOf, stringList, commandWords } from './values.ts';
+import {
+  commandWords,
+  isYamlMapping,
+  keyValuePairs,
+  mappingOf,
+  scalarString,
+  sizeInBytes,
+  stringList,
+  type YamlMapping,
+} from './values.ts';
 
 /** Default memory of a container in MB. Compose itself sets no limit. */
 const defaultMemoryMb = 512;
@@ -115,7 +124,12 @@ function extraHosts(value: unknown): string[] {
 function ulimitsOf(value: unknown): Record<string, HclValue> {
   const entries = Object.entries(mappingOf(value)).map(([name, limit]) => {
     const { soft, hard } = mappingOf(limit);
-    return [name, isYamlMapping(limit) ? `${scalarString(soft) ?? ''}:${scalarString(hard) ?? ''}` : (scalarString(limit) ?? '')];
+    return [
+      name,
+      isYamlMapping(limit)
+        ? `${scalarString(soft) ?? ''}:${scalarString(hard) ?? ''}`
+        : (scalarString(limit) ?? ''),
+    ];
   });
   return Object.fromEntries(entries) as Record<string, HclValue>;
 }
@@ -123,7 +137,10 @@ function ulimitsOf(value: unknown): Record<string, HclValue> {
 function loggingOf(value: unknown): HclNode[] {
   const { driver, options } = mappingOf(value);
   if (driver === undefined) return [];
-  const body = [...attribute('type', scalarString(driver)), ...attribute('config', given(keyValuePairs(options)))];
+  const body = [
+    ...attribute('type', scalarString(driver)),
+    ...attribute('config', given(keyValuePairs(options))),
+  ];
   return [block('logging', [], body)];
 }
 
@@ -222,7 +239,8 @@ function resourcesOf(service: YamlMapping): HclNode[] {
 /** Registers the service for discovery, with its health check. */
 function checkOf(name: string, service: YamlMapping, place: ServiceContext): HclNode[] {
   const health = mappingOf(service['healthcheck']);
-  const test = typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
+  const test =
+    typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
   const [kind, ...rest] = test;
   const isOff = health['disable'] === true || kind === undefined || kind === 'NONE';
   if (isOff && place.port === undefined) return [];

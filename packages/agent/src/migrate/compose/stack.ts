@@ -7,7 +7,16 @@ import type { ComposeFile } from './document.ts';
 import { attribute, block, comment, type HclNode, quoteHcl, writeHcl } from './hcl.ts';
 import { convertService } from './service.ts';
 import type { ServiceContext } from './service-context.ts';
-import { isYamlMapping, volumeMounts, type PortMapping, portMappings, type YamlMapping, scalarString, mappingOf, stringList } from './values.ts';
+import {
+  isYamlMapping,
+  mappingOf,
+  type PortMapping,
+  portMappings,
+  scalarString,
+  stringList,
+  volumeMounts,
+  type YamlMapping,
+} from './values.ts';
 
 /** Access to the local files that a Compose file refers to. */
 export type ComposeFileAccess = Pick<ServiceContext, 'envFile' | 'textFile' | 'absolute'>;
@@ -222,7 +231,8 @@ function volumesOf(group: readonly Service[], { file, job, before, remarks }: Pl
   );
   return [...names].map((name) => {
     const declared = mappingOf(file.volumes[name]);
-    const source = scalarString(declared['name']) ?? (declared['external'] === true ? name : `${job}-${name}`);
+    const source =
+      scalarString(declared['name']) ?? (declared['external'] === true ? name : `${job}-${name}`);
     const options = Object.keys(mappingOf(declared['driver_opts']));
     if (options.length > 0)
       remarks.push(
@@ -236,7 +246,9 @@ function volumesOf(group: readonly Service[], { file, job, before, remarks }: Pl
 }
 
 /** Returns a service's `depends_on` entries with their conditions. */
-const needsOf = ({ depends_on: needs }: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
+const needsOf = ({
+  depends_on: needs,
+}: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
   isYamlMapping(needs)
     ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
     : stringList(needs).map((other) => [other, '']);

@@ -148,7 +148,13 @@ export function tmpfsMounts(value: unknown): ComposeMount[] {
   return stringList(value).map((text) => {
     const [target = '', options = ''] = text.split(':');
     const size = /(?:^|,)size=([^,]+)/.exec(options)?.[1];
-    return { type: 'tmpfs', source: '', target, readOnly: false, size: sizeInBytes(size, 'the size of a tmpfs') };
+    return {
+      type: 'tmpfs',
+      source: '',
+      target,
+      readOnly: false,
+      size: sizeInBytes(size, 'the size of a tmpfs'),
+    };
   });
 }
 

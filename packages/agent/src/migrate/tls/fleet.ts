@@ -94,7 +94,11 @@ export class AgentFleet {
   }
 
   /** Tries HTTPS first, and never falls back to HTTP for an address that has used TLS. */
-  async #ask<T>(address: string, role: FleetAgent['role'], work: (client: ApiClient) => Promise<T>): Promise<T> {
+  async #ask<T>(
+    address: string,
+    role: FleetAgent['role'],
+    work: (client: ApiClient) => Promise<T>,
+  ): Promise<T> {
     try {
       const answer = await this.#over({ address, role, secure: true }, work);
       this.#secure.add(address);

@@ -84,7 +84,9 @@ export class TlsMigration {
 
   async #check(agents: readonly FleetAgent[]): Promise<boolean> {
     this.#title('Configuration and certificates');
-    const found = await checkAgentTls(agents, this.#options.own, (agent) => this.#deps.fleet.tls(agent, true));
+    const found = await checkAgentTls(agents, this.#options.own, (agent) =>
+      this.#deps.fleet.tls(agent, true),
+    );
     for (const { agent, lines, ok } of found) for (const line of lines) this.#say(agent, line, ok);
     const bad = found.filter(({ ok }) => !ok).length;
     if (bad === 0) return true;

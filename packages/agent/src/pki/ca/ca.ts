@@ -4,7 +4,7 @@
 
 import { createHash, type KeyObject, X509Certificate } from 'node:crypto';
 import { AppError, type Clock, type Random } from '#base';
-import { type CertifiedIdentity, identityUri, etcdPeerUri } from '../names/identity-uri.ts';
+import { type CertifiedIdentity, etcdPeerUri, identityUri } from '../names/identity-uri.ts';
 import { roleName } from '../names/role-name.ts';
 import { type Issuer, newKey, signCertificate } from './signing.ts';
 

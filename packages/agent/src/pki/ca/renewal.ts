@@ -21,7 +21,11 @@ export function renewAtMs({ issuedMs, notAfterMs }: Lifetime, random: Random): n
  * Returns the backoff in milliseconds after a failed renewal. It doubles from 1 s up to a twentieth of the lifetime or
  * 5 minutes, with 50% jitter.
  */
-export function renewalBackoffMs(attempt: number, { issuedMs, notAfterMs }: Lifetime, random: Random): number {
+export function renewalBackoffMs(
+  attempt: number,
+  { issuedMs, notAfterMs }: Lifetime,
+  random: Random,
+): number {
   const maxMs = Math.min(300_000, Math.max(1_000, (notAfterMs - issuedMs) / 20));
   return jitteredBackoffMs({ minMs: 1_000, maxMs, jitter: [0.5, 1] }, attempt, random.float());
 }

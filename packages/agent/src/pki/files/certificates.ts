@@ -2,7 +2,7 @@
 // Parses certificates and private keys from PEM files.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { tlsFileError, pemBlocks } from './pem.ts';
+import { pemBlocks, tlsFileError } from './pem.ts';
 
 /** Parses the certificates of a PEM file, in order. Any other block, such as a private key, is an error. */
 export function readCertificates(text: string, file: string): X509Certificate[] {

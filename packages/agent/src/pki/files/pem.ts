@@ -73,7 +73,10 @@ function finished(open: { label: string; line: number; lines: string[] }, file: 
 }
 
 function cutOff(file: string, open: { label: string; line: number }): AppError {
-  return tlsFileError(file, `line ${open.line}: the ${open.label} block has no end; the file is only half written`);
+  return tlsFileError(
+    file,
+    `line ${open.line}: the ${open.label} block has no end; the file is only half written`,
+  );
 }
 
 /** Creates the error for an invalid certificate or key file. */

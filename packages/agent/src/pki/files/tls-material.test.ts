@@ -8,7 +8,12 @@ import { AppError, systemClock, systemRandom } from '#base';
 import { TestCa } from '#testing';
 import { createIntermediate, createRoot, issueLeaf } from '../ca/ca.ts';
 import { keyPem, newKey, signCertificate } from '../ca/signing.ts';
-import { type MaterialChecks, readTlsFileContents, type TlsFileContents, tlsMaterial } from './tls-material.ts';
+import {
+  type MaterialChecks,
+  readTlsFileContents,
+  type TlsFileContents,
+  tlsMaterial,
+} from './tls-material.ts';
 
 const ca = await TestCa.create();
 const otherCa = await TestCa.create();

@@ -3,7 +3,12 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { AppError, Secret } from '#base';
-import { altNames, formatDistinguishedName, type PeerIdentity, peerIdentity } from '../names/peer-identity.ts';
+import {
+  altNames,
+  formatDistinguishedName,
+  type PeerIdentity,
+  peerIdentity,
+} from '../names/peer-identity.ts';
 import { parseAliasName, type Role, type RoleAlias, roleName } from '../names/role-name.ts';
 import { readCertificates, readPrivateKey } from './certificates.ts';
 import { tlsFileError } from './pem.ts';
@@ -115,7 +120,8 @@ function certificateChain(
 ): { leaf: X509Certificate; chain: X509Certificate[] } {
   const [leaf, ...chain] = readCertificates(text, file);
   if (!leaf) throw tlsFileError(file, 'holds no certificate');
-  if (chain.length > maxChain) throw tlsFileError(file, `holds more than ${maxChain} intermediate certificates`);
+  if (chain.length > maxChain)
+    throw tlsFileError(file, `holds more than ${maxChain} intermediate certificates`);
   if (leaf.ca) {
     throw tlsFileError(
       file,
@@ -132,7 +138,10 @@ function checkTime(file: string, certificate: X509Certificate, nowMs: number, wh
   const now = new Date(nowMs).toISOString();
   const name = `the ${what} "${formatDistinguishedName(subject) || certificate.serialNumber}"`;
   if (validToDate.getTime() <= nowMs) {
-    throw tlsFileError(file, `${name} expired at ${validToDate.toISOString()} (this machine's clock says ${now})`);
+    throw tlsFileError(
+      file,
+      `${name} expired at ${validToDate.toISOString()} (this machine's clock says ${now})`,
+    );
   }
   if (validFromDate.getTime() > nowMs) {
     throw tlsFileError(
@@ -148,10 +157,16 @@ function checkKey(
   details: { modulusLength?: number; namedCurve?: string },
 ): void {
   if (!usableKeys.includes(type)) {
-    throw tlsFileError(file, `Unsupported signature algorithm ${type}; RSA, ECDSA and Ed25519 are supported.`);
+    throw tlsFileError(
+      file,
+      `Unsupported signature algorithm ${type}; RSA, ECDSA and Ed25519 are supported.`,
+    );
   }
   if (type.startsWith('rsa') && (details.modulusLength ?? 0) < minRsaBits) {
-    throw tlsFileError(file, `the RSA key has ${details.modulusLength} bits; at least ${minRsaBits} are needed`);
+    throw tlsFileError(
+      file,
+      `the RSA key has ${details.modulusLength} bits; at least ${minRsaBits} are needed`,
+    );
   }
   if (type === 'ec' && !usableCurves.includes(details.namedCurve ?? '')) {
     throw tlsFileError(file, `the curve ${details.namedCurve} is not supported; use P-256 or P-384`);
@@ -222,7 +237,8 @@ function bareName(
 ): readonly string[] {
   if (altNames(of.leaf, 'DNS').length > 0) return [];
   const text = 'the certificate has no subject alternative names, only a common name';
-  if (!roles.includes('client')) throw tlsFileError(file, `${text}; ${of.list} must be among them: ${of.fix}`);
+  if (!roles.includes('client'))
+    throw tlsFileError(file, `${text}; ${of.list} must be among them: ${of.fix}`);
   return [`${file}: ${text}: programs that verify this agent's HTTPS port by name will refuse it; ${of.fix}`];
 }
 

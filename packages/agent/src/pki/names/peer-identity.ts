@@ -62,7 +62,8 @@ export function spkiId(publicKey: KeyObject): string {
 }
 
 /** Formats a distinguished name on one line: `CN=a\nO=b` becomes `CN=a, O=b`. */
-export const formatDistinguishedName = (name: string | undefined): string => (name ?? '').split('\n').join(', ');
+export const formatDistinguishedName = (name: string | undefined): string =>
+  (name ?? '').split('\n').join(', ');
 
 function commonNames(certificate: X509Certificate): string[] {
   return (certificate.subject ?? '').split('\n').flatMap((line) => {

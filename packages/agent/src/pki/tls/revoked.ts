@@ -5,7 +5,9 @@ import type { TrustBundle } from '@serai/api';
 import type { RevocationCheck } from './tls-store.ts';
 
 /** Returns a check for the serials and identities that a trust bundle revokes. */
-export function revocationCheck(bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>): RevocationCheck {
+export function revocationCheck(
+  bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>,
+): RevocationCheck {
   const serials = new Set((bundle.RevokedSerials ?? []).map(plainSerial));
   const holders = new Set(bundle.RevokedHolders ?? []);
   return ({ serial, certified }) => {

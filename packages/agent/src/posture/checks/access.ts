@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of ACL tokens, policies, logins and the audit log.
 
-import { type SecurityCheck, type ClusterFacts, dayMs, agentCheck, type CheckFinding } from '../check.ts';
+import { agentCheck, type CheckFinding, type ClusterFacts, dayMs, type SecurityCheck } from '../check.ts';
 
 type Token = ClusterFacts['tokens'][number];
 type Policy = ClusterFacts['policies'][number];

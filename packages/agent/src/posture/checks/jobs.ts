@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import { type SecurityCheck, taskCheck, driverOption } from '../check.ts';
+import { driverOption, type SecurityCheck, taskCheck } from '../check.ts';
 
 const secretName = /(passw(or)?d|secret|token|api_?key|private_?key|credential)/i;
 const isSecret = ([name, value]: readonly [string, string]): boolean =>

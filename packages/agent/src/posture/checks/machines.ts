@@ -2,7 +2,7 @@
 // Security checks of agents and their machines.
 
 import type { AgentFacts, PostureFile } from '@serai/api';
-import { type SecurityCheck, agentCheck, type CheckFinding } from '../check.ts';
+import { agentCheck, type CheckFinding, type SecurityCheck } from '../check.ts';
 
 /** Host paths that give a task control of its machine. */
 const sensitive =

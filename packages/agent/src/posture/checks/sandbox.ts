@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Node settings that weaken the sandbox of tasks, read from node attributes and agent facts.
 
-import { type SecurityCheck, agentCheck, type CheckFinding } from '../check.ts';
+import { agentCheck, type CheckFinding, type SecurityCheck } from '../check.ts';
 
 /** Looks at each driver of each node. `attribute` reads `driver.<driver>.<name>`. */
 function ofDrivers(

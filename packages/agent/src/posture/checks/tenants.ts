@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks for ways in which a tenant or a local user gets more access than its policies grant.
 
-import { type SecurityCheck, type ClusterFacts, agentCheck, type CheckFinding } from '../check.ts';
+import { agentCheck, type CheckFinding, type ClusterFacts, type SecurityCheck } from '../check.ts';
 
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;

@@ -2,7 +2,7 @@
 // Security checks of TLS, certificates and keys.
 
 import type { AgentFacts, TlsCertificateDetails } from '@serai/api';
-import { type SecurityCheck, dayMs, agentCheck } from '../check.ts';
+import { agentCheck, dayMs, type SecurityCheck } from '../check.ts';
 
 const migrate = 'serai tls migrate';
 const served = ({ TLS }: AgentFacts): TlsCertificateDetails | null => TLS?.OnDisk ?? null;

@@ -3,7 +3,7 @@
 
 import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable } from '#model';
-import { disableRawExecCommand, type RawExecExposure, abbreviateNames } from '#posture';
+import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
 import { isTokenExpired, rolesOf, type StateReader } from '#state';
 import { PolicyRights } from '../authz/policy-rights.ts';
 

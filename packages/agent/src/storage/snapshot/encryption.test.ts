@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Secret } from '#base';
-import { isEncryptedSnapshot, decryptSnapshot, encryptSnapshot } from './encryption.ts';
+import { decryptSnapshot, encryptSnapshot, isEncryptedSnapshot } from './encryption.ts';
 
 const key = new Secret(Buffer.alloc(32, 7).toString('base64'));
 
@@ -30,7 +30,10 @@ test('what was sealed opens with the same key, whatever its size and pieces', as
 
 test('two files of the same state differ', async () => {
   const plain = Buffer.from('state');
-  const [a, b] = await Promise.all([all(encryptSnapshot(one(plain), key)), all(encryptSnapshot(one(plain), key))]);
+  const [a, b] = await Promise.all([
+    all(encryptSnapshot(one(plain), key)),
+    all(encryptSnapshot(one(plain), key)),
+  ]);
   assert.ok(!a.equals(b));
 });
 

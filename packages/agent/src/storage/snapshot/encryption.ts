@@ -59,7 +59,10 @@ export async function* encryptSnapshot(
 }
 
 /** Decrypts and authenticates a snapshot stream. @throws AppError `invalid` for a wrong key or any damage */
-export async function* decryptSnapshot(source: AsyncIterable<Uint8Array>, secret: Secret): AsyncGenerator<Buffer> {
+export async function* decryptSnapshot(
+  source: AsyncIterable<Uint8Array>,
+  secret: Secret,
+): AsyncGenerator<Buffer> {
   const reader = new ByteReader(source);
   const head = await reader.take(headBytes);
   const kind = head[magic.length + 1] as KeyKind;

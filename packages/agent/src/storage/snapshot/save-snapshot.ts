@@ -4,7 +4,7 @@
 import { type ApiClient, routes } from '@serai/api';
 import { type Secret, writeFileAtomic } from '#base';
 import { encryptSnapshot } from './encryption.ts';
-import { type SnapshotInfo, inspectSnapshotFile } from './snapshot-file.ts';
+import { inspectSnapshotFile, type SnapshotInfo } from './snapshot-file.ts';
 
 /** Where to save a snapshot, and how. */
 export interface SaveSnapshotOptions {

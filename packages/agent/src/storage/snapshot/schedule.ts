@@ -32,7 +32,10 @@ export interface SnapshotScheduleDependencies {
 const retryPauseMs = 60_000;
 
 /** Saves snapshots at an interval until the signal aborts. @throws the last error when it gives up */
-export async function saveOnSchedule(options: SnapshotScheduleOptions, with_: SnapshotScheduleDependencies): Promise<void> {
+export async function saveOnSchedule(
+  options: SnapshotScheduleOptions,
+  with_: SnapshotScheduleDependencies,
+): Promise<void> {
   const { clock, ui, signal } = with_;
   makeDirectory(options.directory, 0o700);
   let failures = 0;
@@ -53,7 +56,10 @@ export async function saveOnSchedule(options: SnapshotScheduleOptions, with_: Sn
   }
 }
 
-async function saveOne(options: SnapshotScheduleOptions, { clock, ui, save }: SnapshotScheduleDependencies): Promise<void> {
+async function saveOne(
+  options: SnapshotScheduleOptions,
+  { clock, ui, save }: SnapshotScheduleDependencies,
+): Promise<void> {
   const { directory, prefix, retain } = options;
   const name = `${prefix}-${clock.nowMs()}.snap`;
   const { size, index } = await save(join(directory, name));

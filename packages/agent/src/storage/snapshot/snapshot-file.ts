@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { AppError, type Secret } from '#base';
 import { readSnapshot } from '#engine';
 import { inspectArchive, type TableSize } from '#state';
-import { isEncryptedSnapshot, decryptSnapshot } from './encryption.ts';
+import { decryptSnapshot, isEncryptedSnapshot } from './encryption.ts';
 
 /** The metadata of a snapshot file and the sizes of its tables. */
 export interface SnapshotInfo {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, nullMetrics, Secret, systemClock, systemRandom } from '#base';
-import { tunneledUrl, EtcdEngine, etcdPeerSocket, ManagedEtcd } from '#engine';
+import { EtcdEngine, etcdPeerSocket, ManagedEtcd, tunneledUrl } from '#engine';
 import { TlsStore } from '#pki';
 import { freePorts, strictTls, TestCa, type TestCertificateOptions, until } from '#testing';
 import { EtcdPeerTunnel } from '../../../src/storage/peer-tunnel.ts';

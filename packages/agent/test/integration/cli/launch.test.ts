@@ -137,7 +137,10 @@ test('who waits says what its log has said, an error before a warning', async (t
   const of = await options(t, script + forever + ready, { timeoutMs: 0, mayWait: true });
   const logFile = join(of.pidFile, '..', 'log.txt');
   const written = { ...of, logFile, ready: async () => await waitFor(join(logFile, '..', 'ready')) };
-  const { process: started, waitsFor } = await launchInBackground(written, { clock: systemClock, signal: never });
+  const { process: started, waitsFor } = await launchInBackground(written, {
+    clock: systemClock,
+    signal: never,
+  });
   t.after(() => process.kill(started.pid, 'SIGKILL'));
   assert.equal(waitsFor, 'client: this node is held by another agent');
 });
@@ -158,5 +161,8 @@ test('an interrupted start leaves nothing', async (t) => {
 
 test('a program that can’t be started is an error', async (t) => {
   const of = await options(t, '', { argv: ['/does/not/exist'] });
-  await assert.rejects(launchInBackground(of, { clock: systemClock, signal: never }), /can't start \/does\/not\/exist/);
+  await assert.rejects(
+    launchInBackground(of, { clock: systemClock, signal: never }),
+    /can't start \/does\/not\/exist/,
+  );
 });

@@ -9,7 +9,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { MetricsRegistry, nullLogger, Secret, systemClock, systemRandom } from '#base';
-import { EtcdEngine, recordLostMembership, ManagedEtcd, type PeerCertificate, readEtcdMembership } from '#engine';
+import {
+  EtcdEngine,
+  ManagedEtcd,
+  type PeerCertificate,
+  readEtcdMembership,
+  recordLostMembership,
+} from '#engine';
 import { TestCa } from '#testing';
 import { freePorts, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 

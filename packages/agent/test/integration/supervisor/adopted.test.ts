@@ -8,7 +8,7 @@ import { createServer } from 'node:http2';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '#base';
-import { superviseAdoptedTasks, findProcess } from '#supervisor';
+import { findProcess, superviseAdoptedTasks } from '#supervisor';
 import { until } from '#testing';
 import { TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
-import { agentEnvironment, describeAgent, type LocalAgent, dataDirLayout, testLeafTtlMs } from '#bootstrap';
+import { agentEnvironment, dataDirLayout, describeAgent, type LocalAgent, testLeafTtlMs } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';

@@ -61,26 +61,39 @@ run it again, or roll back with -undo.`,
     const own = ownSettings(context, flags);
     if (own.address === settings.address)
       throw new UsageError(`both are ${own.address}: name a new server with -to`);
-    const { Journal, Move, checksOf, newCluster, oldCluster, reachOf, readKeystore, undo } = await import(
-      '#migrate'
-    );
+    const {
+      MigrationJournal,
+      ClusterMigration,
+      preflightFindings,
+      openMigrationTarget,
+      openMigrationSource,
+      checkClientReachability,
+      readKeystore,
+      rollBackClusterMigration,
+    } = await import('#migrate');
     const say = (line: string): void => context.ui.output(line);
-    const journal = await Journal.open(resolve(context.cwd, flags.text('journal')), settings.address);
-    const to = await newCluster(clientOf(own, context));
+    const journal = await MigrationJournal.open(
+      resolve(context.cwd, flags.text('journal')),
+      settings.address,
+    );
+    const to = await openMigrationTarget(clientOf(own, context));
     const rootKeys = flags.has('keystore')
       ? await readKeystore(resolve(context.cwd, flags.text('keystore')))
       : [];
-    const old = await oldCluster(clientOf(settings), {
+    const old = await openMigrationSource(clientOf(settings), {
       rootKeys,
       clientAt: (address) => clientOf({ ...settings, address, anyServer: false }),
     });
     if (flags.bool('undo')) {
-      await undo({ old, own: to, journal, say });
+      await rollBackClusterMigration({ old, own: to, journal, say });
       return 0;
     }
-    const reach = await reachOf(old);
+    const reach = await checkClientReachability(old);
     const byHand = flags.bool('by-hand');
-    const findings = checksOf(old.facts, to.facts, reach, { byHand, hasRootKeys: rootKeys.length > 0 });
+    const findings = preflightFindings(old.facts, to.facts, reach, {
+      byHand,
+      hasRootKeys: rootKeys.length > 0,
+    });
     const options = {
       findings,
       reach,
@@ -89,7 +102,7 @@ run it again, or roll back with -undo.`,
       snapshotPath: `${journal.path.replace(/\.json$/, '')}.snap`,
     };
     const { clock, signal } = context;
-    return (await new Move(options, { old, own: to, journal, clock, signal, say }).run()) ? 0 : 1;
+    return (await new ClusterMigration(options, { old, own: to, journal, clock, signal, say }).run()) ? 0 : 1;
   },
 };
 

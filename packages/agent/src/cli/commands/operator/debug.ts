@@ -5,7 +5,14 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type NodeListStub, parseDuration, routes } from '@serai/api';
 import { makeDirectory } from '#base';
-import { DebugBundle, DebugCapture, type DebugCaptureOptions, Redactor, type CaptureTarget, writeTarGz } from '#debug';
+import {
+  type CaptureTarget,
+  DebugBundle,
+  DebugCapture,
+  type DebugCaptureOptions,
+  Redactor,
+  writeTarGz,
+} from '#debug';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -91,7 +98,10 @@ function announce({ ui }: CommandContext, flags: Flags, options: DebugCaptureOpt
   if (asked.length > 0) ui.warn(`Consul and Vault are not queried: -${asked.join(' and -')} has no effect.`);
 }
 
-function indexOf(bundle: DebugBundle, about: { readonly options: DebugCaptureOptions; readonly name: string }): string {
+function indexOf(
+  bundle: DebugBundle,
+  about: { readonly options: DebugCaptureOptions; readonly name: string },
+): string {
   const { targets, durationMs, intervalMs } = about.options;
   const index = {
     Name: about.name,

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { LogHub, nullMetrics, systemClock, systemRandom } from '#base';
-import { dataDirLayout, currentDataDirectory } from '#bootstrap';
+import { currentDataDirectory, dataDirLayout } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import type { CommandContext } from '../../command.ts';
 import { soundContext } from '../../context/saved-context.ts';
@@ -29,7 +29,9 @@ function configuration({ cwd, env }: CommandContext, flags: Flags): readonly str
   const given = flags.list('config');
   if (given.length > 0) return given;
   const of = { cwd, env, isRoot: process.getuid?.() === 0 };
-  const { configFile } = dataDirLayout(currentDataDirectory(flags.text('data-dir'), of, soundContext(env)?.dataDir));
+  const { configFile } = dataDirLayout(
+    currentDataDirectory(flags.text('data-dir'), of, soundContext(env)?.dataDir),
+  );
   return existsSync(configFile) ? [configFile] : [];
 }
 

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { AppError, Secret } from '#base';
-import { tlsFileError, type Issuer, issuerFromPem, pemText, readCertificates, readPrivateKey } from '#pki';
+import { type Issuer, issuerFromPem, pemText, readCertificates, readPrivateKey, tlsFileError } from '#pki';
 
 const publicMode = 0o644;
 const privateMode = 0o600;

@@ -100,7 +100,8 @@ export class EtcdClient {
           signal: signal ? AbortSignal.any([signal, this.#ended.signal]) : this.#ended.signal,
         });
       } catch (error) {
-        if (!(error instanceof GrpcError) || !isTransientEtcdError(error) || this.#ended.signal.aborted) throw error;
+        if (!(error instanceof GrpcError) || !isTransientEtcdError(error) || this.#ended.signal.aborted)
+          throw error;
         if (session) this.#leave(session);
         const delayMs = backoffMs(retryBackoff, attempt);
         // A call that was never sent is always safe to retry.

@@ -2,14 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrpcError, grpcStatus } from '#grpc';
-import { isOutOfSpace, isTransientEtcdError, isTooLong } from './etcd-errors.ts';
+import { isOutOfSpace, isTooLong, isTransientEtcdError } from './etcd-errors.ts';
 
 test('a member that still catches up is asked again, whichever version it has', () => {
   // As etcd 3.4 and 3.5 answer, and as 3.6 and 3.7 do.
   for (const code of [grpcStatus.unavailable, grpcStatus.failedPrecondition]) {
     assert.ok(isTransientEtcdError(new GrpcError(code, 'etcdserver: rpc not supported for learner')));
   }
-  assert.ok(!isTransientEtcdError(new GrpcError(grpcStatus.failedPrecondition, 'etcdserver: lease already exists')));
+  assert.ok(
+    !isTransientEtcdError(new GrpcError(grpcStatus.failedPrecondition, 'etcdserver: lease already exists')),
+  );
 });
 
 test('a full etcd is told from one that is busy, and from an answer that is too long', () => {

@@ -51,7 +51,11 @@ export class Lease {
       this.#heldUntilMs = sentMs + decodeTtl(answer) * 1000;
     } catch (error) {
       // The first attempt succeeded, but its response was lost.
-      if (!(error instanceof GrpcError) || error.grpc !== grpcStatus.failedPrecondition || isTransientEtcdError(error))
+      if (
+        !(error instanceof GrpcError) ||
+        error.grpc !== grpcStatus.failedPrecondition ||
+        isTransientEtcdError(error)
+      )
         throw error;
       await this.renew();
     }

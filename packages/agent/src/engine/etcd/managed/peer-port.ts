@@ -25,4 +25,5 @@ export async function checkPeerPort(listenUrl: string): Promise<void> {
 }
 
 /** Advice for the error when two servers on one machine use the same etcd peer port. */
-export const peerPortAdvice = 'give each server on a machine its own, as server { state { peer_port = 4651 } }';
+export const peerPortAdvice =
+  'give each server on a machine its own, as server { state { peer_port = 4651 } }';

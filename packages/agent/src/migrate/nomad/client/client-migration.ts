@@ -9,8 +9,14 @@ import { AppError, nullLogger, systemRandom } from '#base';
 import { AllocStore, emptySetup, type TaskRecord } from '#client';
 import type { DriverRegistry } from '#drivers';
 import { adoptedContainer, emptyTaskSetup, type TaskSetup } from '#drivers';
-import { type AdoptedTask, findExecutorChild, killNomadProcess, findNomadHelper, lookUpIdentity } from '#supervisor';
-import { executorDrivers, taskDefinition, migrationBlocker } from './blockers.ts';
+import {
+  type AdoptedTask,
+  findExecutorChild,
+  findNomadHelper,
+  killNomadProcess,
+  lookUpIdentity,
+} from '#supervisor';
+import { executorDrivers, migrationBlocker, taskDefinition } from './blockers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
 
 /** The directories of the client that is being migrated. */
@@ -42,7 +48,11 @@ export class NomadClientMigration {
   readonly #place: ClientDirectories;
   readonly #allocs: readonly NomadAlloc[];
 
-  private constructor(place: ClientDirectories, allocs: readonly NomadAlloc[], running: readonly MigratingTask[]) {
+  private constructor(
+    place: ClientDirectories,
+    allocs: readonly NomadAlloc[],
+    running: readonly MigratingTask[],
+  ) {
     this.#place = place;
     this.#allocs = allocs;
     this.running = running;
@@ -144,7 +154,8 @@ export class NomadClientMigration {
   }
 }
 
-const isHeld = ({ driver }: NomadTask): boolean => findNomadHelper(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
+const isHeld = ({ driver }: NomadTask): boolean =>
+  findNomadHelper(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
 
 function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number): unknown {
   const logs = taskDefinition(of, name).task?.LogConfig;

@@ -18,7 +18,7 @@ import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
 import { findProcess } from '#supervisor';
 import { taskDefinition } from './blockers.ts';
-import { nomadDatabaseName, type ClientDirectories } from './client-migration.ts';
+import { type ClientDirectories, nomadDatabaseName } from './client-migration.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
 
 /** A task that runs under a Serai agent, as seen by a migration rollback. */

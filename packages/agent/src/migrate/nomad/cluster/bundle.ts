@@ -2,7 +2,7 @@
 // Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
 import type { ImportKind } from '@serai/api';
-import { inParallel, type Json, type NomadApi, memberOf, urlSegment, stringOf } from './nomad-api.ts';
+import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
 /** What an export of a Nomad cluster includes besides its API objects. */
 export interface ExportOptions {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { nullLogger, systemClock } from '#base';
 import { DriverRegistry } from '#drivers';
 import { Supervisor } from '#supervisor';
-import { preflightFindings, type TargetSettings, builtInDrivers } from './checks.ts';
+import { builtInDrivers, preflightFindings, type TargetSettings } from './checks.ts';
 import type { NomadInventory } from './inventory.ts';
 
 const own: TargetSettings = { region: 'global', acls: true, rpcTls: 'off', rpc: ['10.0.0.9:4647'] };
@@ -23,7 +23,11 @@ const old: NomadInventory = {
   scheduler: {},
 };
 
-function found(level: 'note' | 'stop', change: Partial<NomadInventory>, to: Partial<TargetSettings> = {}): string {
+function found(
+  level: 'note' | 'stop',
+  change: Partial<NomadInventory>,
+  to: Partial<TargetSettings> = {},
+): string {
   const findings = preflightFindings({ ...old, ...change }, { ...own, ...to }, [], {
     byHand: false,
     hasRootKeys: true,
@@ -76,5 +80,8 @@ test('the drivers that come with Serai are known as such', () => {
   const parts = { clock: systemClock, log: nullLogger };
   const supervisor = new Supervisor({ cacheDir: '/nonexistent' }, parts);
   const registry = new DriverRegistry({ plugins: {} }, { ...parts, supervisor, coreMhz: 0 });
-  assert.deepEqual([...builtInDrivers].sort(), registry.names.filter((name) => !name.startsWith('mock')).sort());
+  assert.deepEqual(
+    [...builtInDrivers].sort(),
+    registry.names.filter((name) => !name.startsWith('mock')).sort(),
+  );
 });

@@ -153,7 +153,10 @@ function clientFindings(
   return found;
 }
 
-function jobFindings({ jobs, csiVolumes }: NomadInventory, { hasRootKeys }: PreflightOptions): PreflightFinding[] {
+function jobFindings(
+  { jobs, csiVolumes }: NomadInventory,
+  { hasRootKeys }: PreflightOptions,
+): PreflightFinding[] {
   const found: PreflightFinding[] = [];
   const using = (what: string, has: (job: Json) => boolean, then: string): void => {
     const names = jobs.filter((job) => job['Stop'] !== true && has(job)).map((job) => stringOf(job['ID']));

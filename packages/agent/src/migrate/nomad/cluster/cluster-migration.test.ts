@@ -8,7 +8,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, systemClock } from '#base';
 import type { PreflightFinding } from './checks.ts';
-import { ClusterMigration, type ClusterMigrationDependencies, type MigrationTarget, type MigrationSource, rollBackClusterMigration } from './cluster-migration.ts';
+import {
+  ClusterMigration,
+  type ClusterMigrationDependencies,
+  type MigrationSource,
+  type MigrationTarget,
+  rollBackClusterMigration,
+} from './cluster-migration.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { MigrationJournal } from './journal.ts';
 

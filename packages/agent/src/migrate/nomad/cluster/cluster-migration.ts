@@ -3,7 +3,7 @@
 
 import { AppError, type Clock } from '#base';
 import { pollUntil } from '../../poll.ts';
-import type { PreflightFinding, TargetSettings, ClientReachability } from './checks.ts';
+import type { ClientReachability, PreflightFinding, TargetSettings } from './checks.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import type { MigrationJournal } from './journal.ts';
 import type { Json } from './nomad-api.ts';

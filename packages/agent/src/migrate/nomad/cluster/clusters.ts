@@ -6,9 +6,9 @@ import { AppError } from '#base';
 import { openSnapshotFile, saveSnapshotFile } from '#storage';
 import { type ExportOptions, exportCluster } from './bundle.ts';
 import { type ClientReachability, nodeUrl } from './checks.ts';
-import type { MigrationTarget, MigrationSource } from './cluster-migration.ts';
+import type { MigrationSource, MigrationTarget } from './cluster-migration.ts';
 import { type NomadNode, readInventory } from './inventory.ts';
-import { inParallel, type Json, NomadApi, memberOf } from './nomad-api.ts';
+import { inParallel, type Json, memberOf, NomadApi } from './nomad-api.ts';
 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
 const agentTimeoutMs = 10_000;
@@ -41,7 +41,9 @@ export async function openMigrationSource(
 export async function checkClientReachability({
   facts,
   agentOf,
-}: Pick<Awaited<ReturnType<typeof openMigrationSource>>, 'facts' | 'agentOf'>): Promise<readonly ClientReachability[]> {
+}: Pick<Awaited<ReturnType<typeof openMigrationSource>>, 'facts' | 'agentOf'>): Promise<
+  readonly ClientReachability[]
+> {
   const there = facts.nodes.filter(({ status }) => status !== 'down');
   return await inParallel(there, async (node) => ({ node, problem: await problemOf(agentOf(node)) }));
 }

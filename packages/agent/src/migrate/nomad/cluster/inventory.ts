@@ -2,7 +2,7 @@
 // Reads the inventory of a Nomad cluster before a migration.
 
 import { AppError } from '#base';
-import { inParallel, type Json, type NomadApi, memberOf, urlSegment, stringOf } from './nomad-api.ts';
+import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
 /** A server of the Nomad cluster that is being migrated. */
 export interface NomadServer {
@@ -71,7 +71,8 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
     running: runningOf(await api.list('allocations?namespace=*&task_states=false')),
     csiVolumes: (await api.list('volumes?type=csi&namespace=*')).length,
     scheduler:
-      (memberOf(await api.find('operator/scheduler/configuration'), 'SchedulerConfig') as Json | undefined) ?? {},
+      (memberOf(await api.find('operator/scheduler/configuration'), 'SchedulerConfig') as Json | undefined) ??
+      {},
   };
 }
 

@@ -4,7 +4,7 @@
 
 import { Join_Claim, Join_Rejoin, zeroTime } from '@serai/api';
 import { AppError, matchesGlob, Secret } from '#base';
-import { joinSecretHash, joinSecretMatches, verifyKeyProof, requestedKey, spkiId } from '#pki';
+import { joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
   holderOf,

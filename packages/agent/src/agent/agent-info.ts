@@ -12,7 +12,7 @@ import type { AgentOptions } from './options.ts';
 import type { RunningConfig } from './reload/running-config.ts';
 
 /** The running components that `agentInfo` reports on. */
-export interface AgentInfoSources {
+interface AgentInfoSources {
   readonly options: AgentOptions;
   readonly config: RunningConfig;
   readonly metrics: MetricsRegistry;
@@ -38,7 +38,7 @@ export function agentInfo(parts: AgentInfoSources): AgentInfo {
   runtime.start();
   return {
     ...parts.diagnostics,
-    self: () => ({ config: parts.config.options.shownConfig, member: member(parts), stats: stats(parts) }),
+    self: () => ({ config: parts.config.options.redactedConfig, member: member(parts), stats: stats(parts) }),
     health: () => ({
       ...(options.server ? { server: serverHealth(parts.server) } : {}),
       ...(options.client ? { client: clientHealth(parts.client) } : {}),

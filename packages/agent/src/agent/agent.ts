@@ -12,7 +12,7 @@ import type { AgentOptions } from './options.ts';
 import { type ConfigSource, RunningConfig } from './reload/running-config.ts';
 
 /** How an agent shuts down. */
-export interface StopOptions {
+interface StopOptions {
   /** Stops the agent's tasks, too. */
   readonly tasks?: boolean;
   /** The signal that caused the shutdown. `leave_on_interrupt` and `leave_on_terminate` make it a graceful leave. */
@@ -46,7 +46,7 @@ export class Agent {
   /** Resolves once the HTTP API is serving. An agent without a certificate first waits for one. */
   async start(options: StartOptions = {}): Promise<void> {
     const hooks = {
-      startAgain: this.#again.resolve,
+      restart: this.#again.resolve,
       leave: this.#leave,
     };
     try {
@@ -58,11 +58,11 @@ export class Agent {
   }
 
   /** Stops the agent. Its tasks keep running unless `tasks` is set. */
-  async stop({ tasks = false, signal, leaves: told = false }: StopOptions = {}): Promise<void> {
+  async stop({ tasks = false, signal, leaves: requested = false }: StopOptions = {}): Promise<void> {
     const { options, lifecycle } = this.#base;
     const { interrupt, terminate } = options.leaveOn;
     const bySignal = (signal === 'SIGINT' && interrupt) || (signal === 'SIGTERM' && terminate);
-    const leaves = (await consumeLeaveMarker(options.dataDir)) || bySignal || told;
+    const leaves = (await consumeLeaveMarker(options.dataDir)) || bySignal || requested;
     const { client, side } = this.#running ?? {};
     if (tasks) client?.endTasksOnStop();
     if (leaves) {
@@ -87,12 +87,12 @@ export class Agent {
   }
 
   /** Rejects when this server has used up its attempts to join the others. */
-  get givenUp(): Promise<never> {
-    return this.#running?.side?.gossip?.givenUp ?? new Promise(() => {});
+  get joinFailed(): Promise<never> {
+    return this.#running?.side?.gossip?.joinFailed ?? new Promise(() => {});
   }
 
   /** Resolves when the agent must be restarted. */
-  get mustStartAgain(): Promise<RestartReason> {
+  get mustRestart(): Promise<RestartReason> {
     return this.#again.promise;
   }
 

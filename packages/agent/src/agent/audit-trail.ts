@@ -16,7 +16,7 @@ import type { CompiledConfig } from '#config';
 import { DatagramSocket } from '#supervisor';
 
 /** One destination of the audit log: a file, syslog or standard output. */
-export interface AuditSinkOptions {
+interface AuditSinkOptions {
   readonly type: string;
   /** Rejects requests that cannot be recorded. */
   readonly enforced: boolean;
@@ -87,7 +87,7 @@ const defaultSink: AuditSinkOptions = {
 };
 
 /** Returns the directory of the audit log and its signing key. */
-export function auditDirectory(dataDir: string): string {
+function auditDirectory(dataDir: string): string {
   return join(dataDir, 'audit');
 }
 

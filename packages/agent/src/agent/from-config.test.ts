@@ -87,10 +87,10 @@ test('profiles: with ACLs the rights of the caller decide, without them enable_d
 });
 
 test("the shown configuration has the names by which Nomad's own tools look, and the user's keys as written", () => {
-  const { shownConfig } = optionsOf(`client { meta { room = "blue" } }
+  const { redactedConfig } = optionsOf(`client { meta { room = "blue" } }
     consul { token = "hidden" }
     plugin "raw_exec" { config { denied_envvars = ["A"] } }`);
-  const { Consul, Vault, Client, Plugins } = shownConfig as Record<string, Record<string, unknown>>;
+  const { Consul, Vault, Client, Plugins } = redactedConfig as Record<string, Record<string, unknown>>;
   assert.deepEqual(
     [Consul?.['Addr'], Consul?.['Token'], Consul?.['Auth'], Vault?.['Token'], Client?.['Meta']],
     ['127.0.0.1:8500', '<redacted>', '', '', { room: 'blue' }],

@@ -31,7 +31,7 @@ import { engineOptions } from './servers/state-engine.ts';
 import { serverVaults } from './vault/vault-options.ts';
 
 /** What `agentOptions` needs besides the configuration. */
-export interface AgentEnvironment {
+interface AgentEnvironment {
   readonly version: { readonly serai: string; readonly nomad: string };
   readonly random: Random;
   /** The number of CPUs, which sets the default number of schedulers. */
@@ -124,7 +124,7 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
       intervalMs: config.telemetry.inMemoryCollectionIntervalMs,
     },
     version: from.version,
-    shownConfig: redactedConfig(config, from.version),
+    redactedConfig: redactedConfig(config, from.version),
   };
 }
 

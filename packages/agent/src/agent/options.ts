@@ -15,7 +15,7 @@ import type { AuditOptions } from './audit-trail.ts';
 import type { ArtifactOptions } from './client-options/artifact-options.ts';
 
 /** The level, format and file of the agent's log. */
-export interface LogOptions {
+interface LogOptions {
   readonly level: LogLevel;
   readonly json: boolean;
   /** Empty for no log file. */
@@ -77,5 +77,5 @@ export interface AgentOptions {
   };
   readonly version: { readonly serai: string; readonly nomad: string };
   /** The `config` of /v1/agent/self, with Nomad's field names and secrets redacted. */
-  readonly shownConfig: Readonly<Record<string, unknown>>;
+  readonly redactedConfig: Readonly<Record<string, unknown>>;
 }

@@ -4,7 +4,7 @@
 import { type HclObject, isObject, type Value } from '#hcl';
 
 /** An HCL value as plain JSON data. */
-export type PlainValue = null | boolean | number | string | PlainValue[] | { [key: string]: PlainValue };
+type PlainValue = null | boolean | number | string | PlainValue[] | { [key: string]: PlainValue };
 
 /** Converts an HCL value to plain JSON data. */
 export function plainValue(value: Value): PlainValue {

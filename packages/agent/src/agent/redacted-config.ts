@@ -5,7 +5,7 @@ import { formatDuration, millisecond } from '@serai/api';
 import { Secret } from '#base';
 import type { CompiledConfig } from '#config';
 
-type Shown = Readonly<Record<string, unknown>>;
+type Fields = Readonly<Record<string, unknown>>;
 
 /** Nomad's field names that are not simply ours capitalized. */
 const goNames: Readonly<Record<string, string>> = {
@@ -65,9 +65,9 @@ const left: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the configuration for /v1/agent/self, with Nomad's field names and secrets redacted. */
-export function redactedConfig(config: CompiledConfig, version: { serai: string; nomad: string }): Shown {
+export function redactedConfig(config: CompiledConfig, version: { serai: string; nomad: string }): Fields {
   const entries = Object.entries(config).filter(([key]) => !left.has(key));
-  const shown = Object.fromEntries(entries.map(([key, value]) => shownEntry(key, value)));
+  const shown = Object.fromEntries(entries.map(([key, value]) => redactedEntry(key, value)));
   return {
     ...shown,
     DevMode: config.dev,
@@ -81,36 +81,36 @@ export function redactedConfig(config: CompiledConfig, version: { serai: string;
 }
 
 /** Formats durations (`…Ms`) as Go does. */
-function shownEntry(key: string, value: unknown): [string, unknown] {
+function redactedEntry(key: string, value: unknown): [string, unknown] {
   if (key.endsWith('Ms') && typeof value === 'number') {
     return [goName(key.slice(0, -2)), formatDuration(value * millisecond)];
   }
   if (key.endsWith('Bytes') && !(key in goNames) && typeof value === 'number')
     return [goName(key.slice(0, -5)), value];
   const names = goNamesOf[key];
-  if (names) return [goName(key), shownBlock(value as object, names)];
+  if (names) return [goName(key), redactedBlock(value as object, names)];
   // A plugin's configuration keeps its keys at every level.
   if (key === 'config') return ['Config', asWritten(value)];
-  return [goName(key), ownKeys.has(key) ? withOwnKeys(value) : shownValue(value)];
+  return [goName(key), ownKeys.has(key) ? withOwnKeys(value) : redactedValue(value)];
 }
 
 /** Unset values become '', which Nomad's `operator debug` requires. */
-function shownBlock(block: object, names: Readonly<Record<string, string>>): Shown {
+function redactedBlock(block: object, names: Readonly<Record<string, string>>): Fields {
   const entries = Object.entries(block).map(([key, value]) => {
-    const [name, shown] = shownEntry(key, value);
+    const [name, shown] = redactedEntry(key, value);
     return [names[key] ?? name, shown ?? ''] as const;
   });
   return Object.fromEntries(entries);
 }
 
 function withOwnKeys(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Map) return shownValue(value);
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, shownValue(each)]));
+  if (typeof value !== 'object' || value === null || value instanceof Map) return redactedValue(value);
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, redactedValue(each)]));
 }
 
 function asWritten(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(asWritten);
-  if (typeof value !== 'object' || value === null || value instanceof Secret) return shownValue(value);
+  if (typeof value !== 'object' || value === null || value instanceof Secret) return redactedValue(value);
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, asWritten(each)]));
 }
 
@@ -122,11 +122,11 @@ function goName(key: string): string {
     .replace(/Dir$/, 'Dir');
 }
 
-function shownValue(value: unknown): unknown {
+function redactedValue(value: unknown): unknown {
   if (value instanceof Secret) return '<redacted>';
-  if (Array.isArray(value)) return value.map(shownValue);
+  if (Array.isArray(value)) return value.map(redactedValue);
   if (value instanceof Map)
-    return Object.fromEntries(Array.from(value, ([k, v]) => [String(k), shownValue(v)]));
+    return Object.fromEntries(Array.from(value, ([k, v]) => [String(k), redactedValue(v)]));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => shownEntry(key, each)));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => redactedEntry(key, each)));
 }

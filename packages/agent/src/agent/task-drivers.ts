@@ -13,7 +13,7 @@ import { Supervisor } from '#supervisor';
 import type { AgentOptions } from './options.ts';
 
 /** The data directory and services that task drivers are created with. */
-export interface TaskDriverContext {
+interface TaskDriverContext {
   /** The agent's data directory. */
   readonly dataDir: string;
   /** Returns the node's ID. */
@@ -25,12 +25,12 @@ export interface TaskDriverContext {
 /** Creates a client's supervisor, task drivers, artifact downloader and device detector. */
 export function createTaskServices(
   { drivers, artifacts, client }: Pick<AgentOptions, 'drivers' | 'artifacts' | 'client'>,
-  { random, ...place }: TaskDriverContext & { readonly random: Random },
+  { random, ...context }: TaskDriverContext & { readonly random: Random },
 ): Required<Pick<ClientDependencies, 'supervisor' | 'artifacts' | 'devices'>> & {
   readonly drivers: DriverRegistry;
 } {
-  const { dataDir, clock } = place;
-  const supervisor = supervisorOf(place, client?.cgroupParent);
+  const { dataDir, clock } = context;
+  const supervisor = supervisorOf(context, client?.cgroupParent);
   const { inspect, ...options } = artifacts;
   const stateDir = join(dataDir, 'client');
   return {
@@ -39,24 +39,24 @@ export function createTaskServices(
       downloader: new ArtifactDownloader({ ...options, stateDir }, { supervisor, clock, random }),
       inspect,
     },
-    drivers: registryOf(drivers, supervisor, place),
-    devices: new DeviceDetector(drivers.plugins, { log: place.log.child('device') }),
+    drivers: registryOf(drivers, supervisor, context),
+    devices: new DeviceDetector(drivers.plugins, { log: context.log.child('device') }),
   };
 }
 
 /** Parses the plugin blocks as a starting client would. @throws AppError `invalid` */
 export function checkPlugins({ drivers, dataDir }: AgentOptions, clock: Clock): void {
-  const place = { dataDir, clock, log: nullLogger };
-  registryOf(drivers, supervisorOf(place), place);
-  new DeviceDetector(drivers.plugins, place);
+  const context = { dataDir, clock, log: nullLogger };
+  registryOf(drivers, supervisorOf(context), context);
+  new DeviceDetector(drivers.plugins, context);
 }
 
 /**
  * Returns the host's CPU clock speed in MHz, falling back to /proc/cpuinfo because Node reports 0 in virtual machines.
  */
-export function hostCoreMhz(toldMhz: number = cpus()[0]?.speed ?? 0): number {
+export function hostCoreMhz(reportedMhz: number = cpus()[0]?.speed ?? 0): number {
   const file = '/proc/cpuinfo';
-  return toldMhz || coreMhzOf(parseCpuInfo(existsSync(file) ? readFileSync(file, 'utf8') : ''));
+  return reportedMhz || coreMhzOf(parseCpuInfo(existsSync(file) ? readFileSync(file, 'utf8') : ''));
 }
 
 function registryOf(

@@ -21,7 +21,7 @@ export interface AgentSettings {
 }
 
 /** The settings for the configuration file of a cluster's first server. */
-export interface ServerSettings extends AgentSettings {
+interface ServerSettings extends AgentSettings {
   /** The loopback `host:port` of the web UI; empty for none. */
   readonly uiAddress: string;
   readonly client: boolean;
@@ -30,13 +30,13 @@ export interface ServerSettings extends AgentSettings {
 }
 
 /** The settings for the configuration file of a joining client. */
-export interface ClientSettings extends AgentSettings {
+interface ClientSettings extends AgentSettings {
   /** `host:port` */
   readonly server: string;
 }
 
 /** The settings for the configuration file of a joining server. */
-export interface JoinedServerSettings extends ClientSettings {
+interface JoinedServerSettings extends ClientSettings {
   /** The server also runs tasks. */
   readonly client: boolean;
 }
@@ -52,7 +52,7 @@ const auditFiles = 11;
 export function serverConfigHcl(file: ServerSettings, layout: DataDirLayout): string {
   return [
     head('serai up'),
-    place(file, layout),
+    commonSettings(file, layout),
     block('server', [
       ['enabled', 'true'],
       ['bootstrap_expect', '1'],
@@ -73,7 +73,7 @@ export function joinedServerConfigHcl(file: JoinedServerSettings, layout: DataDi
   const servers = [['servers', `[${quoted(file.server)}]`]] as const;
   return [
     head('serai join -server'),
-    place(file, layout),
+    commonSettings(file, layout),
     block('server', [['enabled', 'true']]),
     `# Several servers share their state in etcd, which this agent runs.
 server {
@@ -98,7 +98,7 @@ server {
 export function clientConfigHcl(file: ClientSettings, layout: DataDirLayout): string {
   return [
     head('serai join'),
-    place(file, layout),
+    commonSettings(file, layout),
     ...clientBlocks(file, [['servers', `[${quoted(file.server)}]`]]),
     block('tls', [
       ['auto', 'true'],
@@ -151,7 +151,7 @@ const head = (command: string): string => `# Written once by "${command}". You c
 # With tls.auto, all ports use TLS with certificates from the cluster's built-in CA.
 `;
 
-function place(file: AgentSettings, layout: DataDirLayout): string {
+function commonSettings(file: AgentSettings, layout: DataDirLayout): string {
   const { advertise } = file;
   return [
     lines([

@@ -70,7 +70,7 @@ export function dataDirectory(
   given: string,
   of: { readonly cwd: string; readonly env: Environment; readonly isRoot: boolean },
 ): string {
-  const path = given === '' ? usualDirectory(of) : resolve(of.cwd, given);
+  const path = given === '' ? defaultDirectory(of) : resolve(of.cwd, given);
   if (Buffer.byteLength(path) > maxPathBytes)
     throw new UsageError(`-data-dir is longer than ${maxPathBytes} bytes: choose a shorter path`);
   return path;
@@ -98,7 +98,7 @@ export function serviceUserDirectory(dataDir: string): string | undefined {
   return dataDir === machineDirectory && hasAgent(dataDirLayout(nested)) ? nested : undefined;
 }
 
-function usualDirectory({ env, isRoot }: { env: Environment; isRoot: boolean }): string {
+function defaultDirectory({ env, isRoot }: { env: Environment; isRoot: boolean }): string {
   if (isRoot) return machineDirectory;
   const data = env['XDG_DATA_HOME'];
   if (data && isAbsolute(data)) return join(data, 'serai');

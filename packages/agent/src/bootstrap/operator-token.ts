@@ -11,7 +11,7 @@ import type { DataDirLayout } from './layout.ts';
 import type { LocalAgent } from './local-agent.ts';
 
 /** The token for the CLI context of a local server, if a valid one was found. */
-export interface OperatorToken {
+interface OperatorToken {
   /** Undefined if the cluster accepts none of the candidates. */
   readonly token: Secret | undefined;
   /** The index with which the ACL bootstrap can be reset; empty if unknown. */

@@ -12,10 +12,10 @@ import { runningProcess } from './process/pid-file.ts';
 
 /** How long to wait for a running agent to use its new token, in milliseconds. */
 const joinMs = 90_000;
-const lookMs = 500;
+const pollMs = 500;
 
 /** A join token and the server to present it to. */
-export interface JoinTarget {
+interface JoinTarget {
   readonly token: string;
   readonly role: 'client' | 'server';
   /** The server's RPC address, as `host:port`. */
@@ -66,7 +66,7 @@ export async function rejoinWithToken(
         'timeout',
         `the agent has not joined after ${joinMs / 1000} s: see ${layout.logFile}`,
       );
-    await clock.sleep(lookMs, signal);
+    await clock.sleep(pollMs, signal);
   }
 }
 

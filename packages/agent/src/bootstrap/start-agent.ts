@@ -3,6 +3,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { decode, str, struct } from '@serai/api';
 import type { Clock } from '#base';
 import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
@@ -37,7 +38,7 @@ export async function startAgent(
   agent: LocalAgent,
 ): Promise<BackgroundAgent> {
   const before = await agentProcess(layout);
-  const waitsForOthers = holdsStateWithOthers(layout) || isClientThatReturns(layout, agent);
+  const waitsForOthers = hasEtcdPeers(layout) || isReturningClient(layout, agent);
   if (before) {
     try {
       return { ...running(before, await untilReady(context, agent)), ranBefore: true };
@@ -77,11 +78,20 @@ function running(process: IdentifiedProcess, readiness?: Readiness): BackgroundA
 }
 
 /** Whether the server has etcd peers, so that it waits for a quorum after a power loss. A lone member has no peer URL. */
-const holdsStateWithOthers = ({ memberFile }: DataDirLayout): boolean =>
-  existsSync(memberFile) && !readFileSync(memberFile, 'utf8').includes('"peerUrl":"unix://peer:0"');
+function hasEtcdPeers({ memberFile }: DataDirLayout): boolean {
+  if (!existsSync(memberFile)) return false;
+  try {
+    return decode(EtcdMember, JSON.parse(readFileSync(memberFile, 'utf8'))).peerUrl !== 'unix://peer:0';
+  } catch {
+    // The agent reports a damaged file when it starts.
+    return true;
+  }
+}
+
+const EtcdMember = struct('EtcdMember', { peerUrl: str });
 
 /** Whether the client joined before. If its certificate has expired, it must wait for the servers to return. */
-const isClientThatReturns = ({ dataDir, tokenFile }: DataDirLayout, { config }: LocalAgent): boolean =>
+const isReturningClient = ({ dataDir, tokenFile }: DataDirLayout, { config }: LocalAgent): boolean =>
   !config.server.enabled &&
   existsSync(join(dataDir, 'client', 'pki', 'certificate.pem')) &&
   !existsSync(tokenFile);
@@ -103,7 +113,7 @@ async function untilReady(
 }
 
 /** What `startAgent` needs from the calling process. */
-export interface StartAgentDependencies {
+interface StartAgentDependencies {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly env: Readonly<Record<string, string | undefined>>;

@@ -72,7 +72,7 @@ export interface AgentTlsContext {
 }
 
 /** The services that `AgentTls` uses. */
-export interface AgentTlsDependencies {
+interface AgentTlsDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -121,8 +121,8 @@ export class AgentTls {
   }
 
   async start(): Promise<void> {
-    this.#look();
-    this.#watch = this.#dependencies.clock.every(watchIntervalMs, () => this.#look(), { unref: true });
+    this.#checkExpiry();
+    this.#watch = this.#dependencies.clock.every(watchIntervalMs, () => this.#checkExpiry(), { unref: true });
   }
 
   async stop(): Promise<void> {
@@ -153,7 +153,7 @@ export class AgentTls {
       for (const warning of setup?.material.warnings ?? [])
         this.#dependencies.log.warn('certificate files need attention', { reason: warning });
       this.#warned.clear();
-      this.#look();
+      this.#checkExpiry();
     };
   }
 
@@ -184,18 +184,18 @@ export class AgentTls {
   }
 
   /** Updates the expiry gauges, and logs once at each expiry level. */
-  #look(): void {
+  #checkExpiry(): void {
     const material = this.store.current?.material;
     if (!material) return;
     const { leaf, cas } = material;
     // The region's CA backdates certificates by a few minutes.
     const early = this.#options.auto ? backdateMs : 0;
-    this.#one('cert', leaf.validFromDate.getTime() + early, leaf.validToDate.getTime());
+    this.#reportExpiry('cert', leaf.validFromDate.getTime() + early, leaf.validToDate.getTime());
     const shortest = cas.toSorted((a, b) => a.validToDate.getTime() - b.validToDate.getTime())[0];
-    if (shortest) this.#one('ca', shortest.validFromDate.getTime(), shortest.validToDate.getTime());
+    if (shortest) this.#reportExpiry('ca', shortest.validFromDate.getTime(), shortest.validToDate.getTime());
   }
 
-  #one(what: 'cert' | 'ca', issuedMs: number, notAfterMs: number): void {
+  #reportExpiry(what: 'cert' | 'ca', issuedMs: number, notAfterMs: number): void {
     const { clock, log, metrics } = this.#dependencies;
     const nowMs = clock.nowMs();
     const seconds = Math.round((notAfterMs - nowMs) / 1000);

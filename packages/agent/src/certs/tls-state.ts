@@ -8,7 +8,7 @@ import { keyIdOf, type TlsMaterial, type TlsSession, type TlsSetup } from '#pki'
 const maxPlainPeers = 100;
 
 /** An agent's TLS setup, its generation and its open connections. */
-export interface TlsStateInput {
+interface TlsStateInput {
   readonly setup: TlsSetup | undefined;
   readonly generation: number;
   readonly sessions: readonly TlsSession[];

@@ -13,13 +13,13 @@ export const maxLogBytes = 64 * 1024 * 1024;
 const maxErrorLength = 300;
 
 /** A file that could not be captured for a debug bundle, and why. */
-export interface DebugBundleError {
+interface DebugBundleError {
   readonly file: string;
   readonly error: string;
 }
 
 /** The result of capturing a profile. `busy` means that the agent was already taking one. */
-export type ProfileOutcome = 'saved' | 'refused' | 'busy' | 'failed';
+type ProfileOutcome = 'saved' | 'refused' | 'busy' | 'failed';
 
 async function succeeded(response: ApiResponse): Promise<ApiResponse> {
   if (response.status < 300) return response;

@@ -5,10 +5,10 @@ import { AppError, type Clock, type Timer } from '#base';
 import type { DebugBundle } from './bundle.ts';
 
 /** Maximum number of profiling rounds per agent in a debug capture. After that, no more profiles are taken. */
-export const maxProfileRounds = 120;
+const maxProfileRounds = 120;
 
 /** Delay in milliseconds before retrying an agent that was taking another profile. */
-const busyPauseMs = 100;
+const busyDelayMs = 100;
 
 /** An agent to capture: the query parameter that selects it, and its directory in the debug bundle. */
 export interface CaptureTarget {
@@ -164,7 +164,7 @@ export class DebugCapture {
         let outcome = await this.#bundle.profile(file, this.#path(path), over);
         // An agent with both roles is profiled twice.
         while (outcome === 'busy' && !over.aborted) {
-          await this.#pause(busyPauseMs, over);
+          await this.#pause(busyDelayMs, over);
           outcome = await this.#bundle.profile(file, this.#path(path), over);
         }
         // If one profile is denied, all are.

@@ -20,7 +20,7 @@ export const frameKind = {
   closed: 5,
 } as const;
 /** The numeric kind of a storage frame. */
-export type FrameKind = (typeof frameKind)[keyof typeof frameKind];
+type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
 /** The size in bytes of a storage frame's header. */
 export const frameHeaderBytes = 20;

@@ -42,7 +42,7 @@ export type EngineOptions =
     };
 
 /** The services and callbacks that a storage engine uses. */
-export interface EngineDependencies {
+interface EngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -52,11 +52,11 @@ export interface EngineDependencies {
   /** A managed etcd is not a member any more: this server has to join again. */
   readonly onRemoved?: () => void;
   /** See `ManagedEtcdDependencies`. */
-  readonly carryPeers?: TunnelPeers;
+  readonly tunnelPeers?: TunnelPeers;
 }
 
 /** The server that a storage engine belongs to, and its directory. */
-export interface EngineLocation {
+interface EngineLocation {
   readonly region: string;
   readonly serverId: string;
   /** The server's directory, in which each engine has its own. */
@@ -79,14 +79,14 @@ export const managedDirectory = 'etcd';
 /** Creates the configured storage engine, starting its managed etcd if it has one. */
 export async function openEngine(
   options: EngineOptions,
-  place: EngineLocation,
+  location: EngineLocation,
   dependencies: EngineDependencies,
 ): Promise<OpenedEngine> {
   if (options.kind === 'embedded') {
-    const directory = join(place.directory, embeddedDirectory);
+    const directory = join(location.directory, embeddedDirectory);
     return { engine: new EmbeddedEngine({ directory }, dependencies) };
   }
-  if (options.kind === 'managed') return startManaged(options, place, dependencies);
+  if (options.kind === 'managed') return startManaged(options, location, dependencies);
   const { endpoints, prefix, limits, tls, serverName } = options;
   const context = () => createSecureContext({ minVersion: 'TLSv1.2', ...tls?.() });
   return {
@@ -115,15 +115,15 @@ export function makeManagedEtcd(
 
 async function startManaged(
   options: ManagedOptions,
-  place: EngineLocation,
+  location: EngineLocation,
   dependencies: EngineDependencies,
 ): Promise<OpenedEngine> {
-  const managed = makeManagedEtcd(options, place, dependencies);
+  const managed = makeManagedEtcd(options, location, dependencies);
   await managed.start(options.first);
   const engine = new EtcdEngine(
-    { endpoints: [managed.endpoint], prefix: `serai/${place.region}/`, limits: managedRequestLimits },
-    { ...dependencies, hopeless: managed.unreadable, onClosed: () => managed.stop() },
+    { endpoints: [managed.endpoint], prefix: `serai/${location.region}/`, limits: managedRequestLimits },
+    { ...dependencies, fatalError: managed.unreadable, onClosed: () => managed.stop() },
   );
-  managed.leadBeside((signal) => engine.leaders(signal));
+  managed.colocateLeaderWith((signal) => engine.leaders(signal));
   return { engine, managed };
 }

@@ -54,7 +54,7 @@ function json(value: unknown): Buffer {
 }
 
 /** Creates the error for a damaged row stream, given the reason. */
-export type DamageErrorFactory = (why: string) => AppError;
+type DamageErrorFactory = (why: string) => AppError;
 
 /** Creates the error for a damaged snapshot. */
 export const damagedSnapshot: DamageErrorFactory = (why) =>

@@ -15,7 +15,7 @@ import { lacksClusterId, memberRejection, serverTags } from './server-tags.ts';
 import type { GossipSettings } from './settings.ts';
 
 /** The settings of a server's gossip. */
-export interface AgentGossipOptions {
+interface AgentGossipOptions {
   readonly settings: GossipSettings;
   readonly server: ServerOptions;
   /** The server's directory, with mode 0700. */
@@ -23,7 +23,7 @@ export interface AgentGossipOptions {
 }
 
 /** The services that `AgentGossip` uses. */
-export interface AgentGossipDependencies {
+interface AgentGossipDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -58,7 +58,7 @@ export class AgentGossip {
   readonly #deps: AgentGossipDependencies;
   readonly #members: MembersFile;
   readonly #tasks: TaskSet;
-  readonly #givenUp = Promise.withResolvers<never>();
+  readonly #joinFailed = Promise.withResolvers<never>();
   #running: Running | undefined;
   #rpcPort: number;
   /** A join is in progress. */
@@ -70,12 +70,12 @@ export class AgentGossip {
     this.#rpcPort = options.server.rpcAdvertise.port;
     this.#members = new MembersFile(join(options.directory, membersFile), deps.log);
     this.#tasks = new TaskSet(deps.log);
-    this.#givenUp.promise.catch(() => {});
+    this.#joinFailed.promise.catch(() => {});
   }
 
   /** Rejects after `retry_max` failed attempts to join. */
-  get givenUp(): Promise<never> {
-    return this.#givenUp.promise;
+  get joinFailed(): Promise<never> {
+    return this.#joinFailed.promise;
   }
 
   get gossip(): Gossip {
@@ -175,7 +175,7 @@ export class AgentGossip {
   }
 
   /** Fetches the region's etcd members from another server. Returns undefined if none can provide them. */
-  async askForHolders(signal: AbortSignal): Promise<EtcdMemberList | undefined> {
+  async fetchEtcdMembers(signal: AbortSignal): Promise<EtcdMemberList | undefined> {
     return await fetchEtcdMembers(this.#rpcServers(), this.#deps, signal);
   }
 
@@ -213,7 +213,7 @@ export class AgentGossip {
       } catch (error) {
         if (signal.aborted) return;
         log.error('gave up joining', { error });
-        this.#givenUp.reject(AppError.from(error));
+        this.#joinFailed.reject(AppError.from(error));
       } finally {
         this.#searching = false;
       }

@@ -10,7 +10,7 @@ import type { Member, Membership } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
 /** The identity of a server that starts its etcd for the first time. */
-export interface EtcdBootstrapOptions {
+interface EtcdBootstrapOptions {
   readonly region: string;
   readonly serverId: string;
   /** The `https://host:port` at which peers reach this server's etcd. */
@@ -20,7 +20,7 @@ export interface EtcdBootstrapOptions {
 }
 
 /** The services needed to bootstrap a server's etcd. */
-export interface EtcdBootstrapDependencies {
+interface EtcdBootstrapDependencies {
   readonly membership: Pick<Membership, 'members' | 'self' | 'setTags'>;
   /** Returns an RPC client for another server, authenticated by certificate. */
   readonly callerTo: (address: string) => RpcCaller;
@@ -32,13 +32,13 @@ export interface EtcdBootstrapDependencies {
  * The gossip tags with which new servers agree on a bootstrap: their etcd peer URL, and the group that they would start
  * with.
  */
-export const etcdBootstrapTags = { peer: 'etcd', group: 'etcd_group' } as const;
+const etcdBootstrapTags = { peer: 'etcd', group: 'etcd_group' } as const;
 /** Interval between checks of the gossip members, in milliseconds. */
-const lookMs = 250;
+const pollMs = 250;
 /** Interval between "waiting" log lines, in milliseconds. */
-const sayMs = 10_000;
+const logIntervalMs = 10_000;
 /** Time for a failing server's tags to reach its peers, in milliseconds. */
-const tellMs = 2_000;
+const propagationMs = 2_000;
 /**
  * Timeout in milliseconds for an existing server to admit a new one, which may require restarting its etcd. After it,
  * the attempt fails.
@@ -58,7 +58,7 @@ export async function planEtcdBootstrap(
     if (tags[etcdBootstrapTags.peer] === peerUrl && tags[etcdBootstrapTags.group] === group) return;
     membership.setTags({ ...tags, [etcdBootstrapTags.peer]: peerUrl, [etcdBootstrapTags.group]: group });
   };
-  let saidMs = 0;
+  let loggedMs = 0;
   for (;;) {
     signal.throwIfAborted();
     const servers = neighbours(membership, options.region);
@@ -66,7 +66,7 @@ export async function planEtcdBootstrap(
     if (neighbour !== undefined) {
       tag('');
       // Let the others see the conflict before this server exits.
-      await clock.sleep(tellMs, signal);
+      await clock.sleep(propagationMs, signal);
       throw new AppError(
         'invalid',
         `${neighbour} has the same address for its etcd as this server, ${peerUrl}: ${peerPortAdvice}`,
@@ -84,11 +84,11 @@ export async function planEtcdBootstrap(
         return { kind: 'together', members: group, token: tokenOf(group) };
       }
     }
-    if (clock.monotonicMs() - saidMs >= sayMs || saidMs === 0) {
-      saidMs = clock.monotonicMs();
+    if (clock.monotonicMs() - loggedMs >= logIntervalMs || loggedMs === 0) {
+      loggedMs = clock.monotonicMs();
       log.info('waiting for other servers', { known: servers.length, expected: expect });
     }
-    await clock.sleep(lookMs, signal);
+    await clock.sleep(pollMs, signal);
   }
 }
 
@@ -113,7 +113,7 @@ function neighbours(membership: Pick<Membership, 'members'>, region: string): re
  * Chooses the servers that bootstrap a new region: the `expect` with the lowest IDs among those without a state.
  * Returns undefined until there are enough.
  */
-export function bootstrapGroup(
+function bootstrapGroup(
   servers: readonly Pick<Member, 'tags'>[],
   expect: number,
 ): readonly { readonly name: string; readonly peerUrl: string }[] | undefined {
@@ -135,7 +135,7 @@ const tokenOf = (group: readonly { readonly name: string; readonly peerUrl: stri
     .slice(0, 32);
 
 /** Whether every server in a bootstrap group advertises that same group. */
-export function isGroupAgreed(
+function isGroupAgreed(
   servers: readonly Pick<Member, 'tags'>[],
   group: readonly { readonly name: string; readonly peerUrl: string }[],
 ): boolean {

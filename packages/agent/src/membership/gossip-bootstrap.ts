@@ -8,14 +8,14 @@ import { GossipKey, Keyring, KeyringFile } from '#gossip';
 import type { RpcCaller } from '#rpc';
 
 /** The services needed to fetch the gossip keys from another server. */
-export interface GossipBootstrapDependencies {
+interface GossipBootstrapDependencies {
   readonly callerTo: (address: string) => RpcCaller;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 /** Timeout in milliseconds for one server's response to a server that is joining. After it, the request fails. */
-const askTimeoutMs = 10_000;
+const requestTimeoutMs = 10_000;
 /** Delay between rounds of requests, in milliseconds. */
 const retryMs = 1_000;
 
@@ -35,7 +35,7 @@ export async function bootstrapGossip(
         const args = make(ServerJoin_Welcome.request, { Region: of.region });
         const reply = await callerTo(server).call(ServerJoin_Welcome, args, {
           signal,
-          timeoutMs: askTimeoutMs,
+          timeoutMs: requestTimeoutMs,
         });
         const keys = (reply.GossipKeys ?? []).map((key) => GossipKey.fromText(key));
         if (keys.length === 0) throw new AppError('unavailable', 'it has no gossip keys');

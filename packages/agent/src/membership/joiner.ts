@@ -18,7 +18,7 @@ export interface JoinAttempts {
 }
 
 /** The services that `joinWithRetry` uses. */
-export interface JoinerDependencies {
+interface JoinerDependencies {
   readonly membership: Pick<Membership, 'join'>;
   readonly clock: Clock;
   readonly log: Logger;

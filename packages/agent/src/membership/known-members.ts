@@ -14,7 +14,7 @@ export const membersFile = 'members.json';
 const maxAddresses = 64;
 
 /** The contents of a server's members file. */
-export interface KnownMembers {
+interface KnownMembers {
   readonly clusterId: string;
   /** This server left the pool gracefully. */
   readonly left: boolean;

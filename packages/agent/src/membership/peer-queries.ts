@@ -12,10 +12,10 @@ import { ServerCalls } from '#server';
  * Timeout in milliseconds for a server to respond to a request for the gossip keys or the etcd members. After it, only
  * the other servers' responses count.
  */
-const askTimeoutMs = 10_000;
+const requestTimeoutMs = 10_000;
 
 /** The services needed to query other servers over RPC. */
-export interface PeerQueryDependencies {
+interface PeerQueryDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -38,7 +38,7 @@ export async function fetchKeyring(
   deps: PeerQueryDependencies,
   signal: AbortSignal,
 ): Promise<Keyring | undefined> {
-  const keys = await firstAnswer(servers, deps, { signal, pick: ({ GossipKeys }) => GossipKeys });
+  const keys = await firstResponse(servers, deps, { signal, pick: ({ GossipKeys }) => GossipKeys });
   return keys && new Keyring(keys.map((key) => GossipKey.fromText(key)));
 }
 
@@ -48,11 +48,11 @@ export async function fetchEtcdMembers(
   deps: PeerQueryDependencies,
   signal: AbortSignal,
 ): Promise<EtcdMemberList | undefined> {
-  return await firstAnswer(servers, deps, { signal, pick: ({ State }) => State });
+  return await firstResponse(servers, deps, { signal, pick: ({ State }) => State });
 }
 
 /** Queries all servers concurrently, since some may be down. */
-async function firstAnswer<T>(
+async function firstResponse<T>(
   { region, addresses }: Servers,
   deps: PeerQueryDependencies,
   { signal, pick }: { readonly signal: AbortSignal; readonly pick: (reply: Welcome) => readonly T[] | null },
@@ -64,7 +64,7 @@ async function firstAnswer<T>(
   const ask = async (address: string): Promise<readonly T[]> => {
     const args = make(ServerJoin_Welcome.request, { Region: region });
     const caller = calls.to({ region, address });
-    const found = pick(await caller.call(ServerJoin_Welcome, args, { signal, timeoutMs: askTimeoutMs }));
+    const found = pick(await caller.call(ServerJoin_Welcome, args, { signal, timeoutMs: requestTimeoutMs }));
     if (!found || found.length === 0) throw new Error('empty response');
     return found;
   };

@@ -6,7 +6,7 @@ import type { ServerOptions } from '#server';
 type Tags = Readonly<Record<string, string>>;
 
 /** The region and cluster that a server belongs to. */
-export interface ClusterIdentity {
+interface ClusterIdentity {
   readonly region: string;
   /** Empty until it is known. */
   readonly clusterId: string;

@@ -27,7 +27,7 @@ export interface GossipSettings {
 }
 
 /** The gossip addresses that a server joins at startup. */
-export interface JoinSettings {
+interface JoinSettings {
   /** Joined once. Startup fails if none responds. */
   readonly startJoin: readonly string[];
   /** Retried until one responds. */

@@ -7,7 +7,7 @@ import { AppError, type Clock } from '#base';
 const pollMs = 250;
 
 /** The clock, cancellation signal and timeout for polling. */
-export interface PollOptions {
+interface PollOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly forMs: number;

@@ -34,7 +34,7 @@ export interface ClusterFacts {
   readonly jobs: readonly Job[];
   readonly sentinelPolicies: readonly SentinelPolicy[];
   /** The region's built-in CAs. */
-  readonly authorities: readonly {
+  readonly cas: readonly {
     readonly name: string;
     readonly notAfterMs: number;
     readonly isActive: boolean;
@@ -114,7 +114,7 @@ export function agentCheck(
 }
 
 /** A task together with its job and group. */
-export interface TaskInJob {
+interface TaskInJob {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly task: Task;

@@ -84,7 +84,7 @@ const policy = (Name: string, Rules: string): ClusterFacts['policies'][number] =
 });
 const dev = policy('dev', 'namespace "dev" { policy = "write" }');
 
-const inOrder: ClusterFacts = {
+const serialized: ClusterFacts = {
   region: 'global',
   nowMs,
   agents: [agent()],
@@ -98,7 +98,7 @@ const inOrder: ClusterFacts = {
   nodes: [],
   jobs: [],
   sentinelPolicies: [make(SentinelPolicy, { Name: 'rule' })],
-  authorities: [{ name: 'root', notAfterMs: nowMs + 900 * dayMs, isActive: true }],
+  cas: [{ name: 'root', notAfterMs: nowMs + 900 * dayMs, isActive: true }],
   joinTokens: [{ name: 't', expiresMs: nowMs + dayMs / 24, usesLeft: 1 }],
   gossipKeyMs: nowMs - 10 * dayMs,
   rootKeyMs: nowMs - 10 * dayMs,
@@ -147,7 +147,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'certificate-serving': agents({
     TLS: tls({ Ports: [make(TlsPortStatus, { Served: certificate({ Fingerprint: 'old' }) })] }),
   }),
-  'ca-expiry': { authorities: [{ name: 'root', notAfterMs: nowMs + 5 * dayMs, isActive: true }] },
+  'ca-expiry': { cas: [{ name: 'root', notAfterMs: nowMs + 5 * dayMs, isActive: true }] },
   'ca-expiry-manual': byHand({ CAs: [certificate({ NotAfter: inDays(5) })] }),
   'join-tokens': { joinTokens: [{ name: 't', expiresMs: nowMs + 30 * dayMs, usesLeft: 1 }] },
   'join-token-uses': { joinTokens: [{ name: 't', expiresMs: nowMs + 1000, usesLeft: 1000 }] },
@@ -237,10 +237,10 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
 };
 
 const found = (facts: Partial<ClusterFacts>): readonly string[] =>
-  (postureReport({ ...inOrder, ...facts }).Findings ?? []).map(({ Check }) => Check);
+  (postureReport({ ...serialized, ...facts }).Findings ?? []).map(({ Check }) => Check);
 
 test('a cluster in order has nothing to mend', () => {
-  const { Findings, Score } = postureReport(inOrder);
+  const { Findings, Score } = postureReport(serialized);
   assert.deepEqual([Findings, Score], [[], 100]);
 });
 
@@ -248,7 +248,7 @@ test('every check finds its fault, and says where, why and what to do', () => {
   assert.deepEqual(Object.keys(faults).sort(), postureChecks.map(({ id }) => id).sort());
   assert.ok(postureChecks.length >= 60);
   for (const [id, fault] of Object.entries(faults)) {
-    const finding = (postureReport({ ...inOrder, ...fault }).Findings ?? []).find(
+    const finding = (postureReport({ ...serialized, ...fault }).Findings ?? []).find(
       ({ Check }) => Check === id,
     );
     assert.ok(finding, id);
@@ -259,7 +259,7 @@ test('every check finds its fault, and says where, why and what to do', () => {
 
 test('every agent that opens the catalog to requests without a token is reported', () => {
   const { Findings } = postureReport({
-    ...inOrder,
+    ...serialized,
     ...catalog({}),
     agents: [
       agent(),
@@ -288,9 +288,9 @@ test('images with a version, a port in their name or a digest are exact', () => 
 test('stopped jobs are nobody’s trouble, and a fault of many agents counts once', () => {
   const { jobs = [] } = config({ privileged: true });
   assert.deepEqual(found({ jobs: jobs.map((job) => ({ ...job, Stop: true })) }), []);
-  const one = postureReport({ ...inOrder, ...agents({ HTTPS: false }) }).Score;
+  const one = postureReport({ ...serialized, ...agents({ HTTPS: false }) }).Score;
   const all = postureReport({
-    ...inOrder,
+    ...serialized,
     agents: [1, 2, 3].map((i) => agent({ Name: `${i}`, HTTPS: false })),
   });
   assert.deepEqual([all.Score, all.Findings?.length], [one, 3]);

@@ -9,7 +9,7 @@ import { dayMs } from './check.ts';
 export const usageDays = 30;
 
 /** The permissions that each token used, according to the audit log. */
-export interface TokenUsage {
+interface TokenUsage {
   /** The start of the log, in Unix milliseconds. */
   readonly sinceMs: number;
   /** The permissions used, by accessor ID. */
@@ -18,7 +18,7 @@ export interface TokenUsage {
 }
 
 /** The ACL tokens of a cluster and the policies that grant their permissions. */
-export interface GrantedPermissions {
+interface GrantedPermissions {
   readonly tokens: readonly {
     readonly AccessorID: string;
     readonly Type: string;
@@ -34,11 +34,11 @@ export function unusedPermissionFindings(
 ): readonly PostureFinding[] {
   if (usage.nowMs - usage.sinceMs < usageDays * dayMs) return [];
   const wide = policies.flatMap(({ name, rules }) => {
-    const holders = tokens.filter(({ Policies }) => Policies?.includes(name));
-    const needed = holders.flatMap(({ AccessorID }) => usage.rights.get(AccessorID) ?? []);
+    const owners = tokens.filter(({ Policies }) => Policies?.includes(name));
+    const needed = owners.flatMap(({ AccessorID }) => usage.rights.get(AccessorID) ?? []);
     const idle = rules.filter((rule) => !rule.grants.has('deny') && !isNeeded(rule, needed));
-    const [holder] = holders;
-    if (!holder || idle.length === 0) return [];
+    const [owner] = owners;
+    if (!owner || idle.length === 0) return [];
     return [
       finding({
         Check: 'policy-wider-than-used',
@@ -46,7 +46,7 @@ export function unusedPermissionFindings(
         Where: `policy ${name}`,
         What: `no token used ${[...new Set(idle.map(({ block }) => block))].join(', ')} in ${usageDays} days`,
         Why: 'a stolen token can do more than its owner ever did',
-        Fix: `serai acl policy generate -token=${holder.AccessorID}`,
+        Fix: `serai acl policy generate -token=${owner.AccessorID}`,
       }),
     ];
   });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { installPaths } from '#base';
 
 /** The functions that the native allocator addon exposes. */
-export interface Allocator {
+interface Allocator {
   /** Returns free pages to the kernel. Available only with glibc. */
   readonly trim?: () => void;
 }

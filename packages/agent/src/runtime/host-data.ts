@@ -6,12 +6,12 @@ import { arch, networkInterfaces, platform, release, version } from 'node:os';
 import type { HostData } from '@serai/api';
 
 /** Maximum number of bytes of a file in /etc that host diagnostics include. The rest is cut off. */
-export const maxHostFileBytes = 64 * 1024;
+const maxHostFileBytes = 64 * 1024;
 /** Maximum number of mounts that host diagnostics list. Further ones are omitted. */
-export const maxHostMounts = 128;
+const maxHostMounts = 128;
 
 /** Environment variables that cannot be secret. All other values are redacted. */
-const shownVariables: ReadonlySet<string> = new Set([
+const publicVariables: ReadonlySet<string> = new Set([
   'EDITOR',
   'HOME',
   'HOSTNAME',
@@ -50,8 +50,8 @@ export async function hostData(environment: Readonly<Record<string, string | und
         network: cidr ?? '',
       })),
     ),
-    ResolvConf: await shownFile('/etc/resolv.conf'),
-    Hosts: await shownFile('/etc/hosts'),
+    ResolvConf: await readHostFile('/etc/resolv.conf'),
+    Hosts: await readHostFile('/etc/hosts'),
     Environment: redactEnvironment(environment),
     Disk: await disks(),
   };
@@ -65,13 +65,13 @@ export function redactEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {
   const pairs = Object.entries(environment).map(([name, value]) => {
-    const shown = shownVariables.has(name) || name.startsWith('LC_');
+    const shown = publicVariables.has(name) || name.startsWith('LC_');
     return [name, shown ? (value ?? '') : '<redacted>'] as const;
   });
   return Object.fromEntries(pairs);
 }
 
-async function shownFile(path: string): Promise<string> {
+async function readHostFile(path: string): Promise<string> {
   const bytes = await readFile(path).catch(() => Buffer.alloc(0));
   return bytes.subarray(0, maxHostFileBytes).toString('utf8');
 }

@@ -8,7 +8,7 @@ import type { Trouble } from '@serai/api';
 import { type Clock, type Logger, TaskSet } from '#base';
 
 /** Interval between disk checks, in milliseconds. */
-const lookEveryMs = 1_000;
+const pollMs = 1_000;
 /** Free disk space in bytes below which a server cannot work. */
 const fullBytes = 1024 * 1024;
 /** Free disk space in bytes that etcd needs to preallocate its next log file. */
@@ -56,10 +56,10 @@ export function hostHealthConditions(machine: HostSample): readonly Trouble[] {
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`;
 
 /** The services that the host health monitor uses. */
-export interface HostHealthDependencies {
+interface HostHealthDependencies {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly auditTrouble: () => string | undefined;
+  readonly auditError: () => string | undefined;
 }
 
 /** Monitors the disk, memory and audit log of a server's host. */
@@ -79,7 +79,7 @@ export class HostHealthMonitor {
     this.#tasks.run('check disk space', async (signal) => {
       while (!signal.aborted) {
         this.#diskBytes = await freeBytes(this.#of.directory);
-        await this.#with.clock.sleep(lookEveryMs, signal).catch(() => {});
+        await this.#with.clock.sleep(pollMs, signal).catch(() => {});
       }
     });
   }
@@ -96,7 +96,7 @@ export class HostHealthMonitor {
       diskBytes: this.#diskBytes,
       memoryBytes: freemem(),
       heapPart: used / limit,
-      audit: this.#with.auditTrouble(),
+      audit: this.#with.auditError(),
     });
   }
 }

@@ -7,21 +7,21 @@ import type { Clock, Timer } from '#base';
 import { loadAllocator } from './allocator.ts';
 
 /** Interval between load samples, in milliseconds. */
-const lookMs = 5_000;
+const pollMs = 5_000;
 /** The agent is idle while it uses less than this fraction of one CPU. */
-const restingPart = 0.1;
+const idleCpuFraction = 0.1;
 /**
  * Maximum heap size in bytes at which an idle agent forces a garbage collection, which takes about 200 ms at this size.
  * Larger heaps are left to V8.
  */
 const maxCollected = 128 * 2 ** 20;
 /** Number of samples between two trims of a busy agent. */
-const looksPerTrim = 6;
+const samplesPerTrim = 6;
 /** The idle samples at which garbage is collected. Caches and unused code take minutes to expire. */
-const collectingLooks: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
+const collectAtSamples: ReadonlySet<number> = new Set([1, 4, 12, 26, 60]);
 
 /** The clock for idle memory release, and replacements for the process functions in tests. */
-export interface IdleMemoryDependencies {
+interface IdleMemoryDependencies {
   readonly clock: Pick<Clock, 'every' | 'monotonicMs'>;
   /** Returns the CPU time used by this process, in milliseconds. */
   readonly cpuMs?: () => number;
@@ -38,25 +38,25 @@ export function releaseMemoryWhenIdle({
   collect = collectGarbage,
   trim = loadAllocator().trim,
 }: IdleMemoryDependencies): Timer {
-  let looks = 0;
+  let samples = 0;
   /** Consecutive idle samples. */
-  let restingLooks = 0;
+  let idleSamples = 0;
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
-  const look = (): void => {
-    const rests = cpuMs() - since.cpuMs < restingPart * (clock.monotonicMs() - since.atMs);
-    restingLooks = rests ? restingLooks + 1 : 0;
-    const collects = collectingLooks.has(restingLooks) && heapBytes() <= maxCollected;
+  const sample = (): void => {
+    const isIdle = cpuMs() - since.cpuMs < idleCpuFraction * (clock.monotonicMs() - since.atMs);
+    idleSamples = isIdle ? idleSamples + 1 : 0;
+    const collects = collectAtSamples.has(idleSamples) && heapBytes() <= maxCollected;
     const finish = (): void => {
-      if (collects || looks % looksPerTrim === 0) trim?.();
+      if (collects || samples % samplesPerTrim === 0) trim?.();
       // Measured afterwards, so that the collection does not count as load.
       since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
     };
-    looks += 1;
+    samples += 1;
     // A Node built without the inspector cannot collect on request; trimming still helps.
     if (collects) collect().then(finish, finish);
     else finish();
   };
-  return clock.every(lookMs, look, { unref: true });
+  return clock.every(pollMs, sample, { unref: true });
 }
 
 function usedMs(): number {

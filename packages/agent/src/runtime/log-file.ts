@@ -6,7 +6,7 @@ import { basename, dirname, extname, join } from 'node:path';
 import { type Clock, formatLogJson, formatLogText, type LogEntry, type LogSink, makeDirectory } from '#base';
 
 /** The path, format and rotation settings of the agent's log file. */
-export interface LogFileOptions {
+interface LogFileOptions {
   readonly path: string;
   readonly json: boolean;
   readonly rotateBytes: number;

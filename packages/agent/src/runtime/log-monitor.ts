@@ -4,7 +4,7 @@
 import { formatLogJson, formatLogText, type LogHub, type LogLevel } from '#base';
 
 /** Maximum number of log lines buffered for a slow log monitor. Further ones are dropped and counted. */
-export const maxBufferedLines = 512;
+const maxBufferedLines = 512;
 
 /** Yields the agent's log lines at or above a level until the signal aborts. */
 export async function* monitorLog(

@@ -11,7 +11,7 @@ export const maxProfileSeconds = 60;
 const heapSampleBytes = 64 * 1024;
 
 /** Maximum number of events kept in one trace. Further ones are only counted. */
-export const maxTraceEvents = 100_000;
+const maxTraceEvents = 100_000;
 const traceCategories = [
   'node',
   'v8',

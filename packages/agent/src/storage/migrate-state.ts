@@ -19,7 +19,7 @@ import {
 import { loadServerId } from './data-directory.ts';
 
 /** The storage engines between which a server's state can move. */
-export type EngineKind = 'embedded' | 'etcd';
+type EngineKind = 'embedded' | 'etcd';
 
 /** Which server's state to move, and to which storage engine. */
 export interface StateMigrationOptions {
@@ -31,7 +31,7 @@ export interface StateMigrationOptions {
 }
 
 /** The result of moving a server's state to another storage engine. */
-export interface StateMigration {
+interface StateMigration {
   readonly rows: number;
   /** The state's index in the old and the new engine. */
   readonly index: { readonly before: number; readonly after: number };

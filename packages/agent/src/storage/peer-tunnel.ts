@@ -15,9 +15,9 @@ import { hasRole, type PeerIdentity, TlsAcceptor, type TlsStore, tlsConnect } fr
  */
 const dialTimeoutMs = 5_000;
 /** Idle timeout in milliseconds of a tunneled etcd peer connection. Members send something every second or two. */
-export const tunnelIdleMs = 10_000;
+const tunnelIdleMs = 10_000;
 /** Maximum number of concurrent etcd peer connections carried to other servers. Further ones are closed immediately. */
-export const maxTunnelConnections = 256;
+const maxTunnelConnections = 256;
 
 interface Listening {
   readonly server: Server;

@@ -18,7 +18,7 @@ import { loadServerId } from './data-directory.ts';
 import { type OfflineStateDependencies, type StateMigrationOptions, stateDigest } from './migrate-state.ts';
 
 /** The result of recovering a server's state. */
-export interface StateRecovery {
+interface StateRecovery {
   readonly index: number;
   /** The path of the old etcd directory, if it was unreadable and had to be set aside. */
   readonly kept?: string;
@@ -48,10 +48,13 @@ export async function recoverState(
   const lock = await DirectoryLock.acquire(nodeDisk, options.dataDir);
   try {
     const serverId = await loadServerId(directory, dependencies.random);
-    const place = { region: options.region, serverId, directory };
-    const managed = makeManagedEtcd(options.etcd, place, { ...dependencies, certificate: () => undefined });
+    const location = { region: options.region, serverId, directory };
+    const managed = makeManagedEtcd(options.etcd, location, {
+      ...dependencies,
+      certificate: () => undefined,
+    });
     if (await managed.recover()) return { index: await stateIndex(options) };
-    return await fromDatabase(options, place, dependencies);
+    return await fromDatabase(options, location, dependencies);
   } finally {
     lock.release();
   }
@@ -60,16 +63,16 @@ export async function recoverState(
 /** Restores etcd's database into a new etcd. The old directory is set aside, and put back on failure. */
 async function fromDatabase(
   options: RecoveryOptions,
-  place: { readonly region: string; readonly serverId: string; readonly directory: string },
+  location: { readonly region: string; readonly serverId: string; readonly directory: string },
   dependencies: OfflineStateDependencies,
 ): Promise<StateRecovery> {
-  const now = join(place.directory, managedDirectory);
+  const now = join(location.directory, managedDirectory);
   const stamp = dependencies.clock.nowMs();
   const kept = `${now}.unreadable-${stamp}`;
-  const [database, prefix] = [join(kept, databasePath), `serai/${place.region}/`];
+  const [database, prefix] = [join(kept, databasePath), `serai/${location.region}/`];
   await rename(now, kept);
   try {
-    const { engine } = await openEngine(options.etcd, place, {
+    const { engine } = await openEngine(options.etcd, location, {
       ...dependencies,
       certificate: () => undefined,
     });

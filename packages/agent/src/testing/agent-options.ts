@@ -106,7 +106,7 @@ export function testAgentOptions(directory: string, overrides: Partial<AgentOpti
     audit: null,
     telemetry: { childJobs: true, prometheus: true, hostLabel: 'test', intervalMs: 10_000 },
     version,
-    shownConfig: {},
+    redactedConfig: {},
     ...overrides,
   };
 }

@@ -12,21 +12,21 @@ import type { AgentRequest, Caller, Server } from '#server';
 import { authorizeByNomad } from './nomad-authorization.ts';
 
 /** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
-export const maxAuthCacheEntries = 1_000;
+const maxAuthCacheEntries = 1_000;
 /**
  * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
  * After that the servers are queried again, so deleted tokens and changed policies take effect within this time.
  */
-export const maxAuthCacheAgeMs = 1_000;
+const maxAuthCacheAgeMs = 1_000;
 /**
  * Timeout in milliseconds for a client agent's request to the servers to identify a caller. After it, the lookup fails.
  */
-const askTimeoutMs = 5_000;
+const requestTimeoutMs = 5_000;
 
 /** Interval in milliseconds at which a client checks whether its servers have enabled ACLs. */
 const learnMs = 30_000;
 
-const nobody: Identity = { accessorId: '' };
+const anonymous: Identity = { accessorId: '' };
 
 function requestOf(credentials: Credentials, route: Route): AgentRequest {
   const { token, remoteAddress, namespace } = credentials;
@@ -34,8 +34,8 @@ function requestOf(credentials: Credentials, route: Route): AgentRequest {
 }
 
 /** Ignores an invalid token on routes that need none. */
-function forgiven(error: unknown, route: Route): Identity {
-  if (route.security.callers === 'anyone') return nobody;
+function anonymousIfAllowed(error: unknown, route: Route): Identity {
+  if (route.security.callers === 'anyone') return anonymous;
   throw error;
 }
 
@@ -52,7 +52,7 @@ export function withMigrationTokens(
     authenticate: (credentials, route) => {
       const { token, object = '' } = credentials;
       const isHeir = route.name === routes.fs.snapshot.name && client.movedDisk(object, token) !== undefined;
-      return isHeir ? nobody : authenticator.authenticate(credentials, route);
+      return isHeir ? anonymous : authenticator.authenticate(credentials, route);
     },
   };
 }
@@ -69,7 +69,7 @@ export class ServerAuthenticator implements Authenticator {
     try {
       return identityOf(this.#server.authorize(requestOf(credentials, route)));
     } catch (error) {
-      return forgiven(error, route);
+      return anonymousIfAllowed(error, route);
     }
   }
 }
@@ -87,7 +87,7 @@ function identityOf(caller: Caller): Identity {
 }
 
 function asIdentity({ id, kind, name, acl, policies, roles, global }: Caller): Identity {
-  if (kind === 'anonymous') return nobody;
+  if (kind === 'anonymous') return anonymous;
   return {
     accessorId: id,
     name,
@@ -99,7 +99,7 @@ function asIdentity({ id, kind, name, acl, policies, roles, global }: Caller): I
 }
 
 /** The ACL settings of a client-only agent. */
-export interface ClientAuthenticatorOptions {
+interface ClientAuthenticatorOptions {
   readonly region: string;
   /** This agent's `acl.enabled`. The servers can turn it on regardless. */
   readonly enabled: boolean;
@@ -107,7 +107,7 @@ export interface ClientAuthenticatorOptions {
   readonly ttlMs: number;
 }
 
-interface Kept {
+interface CacheEntry {
   readonly identity: Identity;
   readonly untilMs: number;
   /** When the token expires. */
@@ -118,7 +118,7 @@ interface Kept {
 export class ClientAuthenticator implements Authenticator {
   readonly #options: ClientAuthenticatorOptions;
   readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };
-  readonly #kept = new Map<string, Kept>();
+  readonly #cached = new Map<string, CacheEntry>();
   #enabled: boolean;
 
   constructor(
@@ -151,40 +151,40 @@ export class ClientAuthenticator implements Authenticator {
   }
 
   async authenticate(credentials: Credentials, route: Route): Promise<Identity> {
-    if (!this.#enabled) return nobody;
+    if (!this.#enabled) return anonymous;
     const request = requestOf(credentials, route);
     const key = createHash('sha256')
       .update(JSON.stringify([request.token, request.right, request.namespace]))
       .digest('base64');
     const nowMs = this.#deps.clock.nowMs();
-    const kept = this.#kept.get(key);
-    if (kept && kept.expiresMs <= nowMs) this.#kept.delete(key);
-    else if (kept && kept.untilMs > nowMs && !credentials.fresh) return kept.identity;
+    const cached = this.#cached.get(key);
+    if (cached && cached.expiresMs <= nowMs) this.#cached.delete(key);
+    else if (cached && cached.untilMs > nowMs && !credentials.fresh) return cached.identity;
     try {
-      const reply = await this.#ask(request);
-      return this.#keep(key, reply, nowMs);
+      const reply = await this.#authorize(request);
+      return this.#store(key, reply, nowMs);
     } catch (error) {
       const { code } = AppError.from(error);
       const unreachable = code === 'unavailable' || code === 'timeout';
-      if (!unreachable) this.#kept.delete(key);
-      if (unreachable && kept && kept.expiresMs > nowMs) return kept.identity;
+      if (!unreachable) this.#cached.delete(key);
+      if (unreachable && cached && cached.expiresMs > nowMs) return cached.identity;
       // The servers authorize requests that need no local permission.
-      if (unreachable && request.right === '') return nobody;
-      return forgiven(error, route);
+      if (unreachable && request.right === '') return anonymous;
+      return anonymousIfAllowed(error, route);
     }
   }
 
-  async #ask(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
+  async #authorize(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
     const { region } = this.#options;
     try {
-      return await this.#askServers(request);
+      return await this.#callServers(request);
     } catch (error) {
       if (AppError.from(error).code !== 'unsupported') throw error;
       return await authorizeByNomad(request, { region, rpc: this.#deps.rpc });
     }
   }
 
-  #askServers(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
+  #callServers(request: AgentRequest): Promise<ReplyOf<typeof ACL_Authorize>> {
     const args = make(ACL_Authorize.request, {
       Region: this.#options.region,
       Namespace: request.namespace,
@@ -193,14 +193,14 @@ export class ClientAuthenticator implements Authenticator {
       Right: request.right,
       Operation: request.operation,
     });
-    return this.#deps.rpc.call(ACL_Authorize, args, { timeoutMs: askTimeoutMs });
+    return this.#deps.rpc.call(ACL_Authorize, args, { timeoutMs: requestTimeoutMs });
   }
 
-  #keep(key: string, reply: ReplyOf<typeof ACL_Authorize>, nowMs: number): Identity {
+  #store(key: string, reply: ReplyOf<typeof ACL_Authorize>, nowMs: number): Identity {
     const { AccessorID: accessorId, Name: name, Management: management, Global: global } = reply;
     const identity: Identity =
       accessorId === ''
-        ? nobody
+        ? anonymous
         : {
             accessorId,
             name,
@@ -211,15 +211,15 @@ export class ClientAuthenticator implements Authenticator {
           };
     const expiresMs =
       reply.ExpirationTime === null ? Number.POSITIVE_INFINITY : Date.parse(reply.ExpirationTime);
-    this.#kept.delete(key);
-    this.#kept.set(key, {
+    this.#cached.delete(key);
+    this.#cached.set(key, {
       identity,
       untilMs: nowMs + Math.min(this.#options.ttlMs, maxAuthCacheAgeMs),
       expiresMs,
     });
-    if (this.#kept.size > maxAuthCacheEntries) {
-      const oldest = this.#kept.keys().next().value;
-      if (oldest !== undefined) this.#kept.delete(oldest);
+    if (this.#cached.size > maxAuthCacheEntries) {
+      const oldest = this.#cached.keys().next().value;
+      if (oldest !== undefined) this.#cached.delete(oldest);
     }
     return identity;
   }

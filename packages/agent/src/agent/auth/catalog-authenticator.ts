@@ -8,7 +8,7 @@ import type { Authenticator, Credentials, Identity } from '#http';
 import type { RpcCaller } from '#rpc';
 
 /** Tokens of catalog requests whose identity an agent caches; the oldest are evicted first. */
-export const maxCatalogIdentities = 10_000;
+const maxCatalogIdentities = 10_000;
 /** Age in milliseconds at which a cached identity is refreshed in the background. */
 const refreshMs = 10_000;
 /** Timeout in milliseconds for a server to identify the token of a catalog request. After it, the lookup fails. */
@@ -18,7 +18,7 @@ const anonymous: Identity = { accessorId: '' };
 const unidentified: Identity = { accessorId: '', name: 'unidentified token' };
 
 /** The services that `CatalogAuthenticator` uses. */
-export interface CatalogAuthenticatorDependencies {
+interface CatalogAuthenticatorDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   /** Identifies tokens of the region, which the catalog accepts or denies without knowing their accessor. */

@@ -25,30 +25,30 @@ import { type AgentRequest, missingRight } from '#server';
  * Timeout in milliseconds for each RPC that looks up a Nomad token's identity and permissions. After it, the lookup
  * fails.
  */
-const askTimeoutMs = 5_000;
+const requestTimeoutMs = 5_000;
 
-type Answer = ReplyOf<typeof ACL_Authorize>;
+type AuthorizeReply = ReplyOf<typeof ACL_Authorize>;
 
 /** Authorizes a request using the identity and policies from Nomad servers. @throws AppError `denied` */
 export async function authorizeByNomad(
   { token, right, namespace }: Pick<AgentRequest, 'token' | 'right' | 'namespace'>,
   { region, rpc }: { readonly region: string; readonly rpc: RpcCaller },
-): Promise<Answer> {
-  const ask = <M extends RpcMethod>(method: M, more: Partial<RequestOf<M>>): Promise<ReplyOf<M>> => {
+): Promise<AuthorizeReply> {
+  const call = <M extends RpcMethod>(method: M, more: Partial<RequestOf<M>>): Promise<ReplyOf<M>> => {
     const common = { Region: region, AuthToken: token, AllowStale: true };
     const args = make(method.request, { ...common, ...more } as never) as RequestOf<M>;
-    return rpc.call(method, args, { timeoutMs: askTimeoutMs });
+    return rpc.call(method, args, { timeoutMs: requestTimeoutMs });
   };
-  const { Identity: identity } = await ask(ACL_WhoAmI, {});
+  const { Identity: identity } = await call(ACL_WhoAmI, {});
   if (!identity) throw new AppError('denied', 'ACL token not found');
   const { ACLToken: found, Claims: claims } = identity;
-  const roles = found ? await rolesOf(found, ask) : [];
+  const roles = found ? await rolesOf(found, call) : [];
   const names = [...new Set([...(found?.Policies ?? []), ...roles.flatMap(({ policies }) => policies)])];
   const policies = claims
-    ? (await ask(ACL_GetClaimPolicies, {})).Policies
+    ? (await call(ACL_GetClaimPolicies, {})).Policies
     : found?.Type === 'management' || names.length === 0
       ? null
-      : (await ask(ACL_GetPolicies, { Names: names })).Policies;
+      : (await call(ACL_GetPolicies, { Names: names })).Policies;
   const acl = found?.Type === 'management' ? managementAcl : aclOf(policies);
   if (right !== '' && missingRight(acl, agentPermissions[right], namespace))
     throw new AppError('denied', 'Permission denied');
@@ -67,13 +67,13 @@ export async function authorizeByNomad(
 
 async function rolesOf(
   { Roles }: ACLToken,
-  ask: (
+  call: (
     method: typeof ACL_GetRolesByID,
     more: { readonly ACLRoleIDs: readonly string[] },
   ) => Promise<ReplyOf<typeof ACL_GetRolesByID>>,
 ): Promise<{ readonly name: string; readonly policies: readonly string[] }[]> {
   if (!Roles || Roles.length === 0) return [];
-  const { ACLRoles } = await ask(ACL_GetRolesByID, { ACLRoleIDs: Roles.map(({ ID }) => ID) });
+  const { ACLRoles } = await call(ACL_GetRolesByID, { ACLRoleIDs: Roles.map(({ ID }) => ID) });
   return Object.values(ACLRoles ?? {}).map(({ Name: name, Policies }) => ({
     name,
     policies: (Policies ?? []).map(({ Name }) => Name),

@@ -55,9 +55,9 @@ import { startRemoteServers } from './remote-servers.ts';
 export type RestartReason = 'move' | 'removed';
 
 /** Callbacks from a running agent to the process that owns it. */
-export interface AgentHooks {
+interface AgentHooks {
   /** Called when the agent must be restarted. */
-  readonly startAgain: (reason: RestartReason) => void;
+  readonly restart: (reason: RestartReason) => void;
   /** Called when the API tells the agent to leave the cluster and stop. If undefined, that request is rejected. */
   readonly leave: (() => void) | undefined;
 }
@@ -284,7 +284,7 @@ async function startAudit({ options, hub, clock, random, metrics, lifecycle }: A
 async function startServer(
   base: AgentBase,
   { auditor, auditLog, ...shared }: Audit & Pick<ServerSideDependencies, 'tls' | 'tlsStatus' | 'agentFacts'>,
-  { startAgain, signal = new AbortController().signal }: AgentHooks & StartOptions,
+  { restart, signal = new AbortController().signal }: AgentHooks & StartOptions,
 ): Promise<ServerSide | undefined> {
   const { options, hub, random } = base;
   if (!options.server) return undefined;
@@ -296,11 +296,11 @@ async function startServer(
       ...shared,
       log: hub.logger('nomad'),
       checkState: stateProtectionCheck(() => base.config.options),
-      onMoveState: () => startAgain('move'),
-      onRemoved: () => startAgain('removed'),
+      onMoveState: () => restart('move'),
+      onRemoved: () => restart('removed'),
       signal,
       auditor,
-      auditTrouble: () => auditLog?.trouble,
+      auditError: () => auditLog?.trouble,
     },
   );
 }

@@ -36,7 +36,7 @@ export async function startTls(
   const { tls: wanted, server, region, state } = options;
   const log = hub.logger('tls');
   const obtain = async (role: 'client' | 'server'): Promise<AgentCertificate> => {
-    const certificate = await heldCertificate(base, { log, role, servers });
+    const certificate = await loadCertificate(base, { log, role, servers });
     await certificate.obtain({
       signal: start.signal ?? new AbortController().signal,
       ...(start.onWait ? { onWait: start.onWait } : {}),
@@ -60,7 +60,7 @@ export async function startTls(
   return { tls, certificate };
 }
 
-async function heldCertificate(
+async function loadCertificate(
   { options, clock, random, metrics }: AgentBase,
   of: {
     readonly log: Logger;

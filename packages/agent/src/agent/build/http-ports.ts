@@ -15,7 +15,7 @@ import type { AgentOptions } from '../options.ts';
 import type { AgentBase } from './agent-base.ts';
 
 /** One HTTP API of the agent, and how to configure its listener. */
-export interface HttpPort {
+interface HttpPort {
   /** The name in logs and in the shutdown order. */
   readonly name: string;
   readonly api: HttpApi;

@@ -17,7 +17,7 @@ import type { AgentBase } from './agent-base.ts';
 import type { HttpPorts } from './http-ports.ts';
 
 /** The components that a configuration reload updates. */
-export interface ReloadableComponents {
+interface ReloadableComponents {
   readonly tls: AgentTls;
   readonly client: Client | undefined;
   readonly drivers: DriverRegistry | undefined;

@@ -31,7 +31,7 @@ const runScript: RunProgram = async (args, { shell }) => {
 };
 
 /** The dependencies of `startCatalogAgent`. */
-export interface CatalogAgentDependencies {
+interface CatalogAgentDependencies {
   readonly options: AgentOptions;
   readonly hub: LogHub;
   readonly clock: Clock;

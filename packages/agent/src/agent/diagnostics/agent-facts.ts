@@ -12,7 +12,7 @@ import type { PendingConfig } from '../pending-config.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** The Linux capabilities that containers get by default. */
-const usualCapabilities = new Set(
+const defaultCapabilities = new Set(
   'audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap setuid sys_chroot'.split(
     ' ',
   ),
@@ -125,7 +125,7 @@ function capabilitiesOf(options: AgentOptions): string[] {
     const list = pluginOf(options, name)['allow_caps'];
     return Array.isArray(list) ? list.map((each) => String(each).toLowerCase().replace(/^cap_/, '')) : [];
   });
-  return [...new Set(allowed)].filter((name) => !usualCapabilities.has(name));
+  return [...new Set(allowed)].filter((name) => !defaultCapabilities.has(name));
 }
 
 /** Returns the mode and owner of the agent's sensitive files that exist. */

@@ -6,7 +6,7 @@ import { type Protection, protectionKeys } from '#config';
 import type { AgentOptions } from '../options.ts';
 
 /** The agent options that determine which security protections are on. */
-export type ProtectedOptions = Pick<AgentOptions, 'acl' | 'tls' | 'server' | 'catalog' | 'allowedDowngrades'>;
+type ProtectedOptions = Pick<AgentOptions, 'acl' | 'tls' | 'server' | 'catalog' | 'allowedDowngrades'>;
 
 /** The protections that `tls.auto` enables. */
 export const tlsProtections: readonly Protection[] = protectionKeys.filter((key) => key.startsWith('tls.'));

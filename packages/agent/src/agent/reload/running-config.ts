@@ -26,7 +26,7 @@ export interface ConfigSource {
 }
 
 /** What a configuration reload would change, computed before anything is applied. */
-export interface ReloadPlan extends PendingChanges {
+interface ReloadPlan extends PendingChanges {
   /** The options after the reload: the running ones plus the reloadable changes. */
   readonly options: AgentOptions;
   /** The options that a restart would use. */

@@ -53,7 +53,7 @@ export interface ServerSideDependencies {
   readonly auditor: Auditor;
   readonly checkState: NonNullable<ServerDependencies['checkState']>;
   /** Returns why the audit log rejects requests, or undefined if it does not. */
-  readonly auditTrouble: () => string | undefined;
+  readonly auditError: () => string | undefined;
   /** Called when another server wants to join, so that the state must move to etcd. */
   readonly onMoveState: () => void;
   /** Called when the others have removed this server from etcd, so that it must restart and rejoin. */
@@ -167,10 +167,14 @@ class ServerStart {
     // A current or former etcd member cannot work alone, so it contacts its known peers.
     if (this.#hasLostState || readEtcdMembership(join(this.#directory, managedDirectory)) !== 'none')
       return { ...settings, rejoinAfterLeave: true };
-    if (!this.#isTold || settings.key) return settings;
+    if (!this.#learnsFromServers || settings.key) return settings;
     const before = await new MembersFile(join(this.#directory, membersFile), this.#deps.log).load();
     if (existsSync(keyringFile) && before.gossip.length > 0) return settings;
-    const gossip = await bootstrapGossip({ region, servers, keyringFile }, this.#asking, this.#deps.signal);
+    const gossip = await bootstrapGossip(
+      { region, servers, keyringFile },
+      this.#peerCalls,
+      this.#deps.signal,
+    );
     const { join: known } = settings;
     return { ...settings, join: { ...known, retryJoin: [...known.retryJoin, ...gossip] } };
   }
@@ -185,16 +189,16 @@ class ServerStart {
     return await startStateEngine(
       state.kind === 'managed' ? { ...state, first } : state,
       { region, serverId: server.serverId, directory: this.#directory },
-      { ...shared, ownCa: tls.options.auto, carryPeers: (peers) => carrier.carry(peers) },
+      { ...shared, ownCa: tls.options.auto, tunnelPeers: (peers) => carrier.carry(peers) },
     );
   }
 
   async #firstStart(gossip: AgentGossip | undefined): Promise<EtcdBootstrap> {
     const { state, region, server } = this.#options;
     if (state.kind !== 'managed' || !gossip) return { kind: 'alone' };
-    const place = await this.#place(gossip, state.peerUrl);
-    const comesBack = place === 'former';
-    if (place === 'member' || !(comesBack || this.#joins || this.#expect > 1)) return { kind: 'alone' };
+    const membership = await this.#membership(gossip, state.peerUrl);
+    const comesBack = membership === 'former';
+    if (membership === 'member' || !(comesBack || this.#joins || this.#expect > 1)) return { kind: 'alone' };
     if (comesBack && !gossip.hasOthers) {
       throw new AppError(
         'invalid',
@@ -210,22 +214,22 @@ class ServerStart {
     await checkPeerPort(state.listenUrl);
     const { serverId } = server;
     const own = { region, serverId, peerUrl: state.peerUrl, expect: comesBack ? 0 : this.#expect };
-    return await planEtcdBootstrap(own, { membership: gossip.gossip, ...this.#asking }, this.#deps.signal);
+    return await planEtcdBootstrap(own, { membership: gossip.gossip, ...this.#peerCalls }, this.#deps.signal);
   }
 
   /** Checks whether this server is still an etcd member or was removed while it was offline. */
-  async #place(gossip: AgentGossip, peerUrl: string): Promise<EtcdMembership> {
+  async #membership(gossip: AgentGossip, peerUrl: string): Promise<EtcdMembership> {
     const directory = join(this.#directory, managedDirectory);
-    const place = this.#hasLostState ? 'former' : readEtcdMembership(directory);
-    if (place !== 'member' || isOnlyEtcdMember(directory)) return place;
-    const holders = await gossip.askForHolders(this.#deps.signal);
+    const membership = this.#hasLostState ? 'former' : readEtcdMembership(directory);
+    if (membership !== 'member' || isOnlyEtcdMember(directory)) return membership;
+    const members = await gossip.fetchEtcdMembers(this.#deps.signal);
     const { serverId } = this.#options.server;
     // A member that was added but never started has no name.
     if (
-      !holders ||
-      holders.some(({ Name, PeerURL }) => Name === serverId || (Name === '' && PeerURL === peerUrl))
+      !members ||
+      members.some(({ Name, PeerURL }) => Name === serverId || (Name === '' && PeerURL === peerUrl))
     )
-      return place;
+      return membership;
     this.#deps.log.warn(
       'this server was removed while it was offline: setting its old state aside and rejoining',
     );
@@ -240,18 +244,19 @@ class ServerStart {
   /** Whether this server joins an existing region instead of creating one. */
   get #joins(): boolean {
     const join = this.#options.gossip?.join;
-    const isTold = (join?.retryJoin.length ?? 0) + (join?.startJoin.length ?? 0) > 0 || this.#isTold;
-    return this.#options.state.kind === 'managed' && this.#expect === 0 && isTold;
+    const learnsFromServers =
+      (join?.retryJoin.length ?? 0) + (join?.startJoin.length ?? 0) > 0 || this.#learnsFromServers;
+    return this.#options.state.kind === 'managed' && this.#expect === 0 && learnsFromServers;
   }
 
   /** Whether this server learns its gossip settings over RPC from the configured servers. */
-  get #isTold(): boolean {
+  get #learnsFromServers(): boolean {
     const { state, servers, tls } = this.#options;
     if (this.#expect !== 0 || servers.length === 0) return false;
     return state.kind === 'managed' || (state.kind === 'external' && tls.auto && tls.joinTokenFile !== '');
   }
 
-  get #asking(): { callerTo: (address: string) => RpcCaller; clock: Clock; log: Logger } {
+  get #peerCalls(): { callerTo: (address: string) => RpcCaller; clock: Clock; log: Logger } {
     const { region } = this.#options;
     return { ...this.#deps, callerTo: (address) => this.#calls.to({ region, address }) };
   }

@@ -107,7 +107,7 @@ function checkEndpoint(endpoint: string): void {
 }
 
 /** The services needed to start a server's storage engine. */
-export interface StateEngineDependencies {
+interface StateEngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -115,20 +115,20 @@ export interface StateEngineDependencies {
   readonly tls: TlsStore;
   /** Certificates come from the built-in CA, in `<directory>/pki`. */
   readonly ownCa: boolean;
-  readonly carryPeers: TunnelPeers;
+  readonly tunnelPeers: TunnelPeers;
 }
 
 /** Creates the storage engine, and starts its managed etcd if it has one. The server opens and closes the engine. */
 export async function startStateEngine(
   options: EngineOptions,
-  place: { readonly region: string; readonly serverId: string; readonly directory: string },
+  location: { readonly region: string; readonly serverId: string; readonly directory: string },
   dependencies: StateEngineDependencies,
 ): Promise<OpenedEngine> {
-  refuseOtherState(options, place.directory);
+  refuseOtherState(options, location.directory);
   const { tls, clock, ownCa } = dependencies;
   const forPeers = () =>
-    ownCa ? readEtcdPeerCertificate(join(place.directory, 'pki'), clock.nowMs()) : undefined;
-  const opened = await openEngine(options, place, {
+    ownCa ? readEtcdPeerCertificate(join(location.directory, 'pki'), clock.nowMs()) : undefined;
+  const opened = await openEngine(options, location, {
     ...dependencies,
     certificate: () => forPeers() ?? tls.current?.material,
   });

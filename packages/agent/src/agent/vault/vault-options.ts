@@ -10,8 +10,8 @@ import type { ClientVaultOptions, VaultAuthMode, VaultClusterOptions, VaultServe
 type VaultBlock = CompiledConfig['vault'];
 
 /** The default audience of workload identities for Vault. */
-const usualAudience = ['vault.io'];
-const usualTtlMs = 3_600_000;
+const defaultAudience = ['vault.io'];
+const defaultTtlMs = 3_600_000;
 
 /** Returns the enabled `vault` blocks by cluster name. */
 function enabledBlocks({ vault, vaultClusters }: CompiledConfig): readonly (readonly [string, VaultBlock])[] {
@@ -24,18 +24,18 @@ export function serverVaults(config: CompiledConfig): readonly VaultClusterOptio
   return enabledBlocks(config).map(([name, block]) => ({
     name,
     server: vaultServer(block),
-    auth: wayOf(block),
-    legacy: block.defaultIdentity.aud.length > 0 ? tokenWay(block) : undefined,
+    auth: authModeOf(block),
+    legacy: block.defaultIdentity.aud.length > 0 ? tokenMode(block) : undefined,
   }));
 }
 
-function wayOf(block: VaultBlock): VaultAuthMode {
+function authModeOf(block: VaultBlock): VaultAuthMode {
   const { defaultIdentity: given } = block;
-  const byToken = given.aud.length > 0 ? undefined : tokenWay(block);
+  const byToken = given.aud.length > 0 ? undefined : tokenMode(block);
   if (byToken) return byToken;
   const identity = {
-    audience: given.aud.length > 0 ? given.aud : usualAudience,
-    ttlMs: given.ttlMs || usualTtlMs,
+    audience: given.aud.length > 0 ? given.aud : defaultAudience,
+    ttlMs: given.ttlMs || defaultTtlMs,
     env: given.env,
     file: given.file,
     extraClaims: given.extraClaims,
@@ -43,7 +43,7 @@ function wayOf(block: VaultBlock): VaultAuthMode {
   return { kind: 'identity', identity };
 }
 
-function tokenWay(block: VaultBlock): Extract<VaultAuthMode, { kind: 'token' }> | undefined {
+function tokenMode(block: VaultBlock): Extract<VaultAuthMode, { kind: 'token' }> | undefined {
   // Tokens from files and pipes often end with a newline.
   const token = block.token?.reveal().trim() ?? '';
   if (token === '') return undefined;

@@ -28,7 +28,7 @@ export interface LaunchOptions {
 }
 
 /** A background process that was started. */
-export interface LaunchedProcess {
+interface LaunchedProcess {
   readonly process: IdentifiedProcess;
   /** What it is waiting for; undefined if it is ready. */
   readonly waitsFor: string | undefined;
@@ -41,7 +41,7 @@ export interface LaunchDependencies {
 }
 
 /** Interval between readiness checks, in milliseconds. */
-const lookMs = 25;
+const pollMs = 25;
 /** Grace period in milliseconds between SIGTERM and SIGKILL. */
 const endMs = 5_000;
 /** Maximum number of final log lines shown when a background agent fails to start. Earlier lines are omitted. */
@@ -63,14 +63,14 @@ export async function launchInBackground(
     const waitsFor = await untilReady(options, ended, { clock, signal });
     // Let this process exit without waiting for the child.
     child.unref();
-    const trouble = waitsFor === undefined ? '' : await lastTrouble(options.logFile, logBefore);
-    return { process: known, waitsFor: trouble === '' ? waitsFor : trouble };
+    const problem = waitsFor === undefined ? '' : await lastLoggedProblem(options.logFile, logBefore);
+    return { process: known, waitsFor: problem === '' ? waitsFor : problem };
   } catch (error) {
     await end(child, ended, clock);
     await removePidFile(options.pidFile, known);
     if (!(error instanceof AppError) || error.code !== 'timeout') throw error;
-    const trouble = await lastTrouble(options.logFile, logBefore);
-    throw trouble === '' ? error : new AppError('timeout', `${error.message}\nIts log says: ${trouble}`);
+    const problem = await lastLoggedProblem(options.logFile, logBefore);
+    throw problem === '' ? error : new AppError('timeout', `${error.message}\nIts log says: ${problem}`);
   }
 }
 
@@ -80,7 +80,7 @@ async function sizeOf(path: string | undefined): Promise<number> {
 }
 
 /** Returns the last error, or else warning, that the agent logged since it started, without the timestamp. */
-async function lastTrouble(path: string | undefined, from: number): Promise<string> {
+async function lastLoggedProblem(path: string | undefined, from: number): Promise<string> {
   if (path === undefined) return '';
   const log = await readFile(path).catch(() => Buffer.alloc(0));
   const lines = log.subarray(from).toString('utf8').split('\n');
@@ -158,7 +158,7 @@ async function untilReady(
         `the agent was not ready after ${options.timeoutMs / 1000} s and was stopped again: ${reason}`,
       );
     }
-    await ended.within(lookMs, clock);
+    await ended.within(pollMs, clock);
   }
 }
 

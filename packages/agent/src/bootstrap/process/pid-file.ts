@@ -13,7 +13,7 @@ export interface IdentifiedProcess {
 }
 
 /** Returns the identity of the process with a PID, or undefined if there is none. */
-export type ProcessIdentityLookup = (pid: number) => string | undefined;
+type ProcessIdentityLookup = (pid: number) => string | undefined;
 
 /** Returns the process that a pid file names, if it is still running. */
 export async function runningProcess(

@@ -11,12 +11,12 @@ import { Enrollment, type EnrollmentOptions } from './enrollment.ts';
 import { TrustBundleWatcher, type TrustBundleWatcherDependencies } from './trust-bundle-watcher.ts';
 
 /** The identity of an agent and its `tls` block. */
-export interface AgentCertificateOptions extends EnrollmentOptions {
+interface AgentCertificateOptions extends EnrollmentOptions {
   readonly tls: TlsOptions;
 }
 
 /** The services that `AgentCertificate` uses. */
-export interface AgentCertificateDependencies {
+interface AgentCertificateDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -29,7 +29,7 @@ export class AgentCertificate {
   readonly #options: AgentCertificateOptions;
   readonly #dependencies: AgentCertificateDependencies;
   /** Undefined if the operator provides the files. */
-  readonly #holder: CertificateManager | undefined;
+  readonly #manager: CertificateManager | undefined;
   #follower: TrustBundleWatcher | undefined;
 
   constructor(options: AgentCertificateOptions, dependencies: AgentCertificateDependencies) {
@@ -37,7 +37,7 @@ export class AgentCertificate {
     this.#dependencies = dependencies;
     const { tls } = options;
     if (!tls.auto) return;
-    this.#holder = new CertificateManager(
+    this.#manager = new CertificateManager(
       { ...options, joinTokenFile: tls.joinTokenFile },
       {
         ...dependencies,
@@ -49,12 +49,12 @@ export class AgentCertificate {
 
   /** Resolves once the agent has a certificate. Call it before opening any listener. */
   async obtain(options: ObtainCertificateOptions): Promise<void> {
-    await this.#holder?.obtain(options);
+    await this.#manager?.obtain(options);
   }
 
   /** The renewal status, or undefined if the operator provides the files. */
   get status(): CertificateManager['status'] | undefined {
-    return this.#holder?.status;
+    return this.#manager?.status;
   }
 
   /** Starts renewing the certificate and following the trust bundle. */
@@ -67,10 +67,10 @@ export class AgentCertificate {
     }: Pick<TrustBundleWatcherDependencies, 'rpc' | 'nodeSecret'> & { readonly tls: AgentTls },
   ): Promise<void> {
     const { clock, random, log } = this.#dependencies;
-    const holder = this.#holder;
-    if (holder) {
-      holder.start(rpc, () => tls.reread());
-      lifecycle.onStop('certificate', () => holder.stop());
+    const manager = this.#manager;
+    if (manager) {
+      manager.start(rpc, () => tls.reread());
+      lifecycle.onStop('certificate', () => manager.stop());
     }
     if (!tls.store.current) return;
     this.#follower = new TrustBundleWatcher(
@@ -83,7 +83,7 @@ export class AgentCertificate {
         random,
         log,
         onBundle: async (bundle) => {
-          await holder?.follow(bundle);
+          await manager?.follow(bundle);
         },
       },
     );

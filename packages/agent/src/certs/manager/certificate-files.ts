@@ -19,7 +19,7 @@ import {
 } from '#pki';
 
 /** Paths of the files that the certificate manager maintains. */
-export interface CertificatePaths {
+interface CertificatePaths {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
@@ -38,7 +38,7 @@ export function certificatePaths(directory: string): CertificatePaths {
 }
 
 /** An agent's certificate, parsed from disk. */
-export interface StoredCertificate {
+interface StoredCertificate {
   readonly pem: string;
   readonly leaf: X509Certificate;
   readonly identity: PeerIdentity;
@@ -94,7 +94,7 @@ export class CertificateFiles {
       readCertificates(text, paths.ca);
       return text;
     });
-    const certificate = await read(paths.certificate, (text) => heldCertificate(text, paths.certificate));
+    const certificate = await read(paths.certificate, (text) => loadCertificate(text, paths.certificate));
     if (certificate && key && !certificate.leaf.checkPrivateKey(key)) {
       problems.push(`${paths.certificate}: does not belong to the key in ${paths.key}`);
       return { key, caPem, certificate: undefined, rootId: '', problems };
@@ -121,7 +121,7 @@ export class CertificateFiles {
   }): Promise<void> {
     // Validate them before they replace working files.
     readCertificates(issued.caPem, 'the CA bundle of the servers');
-    heldCertificate(issued.certificatePem, 'the certificate of the servers');
+    loadCertificate(issued.certificatePem, 'the certificate of the servers');
     await this.writeCa(issued.caPem);
     await writeFileAtomic(this.paths.certificate, issued.certificatePem);
     await writeFileAtomic(this.paths.root, `${issued.rootId}\n`);
@@ -151,7 +151,7 @@ async function textOf(path: string): Promise<string | undefined> {
   }
 }
 
-function heldCertificate(pem: string, file: string): StoredCertificate {
+function loadCertificate(pem: string, file: string): StoredCertificate {
   const [leaf] = readCertificates(pem, file);
   if (!leaf || leaf.ca) throw new AppError('invalid', `${file}: contains no agent certificate`);
   const identity = peerIdentity(leaf);

@@ -26,7 +26,7 @@ const lifeMs = 60_000;
 const names = { clusterId: systemRandom.uuid(), region: 'global' };
 
 interface Bench {
-  readonly holder: CertificateManager;
+  readonly manager: CertificateManager;
   readonly files: CertificateFiles;
   readonly tokenFile: string;
   readonly clock: VirtualClock;
@@ -65,7 +65,7 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
     asked.push(by);
     const failure = failures.shift();
     if (failure) throw failure;
-    const identity = { ...names, role: 'client', holder: 'n1' } as const;
+    const identity = { ...names, role: 'client', manager: 'n1' } as const;
     const leaf = await issueLeaf(
       root,
       { identity, publicKey: await requestedKey(request), lifetimeMs: lifeMs },
@@ -80,14 +80,14 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
   const options = {
     role: 'client',
     region: 'global',
-    holder: 'n1',
+    manager: 'n1',
     nodeName: 'node',
     nodePool: 'default',
     names: { dns: ['host-1'], ip: ['10.0.0.5'] },
     joinTokenFile,
   } as const;
   const again = (): CertificateManager => {
-    const holder = new CertificateManager(options, {
+    const manager = new CertificateManager(options, {
       files,
       enrollment: {
         claim: async (_token, key) => issue('claim', await certificateRequest(key, 'x')),
@@ -98,11 +98,11 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
       log: hub.logger('tls'),
       metrics: new MetricsRegistry({ nowMs: () => clock.nowMs(), intervalMs: 1_000 }),
     });
-    t.after(() => holder.stop());
-    return holder;
+    t.after(() => manager.stop());
+    return manager;
   };
   const made = {
-    ...{ holder: again(), again, files, tokenFile: joinTokenFile, clock, rpc },
+    ...{ manager: again(), again, files, tokenFile: joinTokenFile, clock, rpc },
     ...{ lines, asked, failures, changes, bundle, meanwhile: async () => {} },
   };
   return made;
@@ -110,8 +110,8 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
 
 const signal = new AbortController().signal;
 
-function start(it: Bench, holder = it.holder): void {
-  holder.start(it.rpc, async () => {
+function start(it: Bench, manager = it.manager): void {
+  manager.start(it.rpc, async () => {
     it.changes.push(it.clock.nowMs());
   });
 }
@@ -128,9 +128,9 @@ async function pass(it: Bench, ms: number, until: () => boolean = () => false): 
 
 test('an agent joins once, with its token, and starts later without it', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   const held = await it.files.read();
-  assert.equal(held.certificate?.identity.certified?.holder, 'n1');
+  assert.equal(held.certificate?.identity.certified?.manager, 'n1');
   assert.equal(held.rootId, 'r1');
   await it.again().obtain({ signal });
   assert.deepEqual(it.asked, ['claim']);
@@ -138,7 +138,7 @@ test('an agent joins once, with its token, and starts later without it', async (
 
 test('it is renewed between half and four fifths of its life, again and again, with the same key', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   const before = await it.files.read();
   const startMs = it.clock.nowMs();
   start(it);
@@ -157,7 +157,7 @@ test('it is renewed between half and four fifths of its life, again and again, w
 
 test('a renewal that fails is tried again until it works, long before the end', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   const end = it.clock.nowMs() + lifeMs;
   const down = new AppError('unavailable', 'No cluster leader');
   it.failures.push(down, down, down);
@@ -165,13 +165,13 @@ test('a renewal that fails is tried again until it works, long before the end', 
   await pass(it, lifeMs, () => it.changes.length > 0);
   assert.deepEqual(it.asked, ['claim', 'renew', 'renew', 'renew', 'renew']);
   assert.ok((it.changes[0] ?? Number.POSITIVE_INFINITY) < end);
-  assert.equal(it.holder.status.attempts, 0);
+  assert.equal(it.manager.status.attempts, 0);
   assert.ok(it.lines.some(({ message }) => message === 'no new certificate'));
 });
 
 test('who slept past the expiry rejoins by the key of the machine, also after a restart', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   await it.clock.advance(10 * lifeMs);
   await it.again().obtain({ signal });
   assert.deepEqual(it.asked, ['claim', 'rejoin']);
@@ -179,7 +179,7 @@ test('who slept past the expiry rejoins by the key of the machine, also after a 
 
 test('a rejoin that is refused falls back on a token, where there is one', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   await it.clock.advance(10 * lifeMs);
   it.failures.push(new AppError('denied', 'revoked'));
   await it.again().obtain({ signal });
@@ -188,7 +188,7 @@ test('a rejoin that is refused falls back on a token, where there is one', async
 
 test('a new token for a CA that this machine does not know brings it back, while it runs and at its start', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   const other = await createRoot(names, { clock: it.clock, random: systemRandom });
   const invite = (): Promise<void> =>
     writeFile(
@@ -213,11 +213,11 @@ test('a new token for a CA that this machine does not know brings it back, while
 
 test('who hears that the CA of its certificate was dropped rejoins at once, by its key', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   start(it);
   const other = await createRoot(names, { clock: it.clock, random: systemRandom });
   const CAPEM = other.certificatePem;
-  const followed = it.holder.follow(make(TrustBundle, { CAPEM, ActiveRootID: 'r2' }));
+  const followed = it.manager.follow(make(TrustBundle, { CAPEM, ActiveRootID: 'r2' }));
   await followed;
   await pass(it, 10_000, () => it.asked.length > 1);
   assert.deepEqual(it.asked, ['claim', 'rejoin']);
@@ -227,7 +227,7 @@ test('servers that do not answer are waited for, and the user is told', async (t
   const it = await bench(t);
   it.failures.push(new AppError('unavailable', 'connection refused'));
   let waited = 0;
-  const obtained = it.holder.obtain({ signal, onWait: () => waited++ });
+  const obtained = it.manager.obtain({ signal, onWait: () => waited++ });
   await it.clock.waitForTimers(1);
   await it.clock.advance(5_000);
   await obtained;
@@ -239,35 +239,35 @@ test('waiting ends with the signal', async (t) => {
   const it = await bench(t);
   it.failures.push(new AppError('unavailable', 'connection refused'));
   const stop = new AbortController();
-  const obtained = it.holder.obtain({ signal: stop.signal, onWait: () => stop.abort(new Error('stopped')) });
+  const obtained = it.manager.obtain({ signal: stop.signal, onWait: () => stop.abort(new Error('stopped')) });
   await assert.rejects(obtained, /stopped/);
 });
 
 test('a refused token ends the start with the reason of the server', async (t) => {
   const it = await bench(t);
   it.failures.push(new AppError('denied', 'the join token was used already'));
-  await assert.rejects(it.holder.obtain({ signal }), /used already/);
+  await assert.rejects(it.manager.obtain({ signal }), /used already/);
   assert.deepEqual(it.asked, ['claim']);
 });
 
 test('without token and certificate the text says how to get one', async (t) => {
   const it = await bench(t, { token: false });
-  await assert.rejects(it.holder.obtain({ signal }), /no certificate and no join token: run/);
+  await assert.rejects(it.manager.obtain({ signal }), /no certificate and no join token: run/);
 });
 
 test('a clock before the certificate waits for the clock', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   const early = new VirtualClock(Date.UTC(2024, 5, 1));
   const lines: LogEntry[] = [];
   const hub = new LogHub(early, 'debug');
   hub.addSink((entry) => lines.push(entry));
   const none = async (): Promise<Issued> => assert.fail('nothing may be asked for by a wrong clock');
-  const holder = new CertificateManager(
+  const manager = new CertificateManager(
     {
       role: 'client',
       region: 'global',
-      holder: 'n1',
+      manager: 'n1',
       nodeName: '',
       nodePool: '',
       names: { dns: [], ip: [] },
@@ -283,36 +283,36 @@ test('a clock before the certificate waits for the clock', async (t) => {
     },
   );
   const stop = new AbortController();
-  const obtained = holder.obtain({ signal: stop.signal, onWait: () => stop.abort(new Error('stopped')) });
+  const obtained = manager.obtain({ signal: stop.signal, onWait: () => stop.abort(new Error('stopped')) });
   await assert.rejects(obtained, /stopped/);
   assert.match(JSON.stringify(lines), /clock says 2024-06-01.*set the clock/);
 });
 
 test('a new root is moved to soon, and both CAs are believed at once', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   start(it);
   const other = await createRoot(names, { clock: it.clock, random: systemRandom });
   it.bundle.caPem += other.certificatePem;
   it.bundle.rootId = 'r2';
   const bundle = make(TrustBundle, { CAPEM: it.bundle.caPem, ActiveRootID: 'r2' });
-  await it.holder.follow(bundle);
+  await it.manager.follow(bundle);
   assert.equal(it.changes.length, 1);
   assert.equal((await it.files.read()).caPem, it.bundle.caPem);
   await pass(it, lifeMs / 20 + 2_000, () => it.changes.length > 1);
   assert.deepEqual(it.asked, ['claim', 'renew']);
   assert.equal((await it.files.read()).rootId, 'r2');
-  await it.holder.follow(bundle);
+  await it.manager.follow(bundle);
   assert.equal(it.changes.length, 2, 'the same bundle again changes nothing');
 });
 
 test('a root that changes again while the certificate of the one before is on its way is moved to as well', async (t) => {
   const it = await bench(t);
-  await it.holder.obtain({ signal });
+  await it.manager.obtain({ signal });
   start(it);
   const turnTo = async (rootId: string): Promise<void> => {
     it.bundle.rootId = rootId;
-    await it.holder.follow(make(TrustBundle, { CAPEM: it.bundle.caPem, ActiveRootID: rootId }));
+    await it.manager.follow(make(TrustBundle, { CAPEM: it.bundle.caPem, ActiveRootID: rootId }));
   };
   it.meanwhile = async () => {
     it.meanwhile = async () => {};

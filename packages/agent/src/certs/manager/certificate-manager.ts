@@ -25,13 +25,13 @@ import {
 } from './next-step.ts';
 
 /** The identity that the certificate manager requests certificates for, and its join token. */
-export interface CertificateManagerOptions extends EnrollmentOptions {
+interface CertificateManagerOptions extends EnrollmentOptions {
   /** Empty if there is none. */
   readonly joinTokenFile: string;
 }
 
 /** The services that the certificate manager uses. */
-export interface CertificateManagerDependencies {
+interface CertificateManagerDependencies {
   readonly files: CertificateFiles;
   readonly enrollment: Pick<Enrollment, 'claim' | 'rejoin'>;
   readonly clock: Clock;
@@ -119,7 +119,7 @@ export class CertificateManager {
   /** Starts renewing in the background. `changed` is called to load the files after each change. */
   start(rpc: RpcCaller, changed: () => Promise<void>): void {
     this.#changed = changed;
-    this.#tasks.run('renew certificate', (signal) => this.#keep(rpc, signal));
+    this.#tasks.run('renew certificate', (signal) => this.#run(rpc, signal));
   }
 
   async stop(): Promise<void> {
@@ -132,7 +132,7 @@ export class CertificateManager {
     const caPem = bundle.CAPEM;
     if (caPem !== '' && caPem !== this.#held.caPem) {
       await this.#write(() => this.#dependencies.files.writeCa(caPem));
-      await this.#takeOver();
+      await this.#load();
     }
     if (bundle.ActiveRootID === this.#activeRootId) return;
     this.#activeRootId = bundle.ActiveRootID;
@@ -142,7 +142,7 @@ export class CertificateManager {
     this.#wake();
   }
 
-  async #keep(rpc: RpcCaller, signal: AbortSignal): Promise<void> {
+  async #run(rpc: RpcCaller, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const step = this.#step();
       if (step.kind === 'wait') await this.#sleep(step.untilMs, signal);
@@ -175,7 +175,7 @@ export class CertificateManager {
     const { log, metrics } = this.#dependencies;
     const activeBefore = this.#activeRootId;
     try {
-      const issued = await this.#ask(step, of);
+      const issued = await this.#request(step, of);
       await this.#accept(issued, activeBefore);
       metrics.incr('nomad.agent.tls.renewed');
       log.info('certificate received', {
@@ -193,7 +193,7 @@ export class CertificateManager {
     }
   }
 
-  async #ask(
+  async #request(
     step: CertificateStep,
     { signal, rpc }: { readonly signal: AbortSignal; readonly rpc?: RpcCaller },
   ): Promise<Issued> {
@@ -245,11 +245,11 @@ export class CertificateManager {
     this.#attempt = 0;
     this.#retryAtMs = 0;
     this.#lastError = '';
-    await this.#takeOver();
+    await this.#load();
   }
 
   /** Loads the new files. After a failure the old certificate stays in use until the next change. */
-  async #takeOver(): Promise<void> {
+  async #load(): Promise<void> {
     try {
       await this.#changed();
     } catch (error) {
@@ -261,9 +261,9 @@ export class CertificateManager {
     const { clock, random, log, metrics } = this.#dependencies;
     const nowMs = clock.nowMs();
     const life = this.#held.certificate?.lifetime ?? { issuedMs: nowMs, notAfterMs: nowMs + noLifeMs };
-    const pauseMs = renewalBackoffMs(this.#attempt, life, random);
+    const retryMs = renewalBackoffMs(this.#attempt, life, random);
     this.#attempt += 1;
-    this.#retryAtMs = nowMs + pauseMs;
+    this.#retryAtMs = nowMs + retryMs;
     this.#lastError = error.message;
     metrics.incr('nomad.agent.tls.renew_failed');
     const urgency = step.kind === 'renew' ? renewalUrgency(life, nowMs) : 'warn';
@@ -271,7 +271,7 @@ export class CertificateManager {
       by: step.kind,
       ...('why' in step ? { why: step.why } : {}),
       error: error.message,
-      retry_in_seconds: Math.round(pauseMs / 1000),
+      retry_in_seconds: Math.round(retryMs / 1000),
     });
   }
 

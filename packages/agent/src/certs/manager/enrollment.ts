@@ -29,7 +29,7 @@ export type JoinDialer = (
 ) => Promise<JoinChannel>;
 
 /** The services that `Enrollment` uses. */
-export interface EnrollmentDependencies {
+interface EnrollmentDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   /** Returns the servers' `host:port`, in the order to try. */
@@ -39,7 +39,7 @@ export interface EnrollmentDependencies {
 }
 
 /** Timeout in milliseconds for one request on the join channel. After it, the attempt fails. */
-const answerTimeoutMs = 15_000;
+const responseTimeoutMs = 15_000;
 /** Maximum size in bytes of a join token file. Larger files are rejected. A token has about 120 characters. */
 const maxTokenFileBytes = 4_096;
 
@@ -72,7 +72,7 @@ export class Enrollment {
         NodeName: nodeName,
         NodePool: nodePool,
       });
-      const reply = await channel.call(Join_Claim, args, { signal, timeoutMs: answerTimeoutMs });
+      const reply = await channel.call(Join_Claim, args, { signal, timeoutMs: responseTimeoutMs });
       return reply.Issued;
     });
   }
@@ -88,7 +88,7 @@ export class Enrollment {
         Holder: holder,
         Proof: signKeyProof(key, holder, channel.binding),
       });
-      const reply = await channel.call(Join_Rejoin, args, { signal, timeoutMs: answerTimeoutMs });
+      const reply = await channel.call(Join_Rejoin, args, { signal, timeoutMs: responseTimeoutMs });
       return reply.Issued;
     });
   }

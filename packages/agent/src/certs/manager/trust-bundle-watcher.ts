@@ -66,7 +66,7 @@ export class TrustBundleWatcher {
     let failures = 0;
     while (!signal.aborted) {
       try {
-        const next = await this.#ask(index, signal);
+        const next = await this.#query(index, signal);
         failures = 0;
         if (next <= index) await clock.sleep(idleDelayMs, signal);
         index = Math.max(next, 0);
@@ -87,7 +87,7 @@ export class TrustBundleWatcher {
   }
 
   /** Runs one blocking query and returns the response's index. */
-  async #ask(index: number, signal: AbortSignal): Promise<number> {
+  async #query(index: number, signal: AbortSignal): Promise<number> {
     const { rpc, nodeSecret } = this.#dependencies;
     const args = make(Pki_Bundle.request, {
       Region: this.#region,
@@ -97,11 +97,11 @@ export class TrustBundleWatcher {
       AllowStale: true,
     });
     const { Bundle, Index } = await rpc.call(Pki_Bundle, args, { signal });
-    if (Bundle) await this.#take(Bundle);
+    if (Bundle) await this.#apply(Bundle);
     return Index;
   }
 
-  async #take(bundle: TrustBundle): Promise<void> {
+  async #apply(bundle: TrustBundle): Promise<void> {
     const { store, log, onBundle } = this.#dependencies;
     const before = this.#bundle;
     this.#bundle = bundle;

@@ -20,7 +20,7 @@ export interface AgentPort {
 }
 
 /** The agent components that a TLS status report covers. */
-export interface TlsReportSources {
+interface TlsReportSources {
   readonly name: string;
   readonly region: string;
   readonly server: boolean;

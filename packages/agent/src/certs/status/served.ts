@@ -8,7 +8,7 @@ import { AppError, type Clock } from '#base';
 import { isUnspecified } from '#config';
 
 /** The local port to inspect, and the client certificate to present. */
-export interface ServedCertificateRequest {
+interface ServedCertificateRequest {
   readonly host: string;
   readonly port: number;
   /** The byte that selects TLS on a multiplexed port. */

@@ -24,7 +24,7 @@ export const downgradeFlag: FlagSpecs = {
 type AgentEnd = 'interrupted' | 'tasks' | 'alone' | 'left' | RestartReason;
 
 /** How `runAgent` reloads the configuration and reports startup. */
-export interface RunAgentOptions {
+interface RunAgentOptions {
   /** Loads the current configuration. */
   readonly readAgain: () => LoadedConfig;
   readonly origin?: ConfigOrigin;
@@ -76,7 +76,7 @@ export const agentBuildContext = {
 };
 
 /** How long log lines are buffered during startup, in milliseconds. After that, they show what the agent waits for. */
-const heldMs = 5_000;
+const logBufferMs = 5_000;
 
 async function oneAgent(
   context: CommandContext,
@@ -121,7 +121,7 @@ async function oneAgent(
     if (held) void context.ui.write(held.join('')).catch(() => {});
     held = undefined;
   };
-  const late = systemClock.after(heldMs, release, { unref: true });
+  const late = systemClock.after(logBufferMs, release, { unref: true });
   try {
     await agent.start({ signal: context.signal, onWait: release });
   } catch (error) {
@@ -140,8 +140,8 @@ async function oneAgent(
   const end = await Promise.race([
     untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),
     process.endTasks.then((): AgentEnd => 'tasks'),
-    agent.givenUp.catch((): AgentEnd => 'alone'),
-    agent.mustStartAgain,
+    agent.joinFailed.catch((): AgentEnd => 'alone'),
+    agent.mustRestart,
     left.promise,
   ]);
   if (end === 'alone') context.ui.error('==> No server to join was found, shutting down...');

@@ -61,21 +61,21 @@ export const uiPortFlag: FlagSpecs = {
   },
 };
 
-const usualPorts = { http: 4646, ui: 4649 } as const;
+const defaultPorts = { http: 4646, ui: 4649 } as const;
 
 /** Returns the loopback `host:port` of the web UI, or '' for none. */
 export function uiAddressOf(flags: Flags, { bind, ports }: AgentSettings): string {
   const host = isLoopback(bind) ? bind : '127.0.0.1';
   if (flags.has('ui-port')) return joinHostPort(host, port(flags, 'ui-port'));
-  const usual = ports.http === usualPorts.http && !Object.values(ports).includes(usualPorts.ui);
-  return usual ? joinHostPort(host, usualPorts.ui) : '';
+  const usual = ports.http === defaultPorts.http && !Object.values(ports).includes(defaultPorts.ui);
+  return usual ? joinHostPort(host, defaultPorts.ui) : '';
 }
 
 const consulPorts: readonly number[] = [8500, 8501, 8600];
 
 /** Whether the catalog can be enabled: the agent uses the default HTTP port, and Consul's ports are free. */
 export async function canEnableCatalog({ ports }: AgentSettings): Promise<boolean> {
-  if (ports.http !== usualPorts.http) return false;
+  if (ports.http !== defaultPorts.http) return false;
   for (const each of consulPorts) if (!(await isFree(each))) return false;
   return true;
 }

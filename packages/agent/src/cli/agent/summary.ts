@@ -7,7 +7,7 @@ import { type CompiledConfig, expandAddressTemplate, joinHostPort, systemNetwork
 import { formatKeyValue } from '../output/ui.ts';
 
 /** What the summary of "serai up" and "serai join" describes. */
-export interface AgentSummary {
+interface AgentSummary {
   readonly agent: LocalAgent;
   readonly layout: DataDirLayout;
   readonly running: BackgroundAgent;

@@ -43,7 +43,7 @@ export async function checkFormat(disk: Disk, directory: string): Promise<void> 
 }
 
 /** The files that make up the embedded engine's state. */
-export interface DataFiles {
+interface DataFiles {
   /** The index of the latest checkpoint, if there is one. */
   readonly checkpoint: number | undefined;
   /** The start indexes of the logs after it, in ascending order. */

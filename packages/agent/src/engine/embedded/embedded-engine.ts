@@ -31,7 +31,7 @@ import { type LogScan, scanLog } from './log-scan.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
 /** The directory and checkpoint threshold of the embedded engine. */
-export interface EmbeddedEngineOptions {
+interface EmbeddedEngineOptions {
   /** Created with mode 0700. Used by nothing else. */
   readonly directory: string;
   /**
@@ -42,7 +42,7 @@ export interface EmbeddedEngineOptions {
 }
 
 /** The log of the embedded engine, and replacements for its disk and lock in tests. */
-export interface EmbeddedEngineDependencies {
+interface EmbeddedEngineDependencies {
   readonly log: Logger;
   readonly disk?: Disk;
   /** Locks the directory against other processes. Defaults to `DirectoryLock`. */
@@ -99,7 +99,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   open(): Promise<RowsAt> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       if (this.#ended.signal.aborted) throw closedError();
       this.#opened ??= await this.#openFiles();
       return openView(this.#disk, this.#files(this.#opened));
@@ -107,7 +107,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   commit(batch: Batch): Promise<CommitOutcome> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       const opened = this.#mustBeOpen();
       checkBatch(batch, this.limits);
       if (batch.expect !== opened.log.index) return 'fenced';
@@ -132,7 +132,7 @@ export class EmbeddedEngine implements Engine {
 
   snapshot(): Readable {
     const { disk, files } = { disk: this.#disk, files: (): ViewFiles => this.#files(this.#mustBeOpen()) };
-    const view = this.#oneByOne(() => openView(disk, files()));
+    const view = this.#serialized(() => openView(disk, files()));
     async function* bytes(): AsyncGenerator<Buffer> {
       const rowsAt = await view;
       try {
@@ -156,7 +156,7 @@ export class EmbeddedEngine implements Engine {
   }
 
   restore(from: Readable): Promise<void> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       const opened = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
       const index = Math.max(opened.log.index, source.index) + 1;
@@ -181,7 +181,7 @@ export class EmbeddedEngine implements Engine {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
     await this.#tasks.stop();
-    await this.#oneByOne(async () => {
+    await this.#serialized(async () => {
       const opened = this.#opened;
       this.#opened = undefined;
       if (!opened) return;
@@ -203,7 +203,7 @@ export class EmbeddedEngine implements Engine {
     return this.#opened;
   }
 
-  #oneByOne<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(work);
     this.#queue = result.then(
       () => {},
@@ -354,7 +354,7 @@ export class EmbeddedEngine implements Engine {
 
   /** Switches commits to a new log, and writes the checkpoint concurrently. */
   async #checkpoint(signal: AbortSignal): Promise<void> {
-    const files = await this.#oneByOne(async () => {
+    const files = await this.#serialized(async () => {
       const opened = this.#mustBeOpen();
       const next = await this.#createLog(opened.log.index);
       const { log } = opened;
@@ -370,7 +370,7 @@ export class EmbeddedEngine implements Engine {
       // Ignore the failure if a restore removed the input.
       if (this.#opened?.log.from === files.index) throw error;
     }
-    await this.#oneByOne(async () => {
+    await this.#serialized(async () => {
       const opened = this.#mustBeOpen();
       // A restore has made it obsolete.
       if (opened.log.from !== files.index) {

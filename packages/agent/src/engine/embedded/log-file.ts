@@ -20,7 +20,7 @@ const largeForBatches = 16;
 const zerosBytes = 1024 * 1024;
 
 /** The path, index range and size of an open log of the embedded engine. */
-export interface LogFileOptions {
+interface LogFileOptions {
   readonly path: string;
   readonly from: number;
   readonly index: number;
@@ -72,7 +72,7 @@ export class LogFile {
 
   /** Appends a batch durably. Calls must not overlap. If it throws, the batch is not in the log. */
   async append(batch: Batch): Promise<void> {
-    if (this.#broken) throw this.#refusal(this.#broken);
+    if (this.#broken) throw this.#brokenError(this.#broken);
     const frame = this.#frameOf(batch);
     // Do not write beyond #allocated while zeros are being written there.
     if (this.#end + frame.length > this.#allocated) await this.#extending;
@@ -125,7 +125,7 @@ export class LogFile {
     }
   }
 
-  #refusal(cause: Error): AppError {
+  #brokenError(cause: Error): AppError {
     return new AppError(
       'unavailable',
       `state log "${this.path}" could not be repaired after a failed write (${cause.message}): writes are disabled; fix the disk and restart the agent`,

@@ -8,7 +8,7 @@ import { isCompacted } from './client/etcd-errors.ts';
 import { encodeCompaction } from './wire/cluster.ts';
 
 /** Interval between compaction checks, in milliseconds. */
-const lookMs = 10_000;
+const pollMs = 10_000;
 /** How long old revisions are kept for readers of the full state, in milliseconds. */
 const keepMs = 5 * 60_000;
 /** How long they are kept after heavy writes, in milliseconds. */
@@ -72,7 +72,7 @@ export class Compaction {
   async run(leads: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#with;
     while (!signal.aborted) {
-      await clock.sleep(lookMs, signal).catch(() => {});
+      await clock.sleep(pollMs, signal).catch(() => {});
       if (signal.aborted || !(leads() || this.#isUrgent)) continue;
       try {
         await this.look();

@@ -37,7 +37,7 @@ import {
 } from './wire/kv.ts';
 
 /** The endpoints, key prefix and limits of the etcd storage engine. */
-export interface EtcdEngineOptions {
+interface EtcdEngineOptions {
   /** `https://host:port` */
   readonly endpoints: readonly string[];
   readonly tls?: GrpcTls;
@@ -50,12 +50,12 @@ export interface EtcdEngineOptions {
 }
 
 /** The services that the etcd storage engine uses. */
-export interface EtcdEngineDependencies {
+interface EtcdEngineDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   /** Rejects if this etcd can never start. */
-  readonly hopeless?: Promise<never>;
+  readonly fatalError?: Promise<never>;
   /** Stops whatever was started for this engine. */
   readonly onClosed?: () => Promise<void>;
 }
@@ -110,7 +110,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   open(): Promise<RowsAt> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       this.#checkNotClosed();
       const head = this.#opened ? await readHead(this.client, this.#keys) : await this.#firstHead();
       this.#learn(head);
@@ -120,7 +120,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   commit(batch: Batch): Promise<CommitOutcome> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       this.#mustBeOpen();
       checkBatch(batch, this.limits);
       return this.#commit(batch);
@@ -190,7 +190,7 @@ export class EtcdEngine implements SharedEngine {
   }
 
   restore(from: Readable): Promise<void> {
-    return this.#oneByOne(async () => {
+    return this.#serialized(async () => {
       const { feed } = this.#mustBeOpen();
       const source = await this.readSnapshot(from);
       const head = await restoreRows(source, {
@@ -220,14 +220,14 @@ export class EtcdEngine implements SharedEngine {
 
   /** Reads the head with a long timeout, since peers may still be starting or this member may be catching up. */
   async #firstHead(): Promise<HeadAt> {
-    const { clock, log, hopeless } = this.#with;
+    const { clock, log, fatalError } = this.#with;
     const endpoints = this.client.endpoints.join(',');
     const timer = clock.after(waitNoticeMs, () => log.warn('waiting for etcd', { endpoints }), {
       unref: true,
     });
     try {
       const head = readHead(this.client, this.#keys, { timeoutMs: firstOpenTimeoutMs });
-      return await Promise.race([head, ...(hopeless ? [hopeless] : [])]);
+      return await Promise.race([head, ...(fatalError ? [fatalError] : [])]);
     } finally {
       timer.cancel();
     }
@@ -332,7 +332,7 @@ export class EtcdEngine implements SharedEngine {
     return this.#opened;
   }
 
-  #oneByOne<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(work);
     this.#queue = result.then(
       () => {},

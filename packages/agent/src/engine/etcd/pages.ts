@@ -25,7 +25,7 @@ export interface PageRange {
 }
 
 /** Reads one page of keys from etcd. Resolves to undefined if that many rows do not fit in one message. */
-export type ReadPage = (
+type ReadPage = (
   range: PageRange,
 ) => Promise<{ readonly rows: readonly Row[]; readonly more: boolean } | undefined>;
 

@@ -9,7 +9,7 @@ import type { BatchLimits } from '../contract.ts';
  * Maximum size in bytes of an etcd request, a fifth below what the log of an older etcd can hold. It caps the size of a
  * batch.
  */
-export const maxRequestBytes = 8 * 1024 * 1024;
+const maxRequestBytes = 8 * 1024 * 1024;
 /**
  * Maximum number of changes in one etcd request. It caps the size of a batch. A higher value blocks etcd's other
  * clients for longer.

@@ -14,7 +14,7 @@ import { decodeRange, encodeRange } from './wire/kv.ts';
 const clearedRows = 5_000;
 
 /** The services and limits needed to restore a snapshot into etcd. */
-export interface RestoreDependencies {
+interface RestoreDependencies {
   readonly client: EtcdClient;
   readonly keys: StateKeys;
   readonly limits: BatchLimits;

@@ -15,12 +15,12 @@ import { decodeWatchResponse, encodeWatchStart, type KeyEvent } from './wire/kv.
 /**
  * Maximum number of consecutive etcd watches that break before delivering anything. After that, the state is reloaded.
  */
-const maxVainWatches = 5;
+const maxEmptyWatches = 5;
 /** Delay before reopening a broken watch, in milliseconds. */
-const retryPauseMs = 100;
+const retryDelayMs = 100;
 
 /** The services that the watch on etcd's state uses. */
-export interface StateWatchDependencies {
+interface StateWatchDependencies {
   readonly client: EtcdClient;
   readonly keys: StateKeys;
   readonly feed: BatchFeed;
@@ -37,7 +37,7 @@ export class StateWatch {
   /** The next revision to watch from. */
   #next: number;
   /** Consecutive watches that opened but delivered nothing. */
-  #vain = 0;
+  #emptyWatches = 0;
 
   constructor(from: HeadAt, dependencies: StateWatchDependencies) {
     this.#with = dependencies;
@@ -60,17 +60,17 @@ export class StateWatch {
       } catch (error) {
         if (signal.aborted) return;
         log.debug('the etcd watch broke: reopening it', { error });
-        await this.#mend(error);
+        await this.#recover(error);
       }
-      await clock.sleep(retryPauseMs, signal).catch(() => {});
+      await clock.sleep(retryDelayMs, signal).catch(() => {});
     }
   }
 
   /** Reloads the state if the missed events can never fit in one message. */
-  async #mend(error: unknown): Promise<void> {
+  async #recover(error: unknown): Promise<void> {
     const { log } = this.#with;
-    if (!isTooLong(error) && this.#vain < maxVainWatches) return;
-    this.#vain = 0;
+    if (!isTooLong(error) && this.#emptyWatches < maxEmptyWatches) return;
+    this.#emptyWatches = 0;
     try {
       await this.#startOver('the missed events do not fit in one message');
     } catch (failure) {
@@ -94,8 +94,8 @@ export class StateWatch {
           return;
         }
         if (answer.canceled) return;
-        if (answer.created) this.#vain += 1;
-        if (answer.events.length > 0) this.#vain = 0;
+        if (answer.created) this.#emptyWatches += 1;
+        if (answer.events.length > 0) this.#emptyWatches = 0;
         this.#take(answer.events);
       }
     } finally {

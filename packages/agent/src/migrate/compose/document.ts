@@ -41,7 +41,7 @@ export interface ComposeFile {
 }
 
 /** The source of a Compose file and what is needed to resolve it. */
-export interface ComposeInput {
+interface ComposeInput {
   readonly text: string;
   /** Used in errors. */
   readonly filename: string;

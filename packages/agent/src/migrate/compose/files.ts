@@ -16,17 +16,17 @@ import {
 } from './values.ts';
 
 /** The HCL that mounts a Compose service's files. */
-export interface MountedFiles {
+interface MountedFiles {
   /** Goes in the task's `config` block. */
   readonly config: readonly HclNode[];
   /** Goes in the task block. */
   readonly task: readonly HclNode[];
 }
 
-type Place = Pick<ServiceContext, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
+type FileContext = Pick<ServiceContext, 'job' | 'file' | 'textFile' | 'absolute' | 'remark' | 'before'>;
 
 /** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
-export function mountedFiles(service: YamlMapping, place: Place): MountedFiles {
+export function mountedFiles(service: YamlMapping, conversion: FileContext): MountedFiles {
   const binds: string[] = [];
   const blocks: HclNode[] = [];
   const task: HclNode[] = [];
@@ -36,18 +36,18 @@ export function mountedFiles(service: YamlMapping, place: Place): MountedFiles {
     binds.push(`${name}:${target}:ro`);
   };
   for (const mount of volumeMounts(service['volumes'])) {
-    if (mount.type === 'bind') bind(mount, place, { binds, write });
+    if (mount.type === 'bind') bind(mount, conversion, { binds, write });
     else if (mount.type === 'tmpfs' || mount.source === '') blocks.push(mountBlock(mount));
     else task.push(volumeMount(mount));
   }
   for (const mount of tmpfsMounts(service['tmpfs'])) blocks.push(mountBlock(mount));
   for (const { source, target } of references(service['configs']))
-    write(target ?? `/${source}`, configText(source, place));
+    write(target ?? `/${source}`, configText(source, conversion));
   for (const { source, target } of references(service['secrets'])) {
     const key = source.replace(/\W/g, '_');
     const path = target?.startsWith('/') ? target : `/run/secrets/${target ?? source}`;
-    write(path, `{{ with nomadVar "nomad/jobs/${place.job}" }}{{ .${key} }}{{ end }}`, true);
-    tellSecret(source, key, place);
+    write(path, `{{ with nomadVar "nomad/jobs/${conversion.job}" }}{{ .${key} }}{{ end }}`, true);
+    addSecretCommand(source, key, conversion);
   }
   return { config: [...attribute('volumes', binds), ...blocks], task };
 }
@@ -64,7 +64,7 @@ function references(value: unknown): { readonly source: string; readonly target:
 /** Embeds a small file in the job. Anything else remains a bind mount from the host. */
 function bind(
   mount: ComposeMount,
-  { textFile, absolute, remark, before }: Place,
+  { textFile, absolute, remark, before }: FileContext,
   { binds, write }: { readonly binds: string[]; readonly write: (target: string, data: string) => void },
 ): void {
   const text =
@@ -125,7 +125,7 @@ function templateOf(destination: string, data: string, secret: boolean): HclNode
   );
 }
 
-function configText(name: string, { file, textFile }: Place): string {
+function configText(name: string, { file, textFile }: FileContext): string {
   const config = mappingOf(file.configs[name]);
   const content = scalarString(config['content']);
   if (content !== undefined) return content;
@@ -139,7 +139,7 @@ function configText(name: string, { file, textFile }: Place): string {
   return text;
 }
 
-function tellSecret(name: string, key: string, { job, file, before }: Place): void {
+function addSecretCommand(name: string, key: string, { job, file, before }: FileContext): void {
   const secret = mappingOf(file.secrets[name]);
   const path = scalarString(secret['file']);
   const variable = scalarString(secret['environment']);

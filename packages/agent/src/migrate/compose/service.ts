@@ -32,10 +32,10 @@ external_links attach develop annotations pids_limit userns_mode runtime`.split(
 );
 
 /** Converts a Compose service to the HCL of a Docker task. */
-export function convertService(name: string, service: YamlMapping, place: ServiceContext): HclNode {
+export function convertService(name: string, service: YamlMapping, conversion: ServiceContext): HclNode {
   for (const key of Object.keys(service))
-    if (!known.has(key) && !key.startsWith('x-')) place.remark(`"${key}" is left out`);
-  const files = mountedFiles(service, place);
+    if (!known.has(key) && !key.startsWith('x-')) conversion.remark(`"${key}" is left out`);
+  const files = mountedFiles(service, conversion);
   const stop = scalarString(service['stop_grace_period']);
   return block(
     'task',
@@ -45,12 +45,12 @@ export function convertService(name: string, service: YamlMapping, place: Servic
       ...attribute('user', scalarString(service['user'])),
       ...attribute('kill_signal', scalarString(service['stop_signal'])),
       ...attribute('kill_timeout', stop),
-      ...lifecycleOf(place.lifecycle),
-      block('config', [], [...containerOf(service, place), ...files.config]),
-      ...attribute('env', environmentOf(service, place)),
+      ...lifecycleOf(conversion.lifecycle),
+      block('config', [], [...containerOf(service, conversion), ...files.config]),
+      ...attribute('env', environmentOf(service, conversion)),
       ...files.task,
-      ...restartOf(service, place.lifecycle),
-      ...checkOf(name, service, place),
+      ...restartOf(service, conversion.lifecycle),
+      ...checkOf(name, service, conversion),
       block('resources', [], resourcesOf(service)),
     ],
   );
@@ -62,13 +62,13 @@ function lifecycleOf(kind: ServiceContext['lifecycle']): HclNode[] {
   return [block('lifecycle', [], body)];
 }
 
-function containerOf(service: YamlMapping, place: ServiceContext): HclNode[] {
+function containerOf(service: YamlMapping, conversion: ServiceContext): HclNode[] {
   const [command, ...args] = commandWords(service['command']);
   const list = (from: string, to = from): readonly HclNode[] => attribute(to, stringList(service[from]));
   const flag = (from: string, to = from): readonly HclNode[] =>
     attribute(to, service[from] === true ? true : undefined);
   const text = (from: string, to = from): readonly HclNode[] => attribute(to, scalarString(service[from]));
-  if (service['pull_policy'] === 'build') place.remark('it is not built: see "build"');
+  if (service['pull_policy'] === 'build') conversion.remark('it is not built: see "build"');
   return [
     ...attribute('image', scalarString(service['image'])),
     ...attribute('force_pull', service['pull_policy'] === 'always' ? true : undefined),
@@ -77,14 +77,14 @@ function containerOf(service: YamlMapping, place: ServiceContext): HclNode[] {
     ...attribute('args', args),
     ...text('working_dir', 'work_dir'),
     // Containers that share a network also share a hostname.
-    ...(place.sharesNetwork ? [] : text('hostname')),
-    ...attribute('extra_hosts', [...place.hosts, ...extraHosts(service['extra_hosts'])]),
+    ...(conversion.sharesNetwork ? [] : text('hostname')),
+    ...attribute('extra_hosts', [...conversion.hosts, ...extraHosts(service['extra_hosts'])]),
     ...(scalarString(service['network_mode']) === 'host' ? attribute('network_mode', 'host') : []),
     ...list('cap_add'),
     ...list('cap_drop'),
     ...list('group_add'),
     ...list('security_opt'),
-    ...(place.sharesNetwork
+    ...(conversion.sharesNetwork
       ? []
       : [...list('dns', 'dns_servers'), ...list('dns_search', 'dns_search_domains')]),
     ...flag('privileged'),
@@ -161,7 +161,7 @@ function devicesOf(value: unknown): HclNode[] {
 
 const secretName = /PASS(WORD|WD)?$|SECRET|TOKEN|PRIVATE|(^|_)KEY$/i;
 
-function environmentOf(service: YamlMapping, place: ServiceContext): Record<string, string> {
+function environmentOf(service: YamlMapping, conversion: ServiceContext): Record<string, string> {
   const values: Record<string, string> = {};
   const files = service['env_file'];
   for (const entry of Array.isArray(files)
@@ -170,18 +170,18 @@ function environmentOf(service: YamlMapping, place: ServiceContext): Record<stri
       ? []
       : [files]) {
     const path = scalarString(entry) ?? scalarString(mappingOf(entry)['path']) ?? '';
-    const read = place.envFile(path);
+    const read = conversion.envFile(path);
     if (read) Object.assign(values, read);
     else if (mappingOf(entry)['required'] !== false)
       throw new AppError('invalid', `its env_file ${path} does not exist`);
   }
   for (const [name, value] of Object.entries(keyValuePairs(service['environment']))) {
-    if (value === undefined) place.remark(`its variable ${name} has no value here and is left out`);
+    if (value === undefined) conversion.remark(`its variable ${name} has no value here and is left out`);
     else values[name] = value;
   }
   const secret = Object.keys(values).filter((name) => secretName.test(name) && values[name] !== '');
   if (secret.length > 0)
-    place.remark(
+    conversion.remark(
       `${secret.join(', ')}: these are in the job as plain text, visible to anyone who can read it. Use Compose "secrets", which become variables`,
     );
   return values;
@@ -237,13 +237,13 @@ function resourcesOf(service: YamlMapping): HclNode[] {
 }
 
 /** Registers the service for discovery, with its health check. */
-function checkOf(name: string, service: YamlMapping, place: ServiceContext): HclNode[] {
+function checkOf(name: string, service: YamlMapping, conversion: ServiceContext): HclNode[] {
   const health = mappingOf(service['healthcheck']);
   const test =
     typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
   const [kind, ...rest] = test;
   const isOff = health['disable'] === true || kind === undefined || kind === 'NONE';
-  if (isOff && place.port === undefined) return [];
+  if (isOff && conversion.port === undefined) return [];
   const [command = '', ...args] = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
   const duration = (key: string, fallback: string): readonly HclNode[] =>
     attribute(key, scalarString(health[key]) ?? fallback);
@@ -271,9 +271,9 @@ function checkOf(name: string, service: YamlMapping, place: ServiceContext): Hcl
       'service',
       [],
       [
-        ...attribute('name', `${place.job}-${name}`.replace(/[^A-Za-z0-9-]/g, '-')),
+        ...attribute('name', `${conversion.job}-${name}`.replace(/[^A-Za-z0-9-]/g, '-')),
         ...attribute('provider', 'nomad'),
-        ...attribute('port', place.port),
+        ...attribute('port', conversion.port),
         ...(isOff ? [] : [check]),
       ],
     ),

@@ -44,8 +44,8 @@ export function convertStack(file: ComposeFile, job: string, files: ComposeFileA
   refuseUnbuilt(services);
   const remarks: string[] = [];
   const before = new Set<string>();
-  const place = { file, job, files, remarks, before };
-  const groups = groupsOf(services, remarks).map((group) => groupBlock(group, place));
+  const conversion = { file, job, files, remarks, before };
+  const groups = groupsOf(services, remarks).map((group) => groupBlock(group, conversion));
   remarks.push(...networkRemarks(file));
   for (const name of file.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
@@ -142,7 +142,7 @@ function groupsOf(services: readonly Service[], remarks: string[]): readonly Ser
   return shared.length > 0 ? [shared, ...alone] : alone;
 }
 
-interface Place {
+interface StackContext {
   readonly file: ComposeFile;
   readonly job: string;
   readonly files: ComposeFileAccess;
@@ -150,28 +150,28 @@ interface Place {
   readonly before: Set<string>;
 }
 
-function groupBlock(group: readonly Service[], place: Place): HclNode {
+function groupBlock(group: readonly Service[], conversion: StackContext): HclNode {
   const [first] = group;
   const onHost = first?.onHost ?? false;
   const isShared = group.length > 1;
   const name = isShared ? 'stack' : (first?.name ?? 'stack');
-  const lifecycles = lifecyclesOf(group, place.remarks);
-  place.remarks.push(...twinRemarks(group));
+  const lifecycles = lifecyclesOf(group, conversion.remarks);
+  conversion.remarks.push(...twinRemarks(group));
   const tasks = group.map((service) => {
     const hosts = group.filter((each) => each !== service).flatMap(namesOf);
-    const remark = (text: string): void => void place.remarks.push(`${service.name}: ${text}`);
+    const remark = (text: string): void => void conversion.remarks.push(`${service.name}: ${text}`);
     const [port] = service.ports;
     try {
       return convertService(service.name, service.section, {
-        ...place.files,
-        job: place.job,
-        file: place.file,
+        ...conversion.files,
+        job: conversion.job,
+        file: conversion.file,
         hosts: hosts.map((host) => `${host}:127.0.0.1`),
         sharesNetwork: !onHost,
         lifecycle: lifecycles.get(service.name),
         port: port && labelOf(service.name, port),
         remark,
-        before: (command) => void place.before.add(command),
+        before: (command) => void conversion.before.add(command),
       });
     } catch (error) {
       throw new AppError('invalid', `service "${service.name}": ${AppError.from(error).message}`, {
@@ -184,8 +184,8 @@ function groupBlock(group: readonly Service[], place: Place): HclNode {
     [name],
     [
       ...attribute('count', first && !isShared && first.count !== 1 ? first.count : undefined),
-      networkOf(group, onHost, place.remarks),
-      ...volumesOf(group, place),
+      networkOf(group, onHost, conversion.remarks),
+      ...volumesOf(group, conversion),
       ...tasks,
     ],
   );
@@ -221,7 +221,7 @@ function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]
 }
 
 /** Named volumes become dynamic host volumes, which outlive the job. */
-function volumesOf(group: readonly Service[], { file, job, before, remarks }: Place): HclNode[] {
+function volumesOf(group: readonly Service[], { file, job, before, remarks }: StackContext): HclNode[] {
   const names = new Set(
     group.flatMap(({ section: service }) =>
       volumeMounts(service['volumes']).flatMap(({ type, source }) =>

@@ -16,7 +16,7 @@ export interface FleetAgent {
 }
 
 /** The cluster whose agents a `AgentFleet` manages. */
-export interface FleetOptions {
+interface FleetOptions {
   /** HTTP addresses of the servers. The first one lists the nodes. */
   readonly servers: readonly string[];
   readonly region: string;
@@ -25,10 +25,7 @@ export interface FleetOptions {
 }
 
 /** Opens a connection to an agent's HTTP API. Over HTTPS, its certificate must have `serverName`. */
-export type FleetConnect = (
-  url: string,
-  serverName: string,
-) => { readonly send: ApiTransport; close(): void };
+type FleetConnect = (url: string, serverName: string) => { readonly send: ApiTransport; close(): void };
 
 /** Lists, inspects and reloads a cluster's agents while some use TLS and some do not. */
 export class AgentFleet {
@@ -49,7 +46,7 @@ export class AgentFleet {
     const servers: FleetAgent[] = [];
     for (const given of this.#options.servers) {
       const address = hostPort(given);
-      const self = await this.#ask(address, 'server', (client) => client.value(routes.agent.self, {}));
+      const self = await this.#request(address, 'server', (client) => client.value(routes.agent.self, {}));
       const stats = self.stats ?? {};
       if (!stats['nomad']) throw new Error(`the agent at ${given} is not a server: set -address to a server`);
       servers.push({
@@ -63,7 +60,7 @@ export class AgentFleet {
     const clients: FleetAgent[] = [];
     for (const stub of await this.nodes(first)) {
       if (stub.Status === 'down' || servers.some(({ nodeId }) => nodeId === stub.ID)) continue;
-      const node = await this.#ask(first, 'server', (client) =>
+      const node = await this.#request(first, 'server', (client) =>
         client.value(routes.nodes.get, { params: { id: stub.ID } }),
       );
       // A node that uses plain HTTP also reports its address here.
@@ -74,12 +71,12 @@ export class AgentFleet {
   }
 
   async nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]> {
-    return (await this.#ask(server, 'server', (client) => client.value(routes.nodes.list, {}))) ?? [];
+    return (await this.#request(server, 'server', (client) => client.value(routes.nodes.list, {}))) ?? [];
   }
 
   /** Returns an agent's TLS state: the one in effect or, with `configured`, the one in its files. */
   async tls(agent: FleetAgent, configured = false): Promise<AgentTls> {
-    const state = await this.#ask(agent.address, agent.role, (client) =>
+    const state = await this.#request(agent.address, agent.role, (client) =>
       client.value(routes.agent.tls, { query: { configured } }),
     );
     // Accept another domain than the region's, but only a name with the agent's role.
@@ -90,11 +87,11 @@ export class AgentFleet {
 
   async reload(agent: FleetAgent, overrides: { upgrade: boolean; grace: string }): Promise<void> {
     const query = { rpc_upgrade_mode: overrides.upgrade, heartbeat_grace: overrides.grace };
-    await this.#ask(agent.address, agent.role, (client) => client.value(routes.agent.reload, { query }));
+    await this.#request(agent.address, agent.role, (client) => client.value(routes.agent.reload, { query }));
   }
 
   /** Tries HTTPS first, and never falls back to HTTP for an address that has used TLS. */
-  async #ask<T>(
+  async #request<T>(
     address: string,
     role: FleetAgent['role'],
     work: (client: ApiClient) => Promise<T>,

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { FleetAgent } from './fleet.ts';
 
 /** The result of checking one agent's TLS configuration, as lines to print. */
-export interface AgentCheckResult {
+interface AgentCheckResult {
   readonly agent: FleetAgent;
   readonly ok: boolean;
   readonly lines: readonly string[];

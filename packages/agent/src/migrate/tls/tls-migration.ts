@@ -8,7 +8,7 @@ import type { FleetAgent } from './fleet.ts';
 import { type CallerTlsFiles, checkAgentTls } from './preflight.ts';
 
 /** The settings of a migration to TLS. */
-export interface TlsMigrationOptions {
+interface TlsMigrationOptions {
   /** The heartbeat grace while clients switch, as a duration string. */
   readonly grace: string;
   /** How long to wait for each agent to become healthy, in milliseconds. */
@@ -26,7 +26,7 @@ export interface FleetOperations {
 }
 
 /** The agents, clock and progress output of a TLS migration. */
-export interface TlsMigrationDependencies {
+interface TlsMigrationDependencies {
   readonly fleet: FleetOperations;
   readonly clock: Clock;
   readonly signal: AbortSignal;

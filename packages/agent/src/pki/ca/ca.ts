@@ -9,7 +9,7 @@ import { roleName } from '../names/role-name.ts';
 import { type Issuer, newKey, signCertificate } from './signing.ts';
 
 /** The clock and randomness with which the CA signs certificates. */
-export interface CaDependencies {
+interface CaDependencies {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -19,7 +19,7 @@ export const dayMs = 86_400_000;
 /** Lifetime of a root CA certificate in milliseconds: 10 years. */
 export const rootLifetimeMs = 3_650 * dayMs;
 /** Lifetime of an intermediate CA certificate in milliseconds: 1 year. It is replaced long before it expires. */
-export const intermediateLifetimeMs = 365 * dayMs;
+const intermediateLifetimeMs = 365 * dayMs;
 /** Default lifetime of an agent's certificate in milliseconds: 3 days. */
 export const defaultLeafLifetimeMs = 3 * dayMs;
 /**
@@ -27,15 +27,11 @@ export const defaultLeafLifetimeMs = 3 * dayMs;
  * form a cluster again. It is renewed along with the server's other certificate.
  */
 export const etcdPeerLifetimeMs = 730 * dayMs;
-/**
- * Minimum lifetime of a leaf certificate in milliseconds. A shorter one leaves no time for a renewal that fails twice.
- */
-export const minLeafLifetimeMs = 5 * 60_000;
 /** Time in milliseconds by which a certificate's validity is backdated, to tolerate clock skew. */
 export const backdateMs = 5 * 60_000;
 
 /** The cluster and region that a CA's subject names. */
-export interface CaNames {
+interface CaNames {
   readonly clusterId: string;
   readonly region: string;
 }
@@ -103,7 +99,7 @@ export async function crossSign(
 }
 
 /** The identity, key and lifetime of a leaf certificate to issue. */
-export interface LeafRequest {
+interface LeafRequest {
   readonly identity: CertifiedIdentity;
   readonly publicKey: KeyObject;
   readonly lifetimeMs: number;

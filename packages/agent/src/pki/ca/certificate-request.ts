@@ -9,7 +9,7 @@ import { x509Library } from './x509-library.ts';
  * Maximum size in bytes of a certificate signing request. Larger ones are rejected. One with a P-256 key has about 400
  * bytes, and one with RSA-4096 has 2 KiB.
  */
-export const maxRequestBytes = 16_384;
+const maxRequestBytes = 16_384;
 
 /** Creates a PEM certificate signing request. @param key P-256 private key */
 export async function certificateRequest(key: KeyObject, commonName: string): Promise<string> {

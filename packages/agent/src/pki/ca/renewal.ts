@@ -31,7 +31,7 @@ export function renewalBackoffMs(
 }
 
 /** Percentages of a certificate's remaining lifetime at which a warning is due. 0 means expired. */
-export const expiryLevels = [50, 20, 5, 0] as const;
+const expiryLevels = [50, 20, 5, 0] as const;
 /** A percentage of remaining certificate lifetime at which a warning is due. */
 export type ExpiryLevel = (typeof expiryLevels)[number];
 

@@ -27,7 +27,7 @@ export interface Subject {
 }
 
 /** The subject, key, validity and names of a certificate to sign. */
-export interface CertificateTemplate {
+interface CertificateTemplate {
   /** The name, or a PEM certificate whose name and key identifier are copied exactly. */
   readonly subject: Subject | { readonly sameAs: string };
   readonly publicKey: KeyObject;
@@ -47,7 +47,7 @@ export interface Issuer {
 }
 
 /** The randomness for certificate serial numbers. */
-export interface SigningDependencies {
+interface SigningDependencies {
   readonly random: Random;
 }
 

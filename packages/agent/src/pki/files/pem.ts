@@ -4,7 +4,7 @@
 import { AppError, decodeTextFile, stripBom } from '#base';
 
 /** One BEGIN/END block of a PEM file. */
-export interface PemBlock {
+interface PemBlock {
   /** e.g. `CERTIFICATE`, `EC PRIVATE KEY` */
   readonly label: string;
   /** with BEGIN and END lines and a final newline */

@@ -14,7 +14,7 @@ import { readCertificates, readPrivateKey } from './certificates.ts';
 import { tlsFileError } from './pem.ts';
 
 /** A file's contents, with the file name to use in errors. */
-export interface NamedFileContents {
+interface NamedFileContents {
   readonly file: string;
   readonly text: string;
 }
@@ -241,10 +241,6 @@ function bareName(
     throw tlsFileError(file, `${text}; ${of.list} must be among them: ${of.fix}`);
   return [`${file}: ${text}: programs that verify this agent's HTTPS port by name will refuse it; ${of.fix}`];
 }
-
-/** Whether two sets of TLS files have identical contents, in which case a reload has nothing to do. */
-export const sameTlsFileContents = (a: TlsFileContents, b: TlsFileContents): boolean =>
-  a.ca.text === b.ca.text && a.certificate.text === b.certificate.text && a.key.text === b.key.text;
 
 /** Reads the CA, certificate and key files. @throws AppError `invalid` if one is missing or unreadable */
 export async function readTlsFileContents(

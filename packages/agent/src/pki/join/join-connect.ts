@@ -17,13 +17,13 @@ import { pinnedRoot } from './pinned-chain.ts';
 export type JoinTrust = { readonly pin: string } | { readonly caPem: string };
 
 /** How a joining machine verifies the server. */
-export interface JoinConnectOptions {
+interface JoinConnectOptions {
   readonly trust: JoinTrust;
   readonly region: string;
 }
 
 /** An established join channel, and the verified server. */
-export interface JoinConnected {
+interface JoinConnected {
   readonly socket: TLSSocket;
   readonly server: PeerIdentity;
 }

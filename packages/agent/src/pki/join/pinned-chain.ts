@@ -10,7 +10,7 @@ import { formatDistinguishedName } from '../names/peer-identity.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** Maximum number of certificates that a server may present to a joining machine. Longer chains are rejected. */
-const maxShown = 16;
+const maxPresented = 16;
 
 /**
  * Returns the pinned root CA to which `leaf` chains, checking signatures and validity periods. @throws AppError
@@ -18,13 +18,13 @@ const maxShown = 16;
  */
 export function pinnedRoot(
   leaf: X509Certificate,
-  shown: readonly X509Certificate[],
+  presented: readonly X509Certificate[],
   expect: { readonly pin: string; readonly nowMs: number },
 ): X509Certificate {
-  if (shown.length > maxShown)
-    throw new AppError('denied', `the server shows more than ${maxShown} certificates`);
-  const authorities = shown.filter((each) => each.ca);
-  const roots = authorities.filter((each) => rootPin(each.toString()) === expect.pin);
+  if (presented.length > maxPresented)
+    throw new AppError('denied', `the server shows more than ${maxPresented} certificates`);
+  const issuers = presented.filter((each) => each.ca);
+  const roots = issuers.filter((each) => rootPin(each.toString()) === expect.pin);
   if (roots.length === 0) {
     throw new AppError(
       'denied',
@@ -34,9 +34,9 @@ export function pinnedRoot(
   checkTime(leaf, expect.nowMs);
   const reached = new Set<X509Certificate>([leaf]);
   // Each round climbs one level. A cross-signed root may add a second path.
-  for (let round = 0; round < maxShown; round++) {
+  for (let round = 0; round < maxPresented; round++) {
     const size = reached.size;
-    for (const issuer of authorities) {
+    for (const issuer of issuers) {
       if (reached.has(issuer) || !inTime(issuer, expect.nowMs)) continue;
       if ([...reached].some((each) => signedBy(each, issuer))) reached.add(issuer);
     }
@@ -86,7 +86,7 @@ export function chainsToCa(
   const cas = readCertificates(caPem, 'the CAs');
   if (!leaf) return false;
   const reached = new Set<X509Certificate>([leaf]);
-  for (let round = 0; round < maxShown; round++) {
+  for (let round = 0; round < maxPresented; round++) {
     const next = [...chain, ...cas].find(
       (issuer) => issuer.ca && !reached.has(issuer) && [...reached].some((each) => signedBy(each, issuer)),
     );

@@ -16,7 +16,7 @@ export interface TlsAccepted {
 }
 
 /** The timeout and client certificate policy for incoming TLS handshakes. */
-export interface TlsAcceptorOptions {
+interface TlsAcceptorOptions {
   /** milliseconds for the handshake */
   readonly handshakeTimeoutMs: number;
   /**
@@ -25,7 +25,7 @@ export interface TlsAcceptorOptions {
    */
   readonly clientCertificate: (generation: TlsGeneration) => 'required' | 'none';
   /** Also sends the CAs, including roots, for joining machines that know only the hash of a root's key. */
-  readonly sendAuthorities?: boolean;
+  readonly sendCas?: boolean;
 }
 
 interface Waiting {
@@ -87,7 +87,7 @@ export class TlsAcceptor {
     const { caPem, certificatePem } = of.material;
     const tls = createServer({
       ...of.contextOptions,
-      ...(this.#options.sendAuthorities ? { cert: certificatePem + caPem } : {}),
+      ...(this.#options.sendCas ? { cert: certificatePem + caPem } : {}),
       requestCert: required,
       rejectUnauthorized: required,
       handshakeTimeout: this.#options.handshakeTimeoutMs,

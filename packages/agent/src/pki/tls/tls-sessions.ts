@@ -27,7 +27,7 @@ export interface TlsSession {
 }
 
 /** The handle of a tracked connection. */
-export interface OpenSession {
+interface OpenSession {
   /** Stops tracking it, because it has closed. */
   end(): void;
 }

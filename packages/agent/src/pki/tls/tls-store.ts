@@ -42,7 +42,7 @@ export interface TlsGeneration extends TlsSetup {
 export type RevocationCheck = (peer: PeerIdentity) => string | undefined;
 
 /** The services that a `TlsStore` uses. */
-export interface TlsStoreDependencies {
+interface TlsStoreDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   /** A certificate is pending. Until it arrives, RPC rejects everyone instead of accepting plaintext. */

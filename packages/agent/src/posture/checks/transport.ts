@@ -161,8 +161,8 @@ export const transportChecks: readonly SecurityCheck[] = [
     severity: 'high',
     title: 'The CA is not about to expire',
     why: 'all certificates of the region expire with it',
-    find: ({ authorities, nowMs }) =>
-      authorities
+    find: ({ cas, nowMs }) =>
+      cas
         .filter(({ isActive, notAfterMs }) => isActive && notAfterMs - nowMs < 60 * dayMs)
         .map(({ name }) => ({
           where: `CA ${name}`,

@@ -32,7 +32,7 @@ export class RpcTlsAcceptor {
       {
         handshakeTimeoutMs: options.handshakeTimeoutMs,
         clientCertificate: () => 'none',
-        sendAuthorities: true,
+        sendCas: true,
       },
       dependencies,
     );

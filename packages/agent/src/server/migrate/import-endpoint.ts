@@ -9,7 +9,7 @@ import { importCluster } from './import-cluster.ts';
 import { readImportStream } from './read-bundle.ts';
 
 /** Maximum size in bytes of an import, enough for a few million allocations. Larger ones are rejected. */
-export const maxImportBytes = 8 * 2 ** 30;
+const maxImportBytes = 8 * 2 ** 30;
 
 /** Returns the streaming RPC endpoint that imports a Nomad cluster. */
 export function importEndpoints(context: ImportContext): readonly StreamEndpoint[] {

@@ -37,7 +37,7 @@ export interface PreparedRows {
 }
 
 /** Number of conflicting objects that an error lists. */
-const shownConflicts = 10;
+const listedConflicts = 10;
 
 /** Writes all imported objects in a transaction. @throws AppError `conflict` if a job, node or allocation exists */
 export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void {
@@ -61,10 +61,10 @@ function refuseKnown(tx: Tx, { node, alloc }: ImportedObjects, { jobs }: Prepare
     ...alloc.flatMap(({ ID }) => (tx.alloc(ID) ? [`allocation ${ID}`] : [])),
   ];
   if (known.length === 0) return;
-  const more = known.length > shownConflicts ? ` and ${known.length - shownConflicts} more` : '';
+  const more = known.length > listedConflicts ? ` and ${known.length - listedConflicts} more` : '';
   throw new AppError(
     'conflict',
-    `this region has them already: ${known.slice(0, shownConflicts).join(', ')}${more}. A cluster can only be imported into a region that has none of its objects: purge them here, or undo the earlier import`,
+    `this region has them already: ${known.slice(0, listedConflicts).join(', ')}${more}. A cluster can only be imported into a region that has none of its objects: purge them here, or undo the earlier import`,
   );
 }
 

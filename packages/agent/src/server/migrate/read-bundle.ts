@@ -5,7 +5,7 @@ import { DecodeError, decode, decodeInput, type ImportKind, importKinds, type St
 import { AppError } from '#base';
 
 /** Maximum size in bytes of one object in an import. Larger ones are rejected. */
-export const maxImportLineBytes = 64 * 1024 * 1024;
+const maxImportLineBytes = 64 * 1024 * 1024;
 
 /** The objects of an imported Nomad cluster, by kind. */
 export type ImportedObjects = {

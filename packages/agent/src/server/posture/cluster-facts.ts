@@ -25,7 +25,7 @@ export function factsOfState(state: StateReader): OfState {
     nodes: [...state.list('nodes')],
     jobs: [...state.list('jobs')],
     sentinelPolicies: [...state.list('sentinelPolicies')],
-    authorities: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
+    cas: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
       name: ID,
       notAfterMs: Date.parse(NotAfter),
       isActive: State === 'active',

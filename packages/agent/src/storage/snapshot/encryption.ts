@@ -83,36 +83,36 @@ export async function* decryptSnapshot(
   }
 }
 
-interface Place {
+interface ChunkContext {
   readonly key: Buffer;
   readonly head: Buffer;
   readonly number: number;
   readonly last: boolean;
 }
 
-function nonceOf({ number, last }: Place): Buffer {
+function nonceOf({ number, last }: ChunkContext): Buffer {
   const nonce = Buffer.alloc(12);
   nonce.writeBigUInt64LE(BigInt(number));
   nonce[11] = last ? 1 : 0;
   return nonce;
 }
 
-function sealChunk(plain: Buffer, place: Place): Buffer {
-  const cipher = createCipheriv('aes-256-gcm', place.key, nonceOf(place));
-  cipher.setAAD(place.head);
+function sealChunk(plain: Buffer, chunk: ChunkContext): Buffer {
+  const cipher = createCipheriv('aes-256-gcm', chunk.key, nonceOf(chunk));
+  cipher.setAAD(chunk.head);
   const length = Buffer.alloc(4);
-  length.writeUInt32LE(plain.length + (place.last ? lastMark : 0));
+  length.writeUInt32LE(plain.length + (chunk.last ? lastMark : 0));
   return Buffer.concat([length, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-function openChunk(sealed: Buffer, place: Place): Buffer {
-  const decipher = createDecipheriv('aes-256-gcm', place.key, nonceOf(place), { authTagLength: tagBytes });
-  decipher.setAAD(place.head);
+function openChunk(sealed: Buffer, chunk: ChunkContext): Buffer {
+  const decipher = createDecipheriv('aes-256-gcm', chunk.key, nonceOf(chunk), { authTagLength: tagBytes });
+  decipher.setAAD(chunk.head);
   decipher.setAuthTag(sealed.subarray(-tagBytes));
   try {
     return Buffer.concat([decipher.update(sealed.subarray(0, -tagBytes)), decipher.final()]);
   } catch (error) {
-    throw unreadable(place.number, error);
+    throw unreadable(chunk.number, error);
   }
 }
 

@@ -7,7 +7,7 @@ import { encryptSnapshot } from './encryption.ts';
 import { inspectSnapshotFile, type SnapshotInfo } from './snapshot-file.ts';
 
 /** Where to save a snapshot, and how. */
-export interface SaveSnapshotOptions {
+interface SaveSnapshotOptions {
   readonly path: string;
   readonly stale: boolean;
   /** Encrypts the file with this key. */

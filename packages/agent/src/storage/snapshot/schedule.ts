@@ -8,7 +8,7 @@ import { makeDirectory } from '#base';
 import type { SnapshotInfo } from './snapshot-file.ts';
 
 /** The directory, interval and retention of scheduled snapshots. */
-export interface SnapshotScheduleOptions {
+interface SnapshotScheduleOptions {
   readonly directory: string;
   /** Files are named `<prefix>-<Unix milliseconds>.snap`. */
   readonly prefix: string;
@@ -21,7 +21,7 @@ export interface SnapshotScheduleOptions {
 }
 
 /** The clock, output and save function for scheduled snapshots. */
-export interface SnapshotScheduleDependencies {
+interface SnapshotScheduleDependencies {
   readonly clock: Clock;
   readonly ui: { output(line: string): void; error(line: string): void };
   readonly signal: AbortSignal;
@@ -29,7 +29,7 @@ export interface SnapshotScheduleDependencies {
 }
 
 /** Delay after a failure in milliseconds, unless the interval is shorter. */
-const retryPauseMs = 60_000;
+const retryDelayMs = 60_000;
 
 /** Saves snapshots at an interval until the signal aborts. @throws the last error when it gives up */
 export async function saveOnSchedule(
@@ -41,7 +41,7 @@ export async function saveOnSchedule(
   let failures = 0;
   while (!signal.aborted) {
     const startMs = clock.monotonicMs();
-    let pauseMs = options.intervalMs;
+    let delayMs = options.intervalMs;
     try {
       await saveOne(options, with_);
       failures = 0;
@@ -49,10 +49,10 @@ export async function saveOnSchedule(
       failures += 1;
       if (options.intervalMs === 0 || failures >= options.maxFailures) throw error;
       ui.error(`${clock.nowIso()} snapshot failed (${failures} in a row): ${(error as Error).message}`);
-      pauseMs = Math.min(retryPauseMs, options.intervalMs);
+      delayMs = Math.min(retryDelayMs, options.intervalMs);
     }
     if (options.intervalMs === 0) return;
-    await clock.sleep(Math.max(0, pauseMs - (clock.monotonicMs() - startMs)), signal).catch(() => {});
+    await clock.sleep(Math.max(0, delayMs - (clock.monotonicMs() - startMs)), signal).catch(() => {});
   }
 }
 

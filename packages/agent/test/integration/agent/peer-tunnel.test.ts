@@ -91,7 +91,7 @@ async function realEtcd(t: TestContext, name: string) {
     },
     {
       ...{ ...shared, metrics: nullMetrics, certificate: () => certificate },
-      carryPeers: (peers) => carrier.carry(peers),
+      tunnelPeers: (peers) => carrier.carry(peers),
     },
   );
   t.after(() => managed.stop());

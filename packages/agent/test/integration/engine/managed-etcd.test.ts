@@ -269,7 +269,7 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
     async function* leaders(): AsyncGenerator<string> {
       yield next.name;
     }
-    for (const { managed } of all) managed.leadBeside(leaders);
+    for (const { managed } of all) managed.colocateLeaderWith(leaders);
     while (!(await leads(next))) await systemClock.sleep(50, t.signal);
   });
 

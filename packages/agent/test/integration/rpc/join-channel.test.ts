@@ -22,7 +22,7 @@ async function serve(
 ): Promise<{ readonly address: string; readonly first: number[]; readonly received: Buffer[] }> {
   const store = new TlsStore(await from.setup(options), { clock: systemClock, log: nullLogger });
   const acceptor = new TlsAcceptor(
-    { handshakeTimeoutMs: 60_000, clientCertificate: () => 'none', sendAuthorities: true },
+    { handshakeTimeoutMs: 60_000, clientCertificate: () => 'none', sendCas: true },
     { store, log: nullLogger },
   );
   const first: number[] = [];

@@ -9,7 +9,7 @@ import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { CommandContext } from '../../command.ts';
 
 /** The options of `import client -undo`. */
-export interface UndoOptions {
+interface UndoOptions {
   readonly config: CompiledConfig;
   readonly stateDir: string;
   readonly checkOnly: boolean;
@@ -23,13 +23,13 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const { ui } = context;
   const { NomadClientRollback, stopAdopter } = await import('#migrate');
   const { dataDir } = config;
-  const place = { dataDir, stateDir };
-  using back = await NomadClientRollback.look(place);
-  for (const task of back.running) ui.output(lineOf(task, restart));
-  const own = back.running.filter(({ isNomads }) => !isNomads).length;
+  const directories = { dataDir, stateDir };
+  using rollback = await NomadClientRollback.inspect(directories);
+  for (const task of rollback.running) ui.output(lineOf(task, restart));
+  const own = rollback.running.filter(({ isNomads }) => !isNomads).length;
   if (own > 0 && !restart) {
     ui.output(
-      `\nNothing was changed: ${own} of ${back.running.length} tasks were started after the migration. With -restart they are stopped, and Nomad restarts them.`,
+      `\nNothing was changed: ${own} of ${rollback.running.length} tasks were started after the migration. With -restart they are stopped, and Nomad restarts them.`,
     );
     return 1;
   }
@@ -40,7 +40,7 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   await stopAdopter(context, stateDir);
   const { agentOptions, stopOrphanedTasks, offlineDrivers } = await import('#agent');
   const agent = agentOptions(config, agentBuildContext);
-  await back.commit({
+  await rollback.commit({
     drivers: offlineDrivers(agent, dataDir, systemClock),
     allocRoot: agent.client?.allocDir ?? join(dataDir, 'alloc'),
     cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),

@@ -48,14 +48,14 @@ Options are those of "serai agent".`,
       context.ui.output('The tasks of this machine were already migrated.');
       return checkOnly || flags.bool('prepare') ? 0 : await agentCommand.run(context, flags, []);
     }
-    const place = { dataDir, stateDir };
+    const directories = { dataDir, stateDir };
     const { agentOptions, offlineDrivers } = await import('#agent');
     const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
-    const takeover = await NomadClientMigration.look(place, drivers);
-    const stays = takeover.running.filter(({ problem }) => problem !== undefined);
-    for (const task of takeover.running) context.ui.output(lineOf(task, restart));
-    if (stays.length > 0 && !restart) {
-      context.ui.output(`\n${blockedTasksAdvice(stays, takeover.running.length)}`);
+    const migration = await NomadClientMigration.inspect(directories, drivers);
+    const blocked = migration.running.filter(({ problem }) => problem !== undefined);
+    for (const task of migration.running) context.ui.output(lineOf(task, restart));
+    if (blocked.length > 0 && !restart) {
+      context.ui.output(`\n${blockedTasksAdvice(blocked, migration.running.length)}`);
       return 1;
     }
     if (checkOnly) {
@@ -64,10 +64,10 @@ Options are those of "serai agent".`,
       );
       return 0;
     }
-    await startAdopter(context, stateDir, takeover);
-    await takeover.commit(context.clock.nowMs());
+    await startAdopter(context, stateDir, migration);
+    await migration.commit(context.clock.nowMs());
     context.ui.output(
-      `\n${takeover.running.length - stays.length} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
+      `\n${migration.running.length - blocked.length} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
     );
     if (!flags.bool('prepare')) return await agentCommand.run(context, flags, []);
     context.ui.output('Start the agent now: until then, the tasks are unmanaged.');
@@ -82,9 +82,12 @@ function lineOf({ job, task, allocId, driver, pid, problem }: MigratingTask, res
 }
 
 /** Returns the instructions for tasks that cannot be migrated, out of `count` tasks in total. */
-export function blockedTasksAdvice(stays: readonly Pick<MigratingTask, 'allocId'>[], count: number): string {
-  const allocs = [...new Set(stays.map(({ allocId }) => allocId.slice(0, 8)))];
-  return `Nothing was changed: ${stays.length} of ${count} tasks cannot be migrated. Start Nomad again, and move them to other nodes:
+export function blockedTasksAdvice(
+  blocked: readonly Pick<MigratingTask, 'allocId'>[],
+  count: number,
+): string {
+  const allocs = [...new Set(blocked.map(({ allocId }) => allocId.slice(0, 8)))];
+  return `Nothing was changed: ${blocked.length} of ${count} tasks cannot be migrated. Start Nomad again, and move them to other nodes:
 
   serai node eligibility -disable -self
 ${allocs.map((id) => `  serai alloc stop ${id}`).join('\n')}

@@ -6,14 +6,14 @@ import { GrpcError, GrpcSession, type GrpcStream, type GrpcTls, grpcStatus } fro
 import { isTransientEtcdError } from './etcd-errors.ts';
 
 /** The endpoints and TLS settings of an etcd cluster. */
-export interface EtcdClientOptions {
+interface EtcdClientOptions {
   /** `https://host:port`. The first that works is used. */
   readonly endpoints: readonly string[];
   readonly tls?: GrpcTls;
 }
 
 /** The clock and log of an etcd client. */
-export interface EtcdClientDependencies {
+interface EtcdClientDependencies {
   readonly clock: Clock;
   readonly log: Logger;
 }

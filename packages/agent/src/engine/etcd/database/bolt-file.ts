@@ -19,7 +19,7 @@ const branchFlag = 1;
 const leafFlag = 2;
 const bucketFlag = 1;
 /** The page size in bytes to assume if the first meta page is invalid. */
-const usualPageBytes = 4096;
+const defaultPageBytes = 4096;
 /**
  * Maximum depth of a B+tree in an etcd database file. Real trees have fewer than ten levels, so a deeper one is
  * reported as damaged.
@@ -39,7 +39,7 @@ interface Meta {
 }
 
 /** A key and its value or nested bucket in a bbolt database. */
-export interface BoltEntry {
+interface BoltEntry {
   readonly key: Buffer;
   /** A view on its page. */
   readonly value: Buffer;
@@ -62,7 +62,7 @@ export class BoltFile {
   /** Reads the meta pages. @throws AppError `invalid` if it is not a bbolt file */
   static async open(file: FileHandle): Promise<BoltFile> {
     const first = await metaAt(file, 0);
-    const second = await metaAt(file, first?.pageBytes ?? usualPageBytes);
+    const second = await metaAt(file, first?.pageBytes ?? defaultPageBytes);
     const newer = !first || (second && second.transaction > first.transaction) ? second : first;
     if (!newer) throw damaged('it has no valid start');
     return new BoltFile(file, newer);

@@ -23,14 +23,14 @@ export interface Candidate {
 }
 
 /** The services needed to read and change the election's candidates. */
-export interface CandidatesDependencies {
+interface CandidatesDependencies {
   readonly client: EtcdClient;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 /** Delay before reopening a broken watch, in milliseconds. */
-const retryPauseMs = 200;
+const retryDelayMs = 200;
 /**
  * Timeout in milliseconds for reading the leader election's candidates. After it, the leader is unknown, and a leader
  * steps down.
@@ -63,7 +63,7 @@ export class Candidates {
       } catch (error) {
         if (!signal.aborted) log.debug('the leader watch broke: reopening it', { error });
       }
-      await clock.sleep(retryPauseMs, signal).catch(() => {});
+      await clock.sleep(retryDelayMs, signal).catch(() => {});
     }
   }
 

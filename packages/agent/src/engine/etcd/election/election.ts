@@ -11,7 +11,7 @@ import { type Candidate, Candidates } from './candidates.ts';
 import { Lease, type LeaseDependencies } from './lease.ts';
 
 /** The key prefix and lease duration of a leader election on etcd. */
-export interface ElectionOptions {
+interface ElectionOptions {
   /** The prefix of the candidates' keys. */
   readonly prefix: string;
   /** A leader that does not renew its lease for this long is replaced. */
@@ -19,7 +19,7 @@ export interface ElectionOptions {
 }
 
 /** Delay before retrying a lease grant, in milliseconds. */
-const retryPauseMs = 200;
+const retryDelayMs = 200;
 /**
  * Short timeouts for replacing a leader. A request sent to a dead etcd leader is lost, so it is retried quickly. A server
  * without a quorum gives up, instead of deposing a healthy leader once the network returns.
@@ -99,7 +99,7 @@ class Candidacy {
   readonly #tasks: TaskSet;
   #lease: Lease | undefined;
   #list: readonly Candidate[] | undefined;
-  #hasHeard = false;
+  #hasListed = false;
   #hasStood = false;
   #changed = Promise.withResolvers<void>();
 
@@ -154,7 +154,7 @@ class Candidacy {
   #role(): Leadership | undefined {
     if (!this.#lease) return undefined;
     // Step down if etcd has become unreachable.
-    if (!this.#list) return this.#hasHeard ? 'follower' : undefined;
+    if (!this.#list) return this.#hasListed ? 'follower' : undefined;
     const isFirst = this.#list[0]?.lease === this.#lease.id;
     if (isFirst && this.#lease.held) return 'leader';
     return this.#isListed() || !this.#lease.held ? 'follower' : undefined;
@@ -173,7 +173,7 @@ class Candidacy {
   async #follow(signal: AbortSignal): Promise<void> {
     for await (const list of this.#with.candidates.follow(signal)) {
       this.#list = list;
-      this.#hasHeard ||= list !== undefined;
+      this.#hasListed ||= list !== undefined;
       this.#notify();
       await this.#standAgain();
     }
@@ -204,7 +204,7 @@ class Candidacy {
         log.warn('no lease from etcd: this server is not the leader', { error });
       }
       this.#notify();
-      await clock.sleep(retryPauseMs, signal).catch(() => {});
+      await clock.sleep(retryDelayMs, signal).catch(() => {});
     }
   }
 

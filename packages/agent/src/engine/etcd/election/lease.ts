@@ -25,7 +25,7 @@ export class Lease {
   readonly id: bigint;
   readonly #ttlSeconds: number;
   readonly #with: LeaseDependencies;
-  #heldUntilMs = 0;
+  #validUntilMs = 0;
 
   constructor(ttlSeconds: number, dependencies: LeaseDependencies) {
     this.#ttlSeconds = ttlSeconds;
@@ -40,7 +40,7 @@ export class Lease {
   }
 
   get leftMs(): number {
-    return Math.max(0, this.#heldUntilMs - this.#with.clock.monotonicMs());
+    return Math.max(0, this.#validUntilMs - this.#with.clock.monotonicMs());
   }
 
   async grant(): Promise<void> {
@@ -48,7 +48,7 @@ export class Lease {
     const message = encodeLease({ ttlSeconds: this.#ttlSeconds, id: this.id });
     try {
       const answer = await this.#with.client.call('/etcdserverpb.Lease/LeaseGrant', message);
-      this.#heldUntilMs = sentMs + decodeTtl(answer) * 1000;
+      this.#validUntilMs = sentMs + decodeTtl(answer) * 1000;
     } catch (error) {
       // The first attempt succeeded, but its response was lost.
       if (
@@ -71,13 +71,13 @@ export class Lease {
       attemptMs: timeoutMs / 2,
     });
     const ttl = decodeTtl(answer);
-    this.#heldUntilMs = ttl > 0 ? sentMs + ttl * 1000 : 0;
+    this.#validUntilMs = ttl > 0 ? sentMs + ttl * 1000 : 0;
     return ttl > 0;
   }
 
   /** Revokes the lease. If that fails, it expires on its own. */
   async revoke(): Promise<void> {
-    this.#heldUntilMs = 0;
+    this.#validUntilMs = 0;
     await revokeLease(this.#with.client, this.id).catch((error: unknown) =>
       this.#with.log.debug('failed to revoke the lease: it will expire', { error }),
     );
@@ -85,7 +85,7 @@ export class Lease {
 }
 
 /** Revokes an etcd lease, unless it is already gone. */
-export async function revokeLease(client: EtcdClient, id: bigint): Promise<void> {
+async function revokeLease(client: EtcdClient, id: bigint): Promise<void> {
   try {
     await client.call('/etcdserverpb.Lease/LeaseRevoke', encodeId(id), { timeoutMs: revokeTimeoutMs });
   } catch (error) {

@@ -33,7 +33,7 @@ export interface PeerMember {
 }
 
 /** The settings from which a managed etcd's command line is built. */
-export interface EtcdArguments {
+interface EtcdArguments {
   readonly name: string;
   /** `https://host:port`, `lonePeerUrl`, or `unix://host:port` for tunneled traffic. */
   readonly peerUrl: string;
@@ -94,7 +94,7 @@ function peerTls({ peerName, version }: EtcdArguments): string[] {
 }
 
 /** Whether one `major.minor` version is lower than another. */
-export function isOlderVersion(version: string, other: string): boolean {
+function isOlderVersion(version: string, other: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const [otherMajor = 0, otherMinor = 0] = other.split('.').map(Number);
   return major < otherMajor || (major === otherMajor && minor < otherMinor);

@@ -32,7 +32,7 @@ const defragmentTimeoutMs = 120_000;
  */
 const settleTimeoutMs = 30_000;
 /** Delay before retrying a rejected membership change, in milliseconds. */
-const settlePauseMs = 250;
+const settleDelayMs = 250;
 
 /** A client for etcd's membership and maintenance APIs. */
 export class EtcdMembers {
@@ -81,7 +81,7 @@ export class EtcdMembers {
   }
 
   /** Compacts up to a revision, and resolves once the space is reusable. */
-  async forgetVersions(revision: number): Promise<void> {
+  async compactTo(revision: number): Promise<void> {
     await compact(this.#client, revision, { timeoutMs: defragmentTimeoutMs, attemptMs: defragmentTimeoutMs });
   }
 
@@ -101,7 +101,7 @@ export class EtcdMembers {
       } catch (error) {
         const settles = error instanceof GrpcError && /unhealthy cluster|learner/.test(error.message);
         if (!settles || this.#clock.monotonicMs() > endMs) throw error;
-        await this.#clock.sleep(settlePauseMs);
+        await this.#clock.sleep(settleDelayMs);
       }
     }
   }

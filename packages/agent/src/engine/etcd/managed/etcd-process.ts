@@ -12,7 +12,7 @@ import { managedFiles } from './etcd-arguments.ts';
 import { startTicksOf } from './process-start.ts';
 
 /** The binary and directory of a managed etcd process. */
-export interface EtcdProcessOptions {
+interface EtcdProcessOptions {
   readonly binary: string;
   /** The absolute path of its working directory. */
   readonly directory: string;

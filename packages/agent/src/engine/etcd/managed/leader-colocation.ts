@@ -6,7 +6,7 @@ import type { Clock, Logger } from '#base';
 import type { EtcdMembers } from './etcd-members.ts';
 
 /** Interval between checks, in milliseconds. */
-const lookMs = 2_000;
+const pollMs = 2_000;
 /** How long the region's leader must be stable first, in milliseconds. Losing the target mid-transfer would stall writes. */
 const steadyMs = 3_000;
 
@@ -28,7 +28,7 @@ export async function colocateLeaders(of: LeaderColocationDependencies, signal: 
   };
   const followed = follow();
   while (!signal.aborted) {
-    await clock.sleep(lookMs, signal).catch(() => {});
+    await clock.sleep(pollMs, signal).catch(() => {});
     if (known.name === '' || clock.monotonicMs() - known.sinceMs < steadyMs) continue;
     await moveTo(known.name, of).catch((error: unknown) => {
       if (!signal.aborted) log.debug("failed to transfer etcd's leadership", { error });

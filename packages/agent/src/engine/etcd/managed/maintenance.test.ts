@@ -31,7 +31,7 @@ function harness(database: Database) {
     },
     status: async () => ({ memberId: 1n, revision: 5, dbBytes: database.bytes, dbBytesInUse: database.used }),
     alarms: async () => (database.full ? [{ memberId: database.by ?? 1n, kind: 'nospace' }] : []),
-    forgetVersions: async () => {
+    compactTo: async () => {
       database.used -= database.old ?? 0;
       database.old = 0;
       done.push('versions forgotten');

@@ -7,7 +7,7 @@ import type { EtcdAlarm, EtcdStatus } from '../wire/cluster.ts';
 import type { EtcdMembers } from './etcd-members.ts';
 
 /** The services that etcd maintenance uses. */
-export interface EtcdMaintenanceDependencies {
+interface EtcdMaintenanceDependencies {
   readonly members: EtcdMembers;
   readonly clock: Clock;
   readonly log: Logger;
@@ -15,7 +15,7 @@ export interface EtcdMaintenanceDependencies {
 }
 
 /** Interval between maintenance checks, in milliseconds. */
-const lookMs = 10_000;
+const pollMs = 10_000;
 /** Interval between attempts to promote a learner, in milliseconds. */
 const promoteMs = 300;
 /** Free bytes in the database below which it is never defragmented. */
@@ -26,7 +26,7 @@ const roomAfterAlarm = 0.1;
 const othersAlarmMs = 60_000;
 
 /** Whether etcd should be defragmented: more than half of its file is free, and enough to justify the pause. */
-export function wantsDefragmentation({ dbBytes, dbBytesInUse }: EtcdStatus): boolean {
+function wantsDefragmentation({ dbBytes, dbBytesInUse }: EtcdStatus): boolean {
   const freeBytes = dbBytes - dbBytesInUse;
   return freeBytes > minFreeBytes && freeBytes > dbBytes / 2;
 }
@@ -49,11 +49,11 @@ export class EtcdMaintenance {
     while (!signal.aborted) {
       try {
         await this.promoteLearners(signal);
-        await this.#look();
+        await this.#check();
       } catch (error) {
         if (!signal.aborted) log.debug('etcd maintenance failed', { error });
       }
-      await clock.sleep(lookMs, signal).catch(() => {});
+      await clock.sleep(pollMs, signal).catch(() => {});
     }
   }
 
@@ -73,7 +73,7 @@ export class EtcdMaintenance {
     }
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { members, metrics, log, clock } = this.#with;
     const status = await members.status();
     metrics.gauge('serai.state.bytes', status.dbBytes);
@@ -87,7 +87,7 @@ export class EtcdMaintenance {
     }
     this.#alarmed = kinds;
     const full = alarms.filter(({ kind }) => kind === 'nospace');
-    if (full.length > 0) await this.#makeRoom(status, full);
+    if (full.length > 0) await this.#reclaimSpace(status, full);
     else if (wantsDefragmentation(status)) await this.#defragment(status);
   }
 
@@ -98,10 +98,10 @@ export class EtcdMaintenance {
     return await members.status();
   }
 
-  async #makeRoom(full: EtcdStatus, alarms: readonly EtcdAlarm[]): Promise<void> {
+  async #reclaimSpace(full: EtcdStatus, alarms: readonly EtcdAlarm[]): Promise<void> {
     const { members, log, clock } = this.#with;
     const enoughBytes = this.#quotaBytes * (1 - roomAfterAlarm);
-    await members.forgetVersions(full.revision);
+    await members.compactTo(full.revision);
     let status = await members.status();
     // Freed pages count as used until the next write, which a full etcd rejects, so defragment once per revision.
     if (status.dbBytes > enoughBytes && this.#triedRevision !== full.revision) {

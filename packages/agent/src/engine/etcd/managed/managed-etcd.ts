@@ -62,7 +62,7 @@ export type EtcdBootstrap =
   | { readonly kind: 'join'; readonly members: readonly PeerMember[] };
 
 /** The binary, directory, addresses and quota of a managed etcd. */
-export interface ManagedEtcdOptions {
+interface ManagedEtcdOptions {
   readonly binary: string;
   /** Its private directory, created with mode 0700. */
   readonly directory: string;
@@ -91,7 +91,7 @@ export interface ManagedEtcdDependencies {
   /** Called when the others have removed this member, so that it has stopped and must rejoin. */
   readonly onRemoved?: (() => void) | undefined;
   /** Omitted if every member's certificate covers its address. */
-  readonly carryPeers?: TunnelPeers | undefined;
+  readonly tunnelPeers?: TunnelPeers | undefined;
 }
 
 /**
@@ -145,7 +145,7 @@ export class ManagedEtcd {
     this.client = new EtcdClient({ endpoints: [] }, { clock, log });
     this.members = new EtcdMembers(this.client, clock);
     this.#routes = new PeerRoutes(options, {
-      ...{ clock, log, members: this.members, carry: dependencies.carryPeers },
+      ...{ clock, log, members: this.members, carry: dependencies.tunnelPeers },
     });
     this.#upkeep = new EtcdMaintenance(
       { quotaBytes: options.quotaBytes },
@@ -176,7 +176,7 @@ export class ManagedEtcd {
     this.#member = await this.#loadMember(first);
     this.client.setEndpoints([this.endpoint]);
     await this.#output.start();
-    await this.#inOrder(() => this.#run());
+    await this.#serialized(() => this.#run());
     this.#tasks.run('forward etcd log', (signal) => this.#output.follow(signal));
     this.#tasks.run('supervise etcd', (signal) => this.#supervise(signal));
     this.#tasks.run('maintain etcd', (signal) => this.#upkeep.run(signal));
@@ -184,7 +184,7 @@ export class ManagedEtcd {
   }
 
   /** Keeps etcd's leader on the region's leader, whose member name `leaders` yields. */
-  leadBeside(leaders: LeaderColocationDependencies['leaders']): void {
+  colocateLeaderWith(leaders: LeaderColocationDependencies['leaders']): void {
     const of = { ...this.#with, members: this.members, leaders };
     this.#tasks.run('colocate etcd leader', (signal) => colocateLeaders(of, signal));
   }
@@ -240,7 +240,7 @@ export class ManagedEtcd {
     const hasLeft = this.#leaves && (await this.#leave());
     this.client.close();
     const stopped = this.#tasks.stop();
-    await this.#inOrder(() => this.#process.stop());
+    await this.#serialized(() => this.#process.stop());
     await stopped;
     if (hasLeft) await recordLostMembership(this.#options.directory);
     if (this.#directoryFd !== undefined) closeSync(this.#directoryFd);
@@ -295,7 +295,7 @@ export class ManagedEtcd {
   certificateChanged(): void {
     if (!this.#member || this.#member.peerUrl === lonePeerUrl) return;
     this.#tasks.run('certificate for peers', async (signal) => {
-      const isTrustNew = await this.#inOrder(async () => {
+      const isTrustNew = await this.#serialized(async () => {
         const before = this.#caPem;
         await this.#writeCertificate();
         return before !== this.#caPem;
@@ -306,7 +306,7 @@ export class ManagedEtcd {
         await this.#process.stop();
         await this.#run();
       };
-      await rollingRestart(() => this.#inOrder(restart), { ...this.#with, client: this.client }, signal);
+      await rollingRestart(() => this.#serialized(restart), { ...this.#with, client: this.client }, signal);
     });
   }
 
@@ -346,7 +346,7 @@ export class ManagedEtcd {
 
   async #openToPeers(): Promise<void> {
     const { peerUrl, name } = this.#options;
-    await this.#inOrder(async () => {
+    await this.#serialized(async () => {
       if (this.#member?.peerUrl !== lonePeerUrl) return;
       await checkPeerPort(this.#options.listenUrl);
       await this.#writeCertificate();
@@ -375,13 +375,13 @@ export class ManagedEtcd {
     const member = this.#member;
     if (!member) throw new AppError('internal', 'the etcd member is not loaded yet');
     const domain = this.#with.certificate()?.alias?.domain;
-    const isCarried = tunneledAddress(member.peerUrl) !== undefined;
+    const isTunneled = tunneledAddress(member.peerUrl) !== undefined;
     return etcdArguments({
       ...member,
       name,
       peerName: domain === undefined ? this.#options.peerName : `server.${domain}`,
       quotaBytes,
-      listenUrl: isCarried || member.peerUrl === lonePeerUrl ? lonePeerUrl : listenUrl,
+      listenUrl: isTunneled || member.peerUrl === lonePeerUrl ? lonePeerUrl : listenUrl,
       version: this.#version,
     });
   }
@@ -402,7 +402,7 @@ export class ManagedEtcd {
       if (this.#output.unreadable !== '') this.#unreadable.reject(this.#cantStart());
       if (clock.monotonicMs() - startMs > steadyMs) failures = 0;
       await clock.sleep(backoffMs(restartBackoff, failures), signal).catch(() => {});
-      await this.#inOrder(async () => {
+      await this.#serialized(async () => {
         // It may have been restarted deliberately.
         if (signal.aborted || this.#process.alive) return;
         failures += 1;
@@ -475,7 +475,7 @@ export class ManagedEtcd {
     return join(this.#options.directory, name);
   }
 
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(work);
     this.#queue = result.then(
       () => {},

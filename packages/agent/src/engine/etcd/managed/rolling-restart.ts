@@ -17,10 +17,10 @@ const longestWaitMs = 600_000;
 /** How long etcd may reject writes during an election, in milliseconds. After that, it has lost its quorum. */
 const electionMs = 15_000;
 /** Polling interval in milliseconds. */
-const lookMs = 250;
+const pollMs = 250;
 
 /** The services needed for a rolling restart of etcd members. */
-export interface RollingRestartDependencies {
+interface RollingRestartDependencies {
   /** Connected to the local member. */
   readonly client: EtcdClient;
   readonly clock: Clock;
@@ -56,7 +56,7 @@ export async function rollingRestart(
       () => false,
     );
     if (isWell) break;
-    await clock.sleep(lookMs, signal).catch(() => {});
+    await clock.sleep(pollMs, signal).catch(() => {});
   }
   await lease.revoke();
 }
@@ -67,7 +67,7 @@ async function takeTurn(
 ): Promise<Lease | undefined> {
   const { client, clock } = dependencies;
   const endMs = clock.monotonicMs() + longestWaitMs;
-  let answeredMs = clock.monotonicMs();
+  let respondedMs = clock.monotonicMs();
   while (clock.monotonicMs() < endMs) {
     signal.throwIfAborted();
     // Use a fresh lease, so that it lasts for the whole restart.
@@ -77,12 +77,12 @@ async function takeTurn(
       const operations = [{ put: key, value: '', lease: lease.id }];
       if ((await transact(client, { guards: [{ key, createRevision: 0 }], operations })).succeeded)
         return lease;
-      answeredMs = clock.monotonicMs();
+      respondedMs = clock.monotonicMs();
     } catch (error) {
-      if (clock.monotonicMs() - answeredMs >= electionMs) throw error;
+      if (clock.monotonicMs() - respondedMs >= electionMs) throw error;
     }
     await lease.revoke();
-    await clock.sleep(lookMs, signal);
+    await clock.sleep(pollMs, signal);
   }
   return undefined;
 }

@@ -33,7 +33,7 @@ export type TunnelPeers = (peers: TunneledPeers) => Promise<void>;
 /** The file with the last known peers. etcd lists its members only once it has a quorum. */
 const fileName = 'carried-peers';
 /** Interval between membership checks, in milliseconds. */
-const lookMs = 2_000;
+const pollMs = 2_000;
 
 interface PeerRoutesOptions {
   readonly directory: string;
@@ -87,7 +87,7 @@ export class PeerRoutes {
   async follow(signal: AbortSignal): Promise<void> {
     const { members, clock, log } = this.#with;
     while (!signal.aborted) {
-      await clock.sleep(lookMs, signal).catch(() => {});
+      await clock.sleep(pollMs, signal).catch(() => {});
       if (this.#own === lonePeerUrl) continue;
       try {
         await this.learn((await members.list()).flatMap(({ peerUrls }) => peerUrls));

@@ -142,7 +142,7 @@ function decodeHeader(message: Buffer): { memberId: bigint; clusterId: bigint; r
 }
 
 /** The cause of an etcd alarm. */
-export type AlarmKind = 'nospace' | 'corrupt';
+type AlarmKind = 'nospace' | 'corrupt';
 
 /** An alarm that an etcd member has raised. */
 export interface EtcdAlarm {

@@ -4,7 +4,7 @@
 import { ProtoWriter, protoFields } from '#grpc';
 
 /** An etcd key with its value, revisions and lease. */
-export interface KeyValue {
+interface KeyValue {
   readonly key: string;
   readonly value: Buffer;
   readonly createRevision: number;
@@ -13,7 +13,7 @@ export interface KeyValue {
 }
 
 /** The parameters of an etcd Range request. */
-export interface KeyRange {
+interface KeyRange {
   readonly key: string;
   /** Exclusive. If omitted, only `key` is read. */
   readonly end?: string;
@@ -155,7 +155,7 @@ function rangeIn(response: Buffer): KeyValue[] {
 const rangeTag = 0x0a;
 
 /** Returns the revision in an etcd response header. */
-export function revisionOf(header: Buffer): number {
+function revisionOf(header: Buffer): number {
   for (const { number, value } of protoFields(header)) if (number === 3) return Number(value);
   return 0;
 }
@@ -179,7 +179,7 @@ export function decodeKeyValue(message: Buffer): KeyValue {
 const empty = Buffer.alloc(0);
 
 /** The key range and first revision of an etcd watch. */
-export interface WatchStart {
+interface WatchStart {
   readonly key: string;
   readonly end: string;
   /** inclusive */
@@ -204,7 +204,7 @@ export interface KeyEvent {
 }
 
 /** One message of an etcd watch stream. */
-export interface WatchResponse {
+interface WatchResponse {
   readonly revision: number;
   readonly created: boolean;
   readonly canceled: boolean;

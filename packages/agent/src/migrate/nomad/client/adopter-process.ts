@@ -15,7 +15,7 @@ import { superviseAdoptedTasks } from '#supervisor';
  * first, which usually takes a second. After the timeout, the step fails.
  */
 const startTimeoutMs = 30_000;
-const lookMs = 20;
+const pollMs = 20;
 
 const names = { pid: 'taken-over.pid', tasks: 'taken-over.json', errors: 'taken-over.err' } as const;
 
@@ -48,13 +48,13 @@ export async function stopAdopter({ clock, signal }: LaunchDependencies, stateDi
   const pidFile = join(stateDir, names.pid);
   for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {
     process.kill(known.pid, 'SIGKILL');
-    await clock.sleep(lookMs, signal);
+    await clock.sleep(pollMs, signal);
   }
   for (const name of Object.values(names)) await rm(join(stateDir, name), { force: true });
 }
 
 /** What starting the adopter process needs from the calling process. */
-export interface AdopterDependencies extends LaunchDependencies {
+interface AdopterDependencies extends LaunchDependencies {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Path of the Serai launcher or script. */
   readonly program?: string | undefined;

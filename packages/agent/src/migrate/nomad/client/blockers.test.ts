@@ -24,7 +24,7 @@ const process: NomadTask['driver'] = {
 function obstacle(
   task: Partial<Task>,
   group: Partial<TaskGroup> = {},
-  { driver = process, isHeld = true }: { driver?: NomadTask['driver']; isHeld?: boolean } = {},
+  { driver = process, hasExecutor = true }: { driver?: NomadTask['driver']; hasExecutor?: boolean } = {},
 ): string | undefined {
   const job = mockJob();
   const TaskGroups = (job.TaskGroups ?? []).map((each) => ({
@@ -35,7 +35,7 @@ function obstacle(
     Tasks: (each.Tasks ?? []).map((one) => ({ ...one, Services: null, Templates: null, ...task, Name: 't' })),
   }));
   const alloc = mockAlloc({ Job: { ...job, TaskGroups }, TaskGroup: TaskGroups[0]?.Name ?? '' });
-  return migrationBlocker({ alloc }, { name: 't', driver }, isHeld);
+  return migrationBlocker({ alloc }, { name: 't', driver }, hasExecutor);
 }
 
 test('processes and containers go on, whoever looks after them', () => {
@@ -55,7 +55,7 @@ test('what only Nomad can end or enter is named', () => {
     /created its network \("bridge"\)/,
   );
   assert.match(obstacle({ Driver: 'qemu' }) ?? '', /driver "qemu"/);
-  assert.match(obstacle({ Driver }, {}, { isHeld: false }) ?? '', /executor/);
+  assert.match(obstacle({ Driver }, {}, { hasExecutor: false }) ?? '', /executor/);
   const Checks = [make(ServiceCheck, { Type: 'script' })];
   const scripts: readonly [Partial<Task>, Partial<TaskGroup>][] = [
     [{ Services: [make(Service, { Checks })] }, {}],

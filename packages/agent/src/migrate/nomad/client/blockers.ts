@@ -21,13 +21,13 @@ export function taskDefinition({ alloc }: Pick<NomadAlloc, 'alloc'>, name: strin
 }
 
 /**
- * Returns why a Nomad task can't keep running under Serai, or undefined if it can. `isHeld` says whether its executor
+ * Returns why a Nomad task can't keep running under Serai, or undefined if it can. `hasExecutor` says whether its executor
  * is running.
  */
 export function migrationBlocker(
   alloc: Pick<NomadAlloc, 'alloc'>,
   { name, driver }: Pick<NomadTask, 'name' | 'driver'>,
-  isHeld: boolean,
+  hasExecutor: boolean,
 ): string | undefined {
   const { group, task } = taskDefinition(alloc, name);
   const mode = group?.Networks?.[0]?.Mode ?? '';
@@ -40,7 +40,7 @@ export function migrationBlocker(
   if (!executorDrivers.has(driverName)) return `driver "${driverName}" cannot migrate a running Nomad task`;
   if (inContainer.has(driverName) && runsScripts({ group, task }))
     return 'its checks or templates run scripts in the container that Nomad created for it';
-  if (driver?.ReattachConfig?.Network !== 'unix' || !isHeld)
+  if (driver?.ReattachConfig?.Network !== 'unix' || !hasExecutor)
     return "Nomad's executor, which reports its exit status, is no longer running";
   return undefined;
 }

@@ -45,27 +45,30 @@ export const nomadDatabaseName = 'state.db';
 /** The migration of a stopped Nomad client's running tasks to Serai, without restarting them. */
 export class NomadClientMigration {
   readonly running: readonly MigratingTask[];
-  readonly #place: ClientDirectories;
+  readonly #directories: ClientDirectories;
   readonly #allocs: readonly NomadAlloc[];
 
   private constructor(
-    place: ClientDirectories,
+    directories: ClientDirectories,
     allocs: readonly NomadAlloc[],
     running: readonly MigratingTask[],
   ) {
-    this.#place = place;
+    this.#directories = directories;
     this.#allocs = allocs;
     this.running = running;
   }
 
   /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is still running */
-  static async look(place: ClientDirectories, drivers: DriverRegistry): Promise<NomadClientMigration> {
-    const path = join(place.stateDir, nomadDatabaseName);
+  static async inspect(
+    directories: ClientDirectories,
+    drivers: DriverRegistry,
+  ): Promise<NomadClientMigration> {
+    const path = join(directories.stateDir, nomadDatabaseName);
     if (!existsSync(path))
       throw new AppError('not-found', `no Nomad client has run here: there is no ${path}`);
     const allocs = await readNomadState(path);
-    const refusals = new Map<string, string | undefined>();
-    const refusalOf = async (driver: string): Promise<string | undefined> => {
+    const problems = new Map<string, string | undefined>();
+    const driverProblem = async (driver: string): Promise<string | undefined> => {
       if (!drivers.names.includes(driver)) return `there is no driver "${driver}"`;
       const { health, description } = await drivers.get(driver).fingerprint(AbortSignal.timeout(10_000));
       return health === 'healthy' ? undefined : `driver "${driver}" is not usable here: ${description}`;
@@ -75,19 +78,19 @@ export class NomadClientMigration {
       for (const found of alloc.tasks) {
         if (!found.driver) continue;
         const driver = taskDefinition(alloc, found.name).task?.Driver ?? '';
-        if (!refusals.has(driver)) refusals.set(driver, await refusalOf(driver));
+        if (!problems.has(driver)) problems.set(driver, await driverProblem(driver));
         running.push({
           allocId: alloc.alloc.ID,
           job: alloc.alloc.JobID,
           task: found.name,
           driver,
           pid: found.driver.Pid,
-          problem: refusals.get(driver) ?? migrationBlocker(alloc, found, isHeld(found)),
+          problem: problems.get(driver) ?? migrationBlocker(alloc, found, hasExecutor(found)),
           found,
           alloc,
         });
       }
-    return new NomadClientMigration(place, allocs, running);
+    return new NomadClientMigration(directories, allocs, running);
   }
 
   /** The processes that the adopter must supervise before `commit`. */
@@ -105,7 +108,7 @@ export class NomadClientMigration {
    * they contain the tasks' secrets; they are removed with the allocation directory.
    */
   async commit(nowMs: number): Promise<void> {
-    const { stateDir } = this.#place;
+    const { stateDir } = this.#directories;
     const store = new AllocStore({ stateDir }, { log: nullLogger });
     await store.load();
     for (const task of this.running) if (task.problem !== undefined) endProcess(task.found);
@@ -144,7 +147,7 @@ export class NomadClientMigration {
     const executor = findNomadHelper(found.driver?.ReattachConfig?.Pid ?? 0);
     if (problem !== undefined || !found.driver || !executor || !executorDrivers.has(driver)) return undefined;
     return {
-      stateDir: join(this.#place.stateDir, 'tasks', allocId, found.name),
+      stateDir: join(this.#directories.stateDir, 'tasks', allocId, found.name),
       pid: found.driver.Pid,
       // 0 if it has exited; its executor still has the exit status.
       startTicks: findExecutorChild(executor, found.driver.Pid)?.startTicks ?? 0,
@@ -154,7 +157,7 @@ export class NomadClientMigration {
   }
 }
 
-const isHeld = ({ driver }: NomadTask): boolean =>
+const hasExecutor = ({ driver }: NomadTask): boolean =>
   findNomadHelper(driver?.ReattachConfig?.Pid ?? 0) !== undefined;
 
 function containerOf(of: NomadAlloc, { driver, name }: NomadTask, atMs: number): unknown {

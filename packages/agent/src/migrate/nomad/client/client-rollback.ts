@@ -36,7 +36,7 @@ export interface RollbackTask {
 }
 
 /** What a rollback needs to stop the tasks that Nomad does not know. */
-export interface RollbackDependencies {
+interface RollbackDependencies {
   readonly drivers: DriverRegistry;
   /** The directory that contains the allocation directories. */
   readonly allocRoot: string;
@@ -47,18 +47,18 @@ export interface RollbackDependencies {
 /** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
 export class NomadClientRollback implements Disposable {
   readonly running: readonly RollbackTask[];
-  readonly #place: ClientDirectories;
+  readonly #directories: ClientDirectories;
   readonly #lock: DirectoryLock;
 
-  private constructor(place: ClientDirectories, running: readonly RollbackTask[], lock: DirectoryLock) {
+  private constructor(directories: ClientDirectories, running: readonly RollbackTask[], lock: DirectoryLock) {
     this.running = running;
-    this.#place = place;
+    this.#directories = directories;
     this.#lock = lock;
   }
 
   /** Reads both states and changes nothing. @throws AppError if nothing was migrated, or an agent is running */
-  static async look(place: ClientDirectories): Promise<NomadClientRollback> {
-    const { dataDir, stateDir } = place;
+  static async inspect(directories: ClientDirectories): Promise<NomadClientRollback> {
+    const { dataDir, stateDir } = directories;
     const notes = join(stateDir, nomadDatabaseName);
     // Both exist if a migration or a rollback was interrupted.
     const path = existsSync(notes) && existsSync(join(stateDir, 'allocs')) ? notes : `${notes}.nomad`;
@@ -67,7 +67,7 @@ export class NomadClientRollback implements Disposable {
     const allocs = await readNomadState(path);
     const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
     const { records } = await new AllocStore({ stateDir }, { log: nullLogger }).load();
-    return new NomadClientRollback(place, heldTasks(records, allocs), lock);
+    return new NomadClientRollback(directories, rollbackTasks(records, allocs), lock);
   }
 
   [Symbol.dispose](): void {
@@ -76,7 +76,7 @@ export class NomadClientRollback implements Disposable {
 
   /** Restores Nomad's database and stops the tasks that it does not know. Stop the adopter first. Safe to repeat. */
   async commit(dependencies: RollbackDependencies): Promise<void> {
-    const { stateDir } = this.#place;
+    const { stateDir } = this.#directories;
     const notes = join(stateDir, nomadDatabaseName);
     if (!existsSync(notes)) await rename(`${notes}.nomad`, notes);
     for (const task of this.running)
@@ -91,7 +91,7 @@ export class NomadClientRollback implements Disposable {
     { allocId, task, record, stop }: RollbackTask,
     { drivers, allocRoot }: RollbackDependencies,
   ): Promise<void> {
-    const { stateDir } = this.#place;
+    const { stateDir } = this.#directories;
     const driver = drivers.get(record.driver);
     const paths = new AllocDir({ allocRoot, stateRoot: join(stateDir, 'tasks'), allocId }).taskPaths(task);
     try {
@@ -104,14 +104,17 @@ export class NomadClientRollback implements Disposable {
 }
 
 /** Lists the running tasks in Serai's state, and whether Nomad's state has the same process. */
-function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[]): readonly RollbackTask[] {
+function rollbackTasks(
+  records: readonly AllocRecord[],
+  allocs: readonly NomadAlloc[],
+): readonly RollbackTask[] {
   const known = new Map(
     allocs.flatMap(({ alloc, tasks }) => tasks.map((task) => [`${alloc.ID}/${task.name}`, task.driver])),
   );
   return records.flatMap(({ alloc, tasks }) =>
     Object.entries(tasks).flatMap(([task, { driverTask: record }]) => {
       if (record === null) return [];
-      const { pid, containerId } = placeOf(record);
+      const { pid, containerId } = processOf(record);
       if (containerId === '' && !findProcess(pid)) return [];
       const nomads = known.get(`${alloc.ID}/${task}`);
       const isNomads = containerId === '' ? nomads?.Pid === pid : nomads?.ContainerID === containerId;
@@ -124,6 +127,6 @@ function heldTasks(records: readonly AllocRecord[], allocs: readonly NomadAlloc[
 
 const ProcessHandle = struct('TaskHandle', { pid: int, containerId: str });
 
-function placeOf({ handle }: DriverTaskRecord): { readonly pid: number; readonly containerId: string } {
+function processOf({ handle }: DriverTaskRecord): { readonly pid: number; readonly containerId: string } {
   return decode(ProcessHandle, handle);
 }

@@ -2,7 +2,15 @@
 // Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
 import type { ImportKind } from '@serai/api';
-import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
+import {
+  inParallel,
+  isNomadFailure,
+  type Json,
+  memberOf,
+  type NomadApi,
+  stringOf,
+  urlSegment,
+} from './nomad-api.ts';
 
 /** What an export of a Nomad cluster includes besides its API objects. */
 export interface ExportOptions {
@@ -122,6 +130,6 @@ async function addAcls(api: NomadApi, add: Add): Promise<void> {
 }
 
 function withoutAcls(error: unknown): readonly Json[] {
-  if (/ACL support disabled/i.test(String(error))) return [];
+  if (isNomadFailure(error, 'acls-disabled')) return [];
   throw error;
 }

@@ -29,7 +29,7 @@ export interface ClientReachability {
 }
 
 /** The operator's choices that affect the preflight checks of a migration. */
-export interface PreflightOptions {
+interface PreflightOptions {
   /** The operator will repoint unreachable clients manually. */
   readonly byHand: boolean;
   readonly hasRootKeys: boolean;

@@ -47,7 +47,7 @@ export interface ClusterMigrationDependencies {
 }
 
 /** The preflight results and settings of a cluster migration. */
-export interface ClusterMigrationOptions {
+interface ClusterMigrationOptions {
   readonly findings: readonly PreflightFinding[];
   readonly reach: readonly ClientReachability[];
   readonly checkOnly: boolean;

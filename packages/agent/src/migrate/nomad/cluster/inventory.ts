@@ -2,10 +2,18 @@
 // Reads the inventory of a Nomad cluster before a migration.
 
 import { AppError } from '#base';
-import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
+import {
+  inParallel,
+  isNomadFailure,
+  type Json,
+  memberOf,
+  type NomadApi,
+  stringOf,
+  urlSegment,
+} from './nomad-api.ts';
 
 /** A server of the Nomad cluster that is being migrated. */
-export interface NomadServer {
+interface NomadServer {
   readonly name: string;
   readonly version: string;
   /** alive, failed, left */
@@ -79,7 +87,7 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
 /** Without a leader, nothing can be read. */
 async function checkLeader(api: NomadApi): Promise<void> {
   const leader = await api.find('status/leader').catch((error: unknown) => {
-    if (/no cluster leader/i.test(AppError.from(error).message)) return '';
+    if (isNomadFailure(error, 'no-leader')) return '';
     throw error;
   });
   if (leader === undefined)
@@ -96,7 +104,7 @@ async function checkLeader(api: NomadApi): Promise<void> {
 
 function refusedToken(error: unknown): never {
   const { message, code } = AppError.from(error);
-  if (!/403|permission denied|token not found/i.test(message)) throw error;
+  if (!isNomadFailure(error, 'denied')) throw error;
   throw new AppError(
     code,
     `${message}: this requires a management token of the old cluster (-token). If it is lost, "nomad acl bootstrap" prints a reset index; write that to server/acl-bootstrap-reset in the leader's data directory and run it again`,

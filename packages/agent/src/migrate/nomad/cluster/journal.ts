@@ -7,7 +7,7 @@ import { AppError, writeFileAtomic } from '#base';
 import type { Json } from './nomad-api.ts';
 
 /** The completed steps of a cluster migration, with what is needed to roll them back. */
-export interface MigrationProgress {
+interface MigrationProgress {
   /** URL of the old cluster */
   readonly from: string;
   /** The old cluster's scheduler configuration before it was frozen. */

@@ -10,7 +10,7 @@ const maxOpen = 16;
  * Timeout in milliseconds for one response from the cluster that is being migrated, whose agent may hang while still
  * accepting connections. After it, the request fails.
  */
-const answerTimeoutMs = 60_000;
+const responseTimeoutMs = 60_000;
 
 /** An object from Nomad's API that has not been decoded by a schema. */
 export type Json = Readonly<Record<string, unknown>>;
@@ -23,14 +23,14 @@ export class NomadApi {
 
   readonly #timeoutMs: number;
 
-  constructor(client: ApiClient, { timeoutMs = answerTimeoutMs }: { readonly timeoutMs?: number } = {}) {
+  constructor(client: ApiClient, { timeoutMs = responseTimeoutMs }: { readonly timeoutMs?: number } = {}) {
     this.#client = client;
     this.#timeoutMs = timeoutMs;
   }
 
   /** Gets a path below /v1/. Returns undefined for a 404. @throws ApiError */
   async find<T>(path: string): Promise<T | undefined> {
-    const { response, text } = await this.#ask({ method: 'GET', path: `/v1/${path}` });
+    const { response, text } = await this.#send({ method: 'GET', path: `/v1/${path}` });
     if (response.status === 404) return undefined;
     if (response.status >= 300) throw new ApiError(response.status, text.slice(0, 500), '');
     this.index = Math.max(this.index, readMeta(response.headers).Index);
@@ -43,7 +43,7 @@ export class NomadApi {
   }
 
   async put(path: string, body?: object): Promise<void> {
-    const { response, text } = await this.#ask({
+    const { response, text } = await this.#send({
       method: 'PUT',
       path: `/v1/${path}`,
       ...(body ? { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } } : {}),
@@ -51,7 +51,7 @@ export class NomadApi {
     if (response.status >= 300) throw new ApiError(response.status, text.slice(0, 500), '');
   }
 
-  async #ask(
+  async #send(
     request: Parameters<ApiClient['raw']>[0],
   ): Promise<{ readonly response: ApiResponse; readonly text: string }> {
     const signal = AbortSignal.timeout(this.#timeoutMs);
@@ -88,3 +88,15 @@ export const memberOf = (value: unknown, name: string): unknown =>
 
 /** Escapes a name for use in a URL path or query. */
 export const urlSegment = (name: string): string => encodeURIComponent(name);
+
+/** Nomad's HTTP API tells these failures apart only by their text. */
+const failurePatterns = {
+  'acls-disabled': /ACL support disabled/i,
+  'no-leader': /no cluster leader/i,
+  denied: /403|permission denied|token not found/i,
+} as const;
+
+/** Whether an error from Nomad's HTTP API reports a particular failure. */
+export function isNomadFailure(error: unknown, reason: keyof typeof failurePatterns): boolean {
+  return failurePatterns[reason].test(AppError.from(error).message);
+}

@@ -6,7 +6,7 @@ import { AppError, type Clock, type Lifecycle, type Logger, type Metrics, type R
 import { Gossip, GossipKey, type KeyringFile, type MemberChange, parseJoinAddress } from '#gossip';
 import type { TlsStore } from '#pki';
 import type { Server, ServerGossip, ServerOptions } from '#server';
-import { clusterOf, ensureCluster } from '#state';
+import { clusterMetadata, ensureCluster } from '#state';
 import { type JoinAttempts, joinWithRetry } from './joiner.ts';
 import { openKeyring } from './keyring-source.ts';
 import { MembersFile, membersFile } from './known-members.ts';
@@ -157,14 +157,14 @@ export class AgentGossip {
   async #nameCluster({ context: { store, writes, isLeader } }: Server): Promise<boolean> {
     const { clock, random, log } = this.#deps;
     const made = { id: random.uuid(), nowNs: clock.nowNs() };
-    if (!clusterOf(store.snapshot()) && isLeader()) {
+    if (!clusterMetadata(store.snapshot()) && isLeader()) {
       try {
         await writes.write('name cluster', (tx) => ensureCluster(tx, made));
       } catch (error) {
         log.warn('failed to assign the cluster ID', { error });
       }
     }
-    const clusterId = clusterOf(store.snapshot())?.ClusterID;
+    const clusterId = clusterMetadata(store.snapshot())?.ClusterID;
     if (clusterId !== undefined) this.#members.update({ clusterId });
     return clusterId !== undefined;
   }

@@ -4,8 +4,8 @@
 import type { Auditor } from '#audit';
 import type { AclContext } from './acl/context.ts';
 import type { AllocContext } from './allocs/context.ts';
-import type { Holds } from './authz/holds.ts';
-import type { TokenRates } from './authz/token-rates.ts';
+import type { Reauthorizer } from './authz/holds.ts';
+import type { TokenRateLimiter } from './authz/token-rates.ts';
 import type { ClusterContext } from './cluster/context.ts';
 import type { CatalogContext } from './consul/context.ts';
 import type { EventContext } from './events/context.ts';
@@ -49,7 +49,7 @@ export interface ServerContext
   readonly options: ServerOptions;
   readonly pki: PkiContext['pki'];
   /** Ends open calls whose caller has lost the permission for them. */
-  readonly holds: Holds;
+  readonly holds: Reauthorizer;
   readonly auditor: Auditor;
-  readonly rates: TokenRates;
+  readonly rates: TokenRateLimiter;
 }

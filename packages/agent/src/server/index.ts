@@ -4,8 +4,8 @@
 
 export type { AgentRequest } from './authz/authorize.ts';
 export type { Caller } from './authz/caller.ts';
-export { missing as missingRight } from './authz/requirement.ts';
-export { keyId as gossipKeyId } from './cluster/gossip/rotation.ts';
+export { missingPermission as missingRight } from './authz/requirement.ts';
+export { gossipKeyId } from './cluster/gossip/rotation.ts';
 export type { ServerGossip } from './cluster/gossip-view.ts';
 export { gossipPeers, noPeers, type Peer, type Peers } from './cluster/peers.ts';
 export { selfMember } from './cluster/self.ts';

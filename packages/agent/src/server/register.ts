@@ -9,10 +9,10 @@ import { accessEndpoints } from './acl/access-endpoints.ts';
 import { aclEndpoints } from './acl/acl-endpoints.ts';
 import { allocEndpoints } from './allocs/alloc-endpoints.ts';
 import { clientForwardEndpoints, clientForwardStreams } from './allocs/client-forward.ts';
-import { Guard } from './authz/guard.ts';
+import { AccessGuard } from './authz/guard.ts';
 import type { IncomingCall } from './authz/incoming-call.ts';
-import { peerRefusal, secretRefusal } from './authz/peer-access.ts';
-import { recorded, recordRefusal } from './authz/recorded.ts';
+import { peerCertificateError, nodeSecretError } from './authz/peer-access.ts';
+import { withAudit, auditDeniedCall } from './authz/recorded.ts';
 import { agentEndpoints, agentStreams } from './cluster/agent-endpoints.ts';
 import { raftPeerEndpoints } from './cluster/raft-peer-endpoints.ts';
 import { statusEndpoints } from './cluster/status-endpoints.ts';
@@ -43,11 +43,11 @@ import { nodeRegistrationEndpoints } from './nodes/node-registration.ts';
 import { nodeReportEndpoints } from './nodes/node-reports.ts';
 import { operatorEndpoints, snapshotEndpoints } from './operator/operator-endpoints.ts';
 import { overviewEndpoints } from './overview/endpoints.ts';
-import { authorityEndpoints } from './pki/endpoints/authority-endpoints.ts';
+import { caEndpoints } from './pki/endpoints/authority-endpoints.ts';
 import { certificateEndpoints } from './pki/endpoints/certificate-endpoints.ts';
 import { joinEndpoints } from './pki/endpoints/join-endpoints.ts';
 import { serverJoinEndpoints } from './pki/endpoints/server-join-endpoints.ts';
-import { tokenEndpoints } from './pki/endpoints/token-endpoints.ts';
+import { joinTokenEndpoints } from './pki/endpoints/token-endpoints.ts';
 import { postureEndpoints } from './posture/endpoints.ts';
 import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
@@ -91,8 +91,8 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...scalingEndpoints(context),
     ...serviceEndpoints(context),
     ...certificateEndpoints(context),
-    ...authorityEndpoints(context),
-    ...tokenEndpoints(context),
+    ...caEndpoints(context),
+    ...joinTokenEndpoints(context),
     ...variableEndpoints(context),
     ...volumeEndpoints(context),
     ...csiEndpoints(context),
@@ -126,7 +126,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
       try {
         const of = { method, args, rpc };
         checkPeer(context, of);
-        const answer = async (guard: Guard): Promise<unknown> => {
+        const answer = async (guard: AccessGuard): Promise<unknown> => {
           guard.enter();
           context.rates.check(of, guard);
           const reply = waits(args)
@@ -137,8 +137,8 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
           guard.leave();
           return reply;
         };
-        return (await context.servers.answer(of, () =>
-          recorded(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
+        return (await context.servers.dispatch(of, () =>
+          withAudit(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
         )) as ReplyOf<RpcMethod>;
       } finally {
         context.metrics.sample(metric, context.clock.monotonicMs() - startMs);
@@ -149,21 +149,21 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     router.handleStream(method, async (args, stream, rpc) => {
       const of = { method, args, rpc };
       checkPeer(context, of);
-      const answer = async (guard: Guard, running?: () => void): Promise<void> => {
+      const answer = async (guard: AccessGuard, running?: () => void): Promise<void> => {
         guard.enter();
         context.rates.check(of, guard);
         await context.holds.run(guard, rpc.signal, async (signal) => {
           await handler(args, guardedStream(stream, guard, running), { ...rpc, signal, guard });
         });
       };
-      await context.servers.answerStream({ ...of, stream }, () =>
-        recorded(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
+      await context.servers.dispatchStream({ ...of, stream }, () =>
+        withAudit(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
       );
     });
   }
 }
 
-function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): Guard {
+function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): AccessGuard {
   const { AuthToken: token = '', Namespace = '' } = args as {
     readonly AuthToken?: string;
     readonly Namespace?: string;
@@ -171,7 +171,7 @@ function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): G
   const { region } = context.options;
   const fromServer = rpc.peer !== undefined && context.verifyNames() && hasRole(rpc.peer, 'server', region);
   const namespace = namespaceOf({ Namespace });
-  return new Guard({ method, token, namespace, rpc, fromServer }, context);
+  return new AccessGuard({ method, token, namespace, rpc, fromServer }, context);
 }
 
 /** Whether the call is a blocking query, during which the caller's permissions can change. */
@@ -180,7 +180,7 @@ function waits(args: unknown): boolean {
 }
 
 /** Wraps a stream so that no frame is sent before the handler has checked permissions. */
-function guardedStream(stream: RpcStream, guard: Guard, running?: () => void): RpcStream {
+function guardedStream(stream: RpcStream, guard: AccessGuard, running?: () => void): RpcStream {
   return {
     send: (frame) => {
       guard.leave();
@@ -201,9 +201,9 @@ export function registerJoin(router: Router, context: ServerContext): void {
         // A joining agent may not know the region yet.
         if ((args as { Region?: string }).Region !== '') checkRegion(context, args);
         const of = { method, args, rpc };
-        const answer = async (guard: Guard): Promise<unknown> => handler(args, { ...rpc, guard });
+        const answer = async (guard: AccessGuard): Promise<unknown> => handler(args, { ...rpc, guard });
         return (await context.servers.atLeader(of, () =>
-          recorded(context.auditor, { ...of, guard: guardOf(context, of) }, answer),
+          withAudit(context.auditor, { ...of, guard: guardOf(context, of) }, answer),
         )) as ReplyOf<RpcMethod>;
       } finally {
         context.metrics.sample(metricName(method.name), context.clock.monotonicMs() - startMs);
@@ -214,18 +214,18 @@ export function registerJoin(router: Router, context: ServerContext): void {
 
 /** Throws if the peer's certificate or node secret doesn't allow the call. */
 function checkPeer(context: ServerContext, call: IncomingCall): void {
-  const refusal = refusalOf(context, call);
+  const refusal = peerError(context, call);
   if (!refusal) return;
   context.log.warn('rpc call refused', {
     method: call.method.name,
     remote: call.rpc.remoteAddress,
     reason: refusal.message,
   });
-  recordRefusal(context.auditor, call, refusal);
+  auditDeniedCall(context.auditor, call, refusal);
   throw refusal;
 }
 
-function refusalOf(context: ServerContext, { method, args, rpc }: IncomingCall): AppError | undefined {
+function peerError(context: ServerContext, { method, args, rpc }: IncomingCall): AppError | undefined {
   const { peer } = rpc;
   const call = { method, args, boundNode: rpc.boundNode?.() };
   const rules = {
@@ -233,8 +233,8 @@ function refusalOf(context: ServerContext, { method, args, rpc }: IncomingCall):
     nodeSecret: (nodeId: string) => context.store.snapshot().node(nodeId)?.SecretID,
     nodeOf: (allocId: string) => context.store.snapshot().alloc(allocId)?.NodeID,
   };
-  if (peer && context.verifyNames()) return peerRefusal({ ...call, peer }, rules);
-  return context.authority.enabled && rpc.origin === 'network' ? secretRefusal(call, rules) : undefined;
+  if (peer && context.verifyNames()) return peerCertificateError({ ...call, peer }, rules);
+  return context.authority.enabled && rpc.origin === 'network' ? nodeSecretError(call, rules) : undefined;
 }
 
 function checkRegion(context: ServerContext, args: unknown): void {

@@ -33,7 +33,7 @@ export function serverGauges(
   options: GaugeOptions,
 ): ServerGauges {
   const found: Gauge[] = [];
-  const gauge: Tell = (name, value, labels = {}) => found.push({ name, value, labels });
+  const gauge: EmitGauge = (name, value, labels = {}) => found.push({ name, value, labels });
   const snapshot = store.snapshot();
   gauge('nomad.raft.appliedIndex', snapshot.index);
   for (const [time, ms] of vaultTimes(vaults, clock.nowMs())) gauge(`nomad.nomad.vault.token_${time}`, ms);
@@ -63,7 +63,7 @@ function vaultTimes(vaults: ServerContext['vaults'], nowMs: number): readonly (r
   ];
 }
 
-type Tell = (name: string, value: number, labels?: Labels) => void;
+type EmitGauge = (name: string, value: number, labels?: Labels) => void;
 
 function jobStatuses(snapshot: StateSnapshot): readonly (readonly [string, number])[] {
   const statuses: Record<string, number> = { pending: 0, running: 0, dead: 0 };
@@ -100,16 +100,16 @@ function rowsOf(summary: JobSummary): readonly Row[] {
   return rows;
 }
 
-interface Room {
+interface BlockedResources {
   cpu: number;
   memory: number;
 }
 
 /** Sums the resources that blocked evaluations need, by job and by exhausted node class. */
-function blockedGauges(blocked: readonly Evaluation[], gauge: Tell): void {
-  const jobs = new Map<string, Room & { readonly labels: Labels }>();
-  const classes = new Map<string, Room & { readonly labels: Labels }>();
-  const add = (to: typeof jobs, labels: Labels, room: Room): void => {
+function blockedGauges(blocked: readonly Evaluation[], gauge: EmitGauge): void {
+  const jobs = new Map<string, BlockedResources & { readonly labels: Labels }>();
+  const classes = new Map<string, BlockedResources & { readonly labels: Labels }>();
+  const add = (to: typeof jobs, labels: Labels, room: BlockedResources): void => {
     const key = JSON.stringify(labels);
     const sum = to.get(key) ?? { labels, cpu: 0, memory: 0 };
     sum.cpu += room.cpu;

@@ -18,20 +18,20 @@ import {
 import type { NodeIntroduction } from '#secrets';
 import { StateStore, WriteLoop } from '#state';
 import { VaultClusters, vaultSigner } from '#vault';
-import { type AgentRequest, authorize } from './authz/authorize.ts';
-import { Authority } from './authz/authorizer.ts';
-import { type Caller, nobody } from './authz/caller.ts';
-import { Holds } from './authz/holds.ts';
-import { Refusals } from './authz/refusals.ts';
-import { storedIdentities } from './authz/stored-identities.ts';
-import { TokenRates } from './authz/token-rates.ts';
-import { Fitness } from './cluster/leadership/fitness.ts';
+import { type AgentRequest, authorizeAgentRequest } from './authz/authorize.ts';
+import { RegionAuthorizer } from './authz/authorizer.ts';
+import { type Caller, anonymousCaller } from './authz/caller.ts';
+import { Reauthorizer } from './authz/holds.ts';
+import { DenialLog } from './authz/refusals.ts';
+import { storedCallerLookup } from './authz/stored-identities.ts';
+import { TokenRateLimiter } from './authz/token-rates.ts';
+import { SelfCheck } from './cluster/leadership/fitness.ts';
 import { Leadership } from './cluster/leadership/leadership.ts';
 import { gossipPeers, noPeers } from './cluster/peers.ts';
-import { noLeader } from './cluster/read-index.ts';
+import { noLeaderError } from './cluster/read-index.ts';
 import { RegionServers } from './cluster/region-servers.ts';
 import { ServerCalls } from './cluster/server-calls.ts';
-import { Unsealing } from './cluster/unsealing.ts';
+import { Unsealer } from './cluster/unsealing.ts';
 import { CatalogTokenResolver, catalogAclDefaults } from './consul/acl/token-resolver.ts';
 import { SessionTimers } from './consul/session-timers.ts';
 import type { ServerContext } from './context.ts';
@@ -40,13 +40,13 @@ import { EvalBroker } from './evals/eval-broker.ts';
 import { isQuickEval } from './evals/lanes/eval-size.ts';
 import { EventBroker } from './events/event-broker.ts';
 import { Keyring } from './keyring/keyring.ts';
-import { workloadIdentity } from './keyring/workload-identities.ts';
+import { authenticateWorkload } from './keyring/workload-identities.ts';
 import { Leader } from './leader/leader.ts';
-import type { Workers } from './leader/workers.ts';
+import type { WorkerPool } from './leader/workers.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
-import { introduce, introductionDefaults } from './nodes/node-introduction.ts';
+import { signIntroductionToken, introductionDefaults } from './nodes/node-introduction.ts';
 import type { ServerDependencies, ServerOptions } from './options.ts';
-import type { OwnRequest } from './pki/options.ts';
+import type { ServerRenewalRequest } from './pki/options.ts';
 import { Pki } from './pki/pki.ts';
 import { registerEndpoints, registerJoin } from './register.ts';
 import { type ServerGauges, serverGauges } from './server-gauges.ts';
@@ -77,10 +77,10 @@ export class Server {
     const { store, writes, servers, calls } = this.#context;
     const { engine, clock } = deps;
     const log = this.#log;
-    const unsealing = new Unsealing(options.keyring.wrapping, {
+    const unsealing = new Unsealer(options.keyring.wrapping, {
       store,
       calls,
-      neighbours: () => servers.neighbours,
+      livePeers: () => servers.livePeers,
       start: () => this.#startSealed(),
       clock,
       log,
@@ -106,16 +106,16 @@ export class Server {
 
   /** Authorizes a request that the agent serves itself. @throws AppError `denied` */
   authorize(request: AgentRequest): Caller {
-    return authorize(this.#context, request);
+    return authorizeAgentRequest(this.#context, request);
   }
 
   /** Signs an introduction token for this agent's client, which may register with another server. */
   introduce(node: NodeIntroduction): string {
-    return introduce(this.#context, node, introductionDefaults.defaultTtlMs);
+    return signIntroductionToken(this.#context, node, introductionDefaults.defaultTtlMs);
   }
 
   /** This server's scheduler workers. */
-  get workers(): Workers {
+  get workers(): WorkerPool {
     return this.#leader.workers;
   }
 
@@ -169,7 +169,7 @@ export class Server {
   }
 
   /** Transfers leadership to another server, if this one leads and there is another. */
-  async standBack(): Promise<void> {
+  async transferLeadership(): Promise<void> {
     const { engine } = this.#deps;
     if (this.#leader.leading && isShared(engine)) await engine.transferLeadership();
   }
@@ -201,12 +201,12 @@ export class Server {
     store.onCommit(({ index, operations, reset, snapshot }) =>
       reset ? events?.reset() : events?.publish(index, operations, snapshot),
     );
-    const authority = new Authority({
+    const authority = new RegionAuthorizer({
       store,
       clock,
-      identities: options.acl.enabled ? storedIdentities() : undefined,
-      everybody: nobody(managementAcl),
-      verifyWorkload: (token) => workloadIdentity({ store, clock }, token),
+      identities: options.acl.enabled ? storedCallerLookup() : undefined,
+      defaultCaller: anonymousCaller(managementAcl),
+      verifyWorkload: (token) => authenticateWorkload({ store, clock }, token),
     });
     const onFenced = (): void => this.#leadership.onFenced();
     const writes = new WriteLoop({}, { engine, store, clock, log: log.child('state'), metrics, onFenced });
@@ -240,14 +240,14 @@ export class Server {
       sessions: new SessionTimers({ clock, onExpired: (id) => this.#leader.onSessionExpired(id) }),
       authority,
       catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authority, keyring }),
-      holds: new Holds({ authority, clock }),
-      refusals: new Refusals({ clock, random }),
+      holds: new Reauthorizer({ authority, clock }),
+      refusals: new DenialLog({ clock, random }),
       auditor: this.#deps.auditor ?? noAuditor,
-      rates: new TokenRates(options.limits.rates, { clock, metrics }),
+      rates: new TokenRateLimiter(options.limits.rates, { clock, metrics }),
       nodes,
       calls,
       servers: new RegionServers(options, { ...shared, peers, stopping: this.#stopping.signal }),
-      fitness: new Fitness({ engine, clock, log, machine }),
+      fitness: new SelfCheck({ engine, clock, log, machine }),
       events,
       clock,
       random,
@@ -302,11 +302,11 @@ export class Server {
     );
   }
 
-  async #renewAtLeader(request: OwnRequest): Promise<Static<typeof IssuedCertificate>> {
+  async #renewAtLeader(request: ServerRenewalRequest): Promise<Static<typeof IssuedCertificate>> {
     const { region } = this.#options;
     const { servers, calls } = this.#context;
     const leader = servers.contact.last;
-    if (!leader) throw noLeader();
+    if (!leader) throw noLeaderError();
     const args = make(Pki_Renew.request, { Region: region, ...request });
     const to = calls.to({ region, address: leader.address });
     const { Issued: issued } = await to.call(Pki_Renew, args, { signal: this.#stopping.signal });

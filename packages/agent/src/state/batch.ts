@@ -5,7 +5,7 @@
 import { AppError } from '#base';
 import type { TableIndexes } from './reader.ts';
 import type { StoredChange } from './state-engine.ts';
-import { encodeJson, encodeRow, lastJobText, tableIndexesKey } from './tables/codec.ts';
+import { encodeJson, encodeRow, cachingJobSerializer, tableIndexesKey } from './tables/codec.ts';
 import type { TableName } from './tables/rows.ts';
 import type { TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
@@ -118,7 +118,7 @@ export class OpenBatch {
     const rows: Written[] = [];
     let { size } = this;
     let bytes = this.#bytes;
-    const jobText = lastJobText();
+    const jobText = cachingJobSerializer();
     tx.changes.forEach((own, key) => {
       const value = own.after === undefined ? null : encodeRow(own.table, own.after, jobText);
       const replaced = this.#rows.get(key);

@@ -21,11 +21,11 @@ const retryMs = 500;
  * have one writer at a time.
  */
 export class StateFollower {
-  readonly #with: StateFollowerDependencies;
+  readonly #deps: StateFollowerDependencies;
   readonly #tasks: TaskSet;
 
   constructor(dependencies: StateFollowerDependencies) {
-    this.#with = dependencies;
+    this.#deps = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
   }
 
@@ -40,7 +40,7 @@ export class StateFollower {
   }
 
   async #keepFollowing(signal: AbortSignal): Promise<void> {
-    const { clock, log, store } = this.#with;
+    const { clock, log, store } = this.#deps;
     let stale = false;
     while (!signal.aborted) {
       try {
@@ -61,7 +61,7 @@ export class StateFollower {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const { engine, store } = this.#with;
+    const { engine, store } = this.#deps;
     for await (const batch of engine.follow(store.index, signal)) {
       if (batch.reset) await this.#reload(batch.index);
       else store.applyStored(batch);
@@ -70,7 +70,7 @@ export class StateFollower {
 
   /** Reloads the whole state, unless the store has already reached the index. */
   async #reload(index: number): Promise<void> {
-    const { engine, store, log } = this.#with;
+    const { engine, store, log } = this.#deps;
     if (store.index >= index) return;
     log.info('reloading the state', { index });
     await store.load(await engine.open());

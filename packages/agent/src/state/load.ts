@@ -6,7 +6,7 @@ import { Interner } from './intern.ts';
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
 import {
-  allocNeeds,
+  allocJobVersionKey,
   decodeAlloc,
   decodeRow,
   linkAlloc,
@@ -14,7 +14,7 @@ import {
   parseStoredKey,
   tableIndexesKey,
 } from './tables/codec.ts';
-import { type JobVersion, type Rows, type TableName, tableNames } from './tables/rows.ts';
+import { type JobVersion, type TableRows, type TableName, tableNames } from './tables/rows.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
@@ -44,7 +44,7 @@ class Loader {
   readonly #tables: MutableTableSet = { ...emptyTables() };
   readonly #edit: Edit = newEdit();
   readonly #interner = new Interner(sharedValues);
-  readonly #waiting: Rows['allocs'][] = [];
+  readonly #waiting: TableRows['allocs'][] = [];
   readonly #freezeRows: boolean;
   #tableIndexes: TableIndexes = {};
 
@@ -65,16 +65,16 @@ class Loader {
     return { tables: this.#tables, tableIndexes: this.#tableIndexes };
   }
 
-  #addAlloc(parsed: Rows['allocs']): void {
+  #addAlloc(parsed: TableRows['allocs']): void {
     const alloc = this.#interner.alloc(parsed);
-    const needs = allocNeeds(alloc);
+    const needs = allocJobVersionKey(alloc);
     if (needs !== undefined && !this.#version(needs)) this.#waiting.push(alloc);
     else this.#put('allocs', alloc.ID, linkAlloc(alloc, this.#version));
   }
 
   readonly #version = (key: string): JobVersion | undefined => this.#tables.jobVersions.rows.get(key);
 
-  #put<N extends TableName>(table: N, key: string, row: Rows[N]): void {
+  #put<N extends TableName>(table: N, key: string, row: TableRows[N]): void {
     // A key comes once.
     const change = {
       key,

@@ -21,7 +21,7 @@ import type {
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, noQuotaUsage, type QuotaUsage } from '#model';
-import type { OnNode } from './allocs/alloc-table.ts';
+import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
 import type { IndexName } from './tables/definitions.ts';
 import {
@@ -37,7 +37,7 @@ import {
   submissionKey,
   submissionsPrefix,
 } from './tables/keys.ts';
-import type { JobScalingEvents, JobVersion, PeriodicLaunch, Rows, TableName } from './tables/rows.ts';
+import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableRows, TableName } from './tables/rows.ts';
 import { type TableSet, tableOf } from './tables/table.ts';
 
 /** The inclusive start and the direction of a listing in creation order. */
@@ -71,12 +71,12 @@ export abstract class StateReader {
     return index;
   }
 
-  get<N extends TableName>(table: N, key: string): Rows[N] | undefined {
+  get<N extends TableName>(table: N, key: string): TableRows[N] | undefined {
     return tableOf(this.tables, table).rows.get(key);
   }
 
   /** Rows whose primary key starts with the prefix; from this key on (inclusive) when given. */
-  *list<N extends TableName>(table: N, options: { prefix?: string; from?: string } = {}): Generator<Rows[N]> {
+  *list<N extends TableName>(table: N, options: { prefix?: string; from?: string } = {}): Generator<TableRows[N]> {
     const { prefix = '', from = '' } = options;
     const { rows } = tableOf(this.tables, table);
     const start = from > prefix ? from : undefined;
@@ -87,12 +87,12 @@ export abstract class StateReader {
   }
 
   /** Rows with this value in the index, in key order. */
-  byIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): readonly Rows[N][] {
+  byIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): readonly TableRows[N][] {
     return tableOf(this.tables, table).inIndex(index, value);
   }
 
   /** Like `byIndex`, but lazy and unordered, for readers that stop early. */
-  eachByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): Iterable<Rows[N]> {
+  eachByIndex<N extends TableName>(table: N, index: IndexName<N>, value: string): Iterable<TableRows[N]> {
     return tableOf(this.tables, table).eachInIndex(index, value);
   }
 
@@ -223,7 +223,7 @@ export abstract class StateReader {
   allocsByNode(nodeId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'node', nodeId);
   }
-  nodeAllocs(nodeId: string): OnNode {
+  nodeAllocs(nodeId: string): NodeAllocSummary {
     return this.tables.allocs.onNode(nodeId);
   }
   /** Includes the allocations of purged jobs with the same ID. */
@@ -354,7 +354,7 @@ export abstract class StateReader {
   #byCreation<N extends 'evals' | 'allocs' | 'deployments'>(
     table: N,
     { from, reverse = false }: CreationRange,
-  ): Iterable<Rows[N]> {
+  ): Iterable<TableRows[N]> {
     const first = from && { value: numberKey(from.createIndex), key: from.id };
     return tableOf(this.tables, table).alongIndex('created', { from: first, reverse });
   }

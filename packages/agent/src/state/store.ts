@@ -11,7 +11,7 @@ import { NodeChanges } from './node-changes.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import type { StoredBatch, StoredRows } from './state-engine.ts';
 import { decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
-import { type Rows, type TableName, tableNames } from './tables/rows.ts';
+import { type TableRows, type TableName, tableNames } from './tables/rows.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
@@ -129,7 +129,7 @@ export class StateStore {
     this.#generation += 1;
     this.#wakeIndexWaiters();
     this.#watches.notifyAll();
-    if (!first) this.#tell([], [], true);
+    if (!first) this.#notifyListeners([], [], true);
   }
 
   /** Applies a batch that the local write loop committed. */
@@ -157,7 +157,7 @@ export class StateStore {
       if (!parsed) continue;
       const { table, key } = parsed;
       const after = change.value === null ? undefined : this.#decode(table, change.value, tables);
-      const before = tables[table].rows.get(key) as Rows[TableName] | undefined;
+      const before = tables[table].rows.get(key) as TableRows[TableName] | undefined;
       changes.set(change.key, { table, key, before, after });
       changeRow(tables, table, { key, before, row: after, edit });
     }
@@ -236,9 +236,9 @@ export class StateStore {
     });
   }
 
-  #decode<N extends TableName>(table: N, value: Uint8Array, tables: TableSet): Rows[N] {
+  #decode<N extends TableName>(table: N, value: Uint8Array, tables: TableSet): TableRows[N] {
     const row = decodeRow(table, value, (key) => tables.jobVersions.rows.get(key));
-    if (table === 'allocs') this.#interner.alloc(row as Rows['allocs']);
+    if (table === 'allocs') this.#interner.alloc(row as TableRows['allocs']);
     return this.freezeRows ? deepFreeze(row) : row;
   }
 
@@ -252,10 +252,10 @@ export class StateStore {
     this.#current = new StateSnapshot(index, content, this.#nodeChanges);
     this.#wakeIndexWaiters();
     this.#watches.notify(changes);
-    this.#tell(changes, operations, false);
+    this.#notifyListeners(changes, operations, false);
   }
 
-  #tell(changes: readonly RowChange[], operations: readonly CommittedOperation[], reset: boolean): void {
+  #notifyListeners(changes: readonly RowChange[], operations: readonly CommittedOperation[], reset: boolean): void {
     if (this.#listeners.size === 0) return;
     const commit = { index: this.#current.index, changes, operations, reset, snapshot: this.#current };
     for (const listener of [...this.#listeners]) {

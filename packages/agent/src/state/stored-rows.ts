@@ -3,9 +3,9 @@
 
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
-import { encodeJson, encodeRow, lastJobText, storedKey, tableIndexesKey } from './tables/codec.ts';
+import { encodeJson, encodeRow, cachingJobSerializer, storedKey, tableIndexesKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
-import { type Rows, type TableName, tableNames } from './tables/rows.ts';
+import { type TableRows, type TableName, tableNames } from './tables/rows.ts';
 import type { TableSet } from './tables/table.ts';
 
 /** Rows that are written out in one turn of the event loop. */
@@ -14,11 +14,11 @@ const rowsPerTurn = 500;
 /** Encodes all tables as the rows that an engine stores, yielding regularly to the event loop. */
 export async function* storedRows(tables: TableSet, indexes: TableIndexes): AsyncGenerator<StoredRow> {
   yield { key: tableIndexesKey, value: encodeJson(indexes) };
-  const jobText = lastJobText();
+  const jobText = cachingJobSerializer();
   let written = 0;
   for (const name of tableNames) {
     for (const row of tables[name].rows.values()) {
-      yield storedRow(name, row as Rows[typeof name], jobText);
+      yield storedRow(name, row as TableRows[typeof name], jobText);
       written += 1;
       if (written % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));
     }
@@ -27,7 +27,7 @@ export async function* storedRows(tables: TableSet, indexes: TableIndexes): Asyn
 
 function storedRow<N extends TableName>(
   table: N,
-  row: Rows[N],
+  row: TableRows[N],
   jobText: Parameters<typeof encodeRow>[2],
 ): StoredRow {
   return { key: storedKey(table, definitionOf(table).key(row)), value: encodeRow(table, row, jobText) };

@@ -6,7 +6,7 @@ import { deepFreeze } from './freeze.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import { storedKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
-import type { Rows, TableName } from './tables/rows.ts';
+import type { TableRows, TableName } from './tables/rows.ts';
 import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
@@ -14,8 +14,8 @@ import { type Edit, newEdit } from './tree/tree.ts';
 export interface RowChange<N extends TableName = TableName> {
   readonly table: N;
   readonly key: string;
-  readonly before: Rows[N] | undefined;
-  readonly after: Rows[N] | undefined;
+  readonly before: TableRows[N] | undefined;
+  readonly after: TableRows[N] | undefined;
 }
 
 /** Row changes by stored key. */
@@ -62,7 +62,7 @@ export class Tx extends StateReader {
     return this.#tables;
   }
 
-  put<N extends TableName>(table: N, row: Rows[N]): void {
+  put<N extends TableName>(table: N, row: TableRows[N]): void {
     this.#change(table, definitionOf(table).key(row), this.#freezeRows ? deepFreeze(row) : row);
   }
 
@@ -88,7 +88,7 @@ export class Tx extends StateReader {
     return this.#tables;
   }
 
-  #change<N extends TableName>(table: N, key: string, after: Rows[N] | undefined): void {
+  #change<N extends TableName>(table: N, key: string, after: TableRows[N] | undefined): void {
     const stored = storedKey(table, key);
     const known = this.changes.get(stored);
     const current = this.get(table, key);

@@ -64,7 +64,7 @@ type Phase = 'running' | 'paused' | 'stopping' | 'stopped';
 export class WriteLoop {
   readonly #maxQueued: number;
   readonly #targetChanges: number;
-  readonly #with: WriteLoopDependencies;
+  readonly #deps: WriteLoopDependencies;
   #phase: Phase = 'stopped';
   #queue: PendingWrite[] = [];
   /** Slices of large writes, which yield to other writes. */
@@ -85,7 +85,7 @@ export class WriteLoop {
       options.targetChanges ?? defaultTargetChanges,
       dependencies.engine.limits.maxChanges,
     );
-    this.#with = dependencies;
+    this.#deps = dependencies;
   }
 
   /** The store must hold everything the engine has. */
@@ -120,7 +120,7 @@ export class WriteLoop {
 
   /** Maximum number of allocations per write on this engine, allowing for their related rows. */
   get maxAllocs(): number {
-    return Math.max(1, Math.floor(this.#with.engine.limits.maxChanges / rowsPerAlloc));
+    return Math.max(1, Math.floor(this.#deps.engine.limits.maxChanges / rowsPerAlloc));
   }
 
   /** Writes that wait or are being committed. */
@@ -148,7 +148,7 @@ export class WriteLoop {
   ): Promise<WriteResult<T>> {
     if (this.#phase === 'stopping' || this.#phase === 'stopped') return Promise.reject(notWriting());
     if (this.#waiting >= this.#maxQueued) {
-      this.#with.metrics.incr('nomad.nomad.write_loop.refused');
+      this.#deps.metrics.incr('nomad.nomad.write_loop.refused');
       return Promise.reject(
         new AppError('limit', `too many writes are waiting (${this.#maxQueued}): try again in a moment`),
       );
@@ -236,7 +236,7 @@ export class WriteLoop {
   }
 
   #newBatch(): OpenBatch {
-    const { store, engine } = this.#with;
+    const { store, engine } = this.#deps;
     const below = this.#inFlight ?? store.snapshot();
     return new OpenBatch({
       index: below.index + 1,
@@ -249,7 +249,7 @@ export class WriteLoop {
   }
 
   async #commit(batch: OpenBatch): Promise<void> {
-    const { engine, store, clock, metrics } = this.#with;
+    const { engine, store, clock, metrics } = this.#deps;
     const startMs = clock.monotonicMs();
     try {
       if (batch.size > 0) {
@@ -291,19 +291,19 @@ export class WriteLoop {
     this.#inFlight = undefined;
     // A batch that wrote nothing gave its index back.
     if (batch.size === 0) this.#requeueFilling();
-    batch.resolve(this.#with.store.index);
+    batch.resolve(this.#deps.store.index);
   }
 
   #failed(batch: OpenBatch, error: unknown): void {
     const reason = AppError.from(error);
-    this.#with.log.error('committing a batch failed', { index: batch.index, error: reason });
+    this.#deps.log.error('committing a batch failed', { index: batch.index, error: reason });
     this.#inFlight = undefined;
     this.#requeueFilling();
     batch.reject(reason);
   }
 
   #fenced(batch: OpenBatch): void {
-    const { log, onFenced } = this.#with;
+    const { log, onFenced } = this.#deps;
     log.warn('another server committed: stepping down', { index: batch.index });
     this.#phase = 'stopped';
     this.#inFlight = undefined;

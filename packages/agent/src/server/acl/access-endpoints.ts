@@ -10,26 +10,26 @@ import {
 } from '@serai/api';
 import { describeAction } from '#acl';
 import { AppError } from '#base';
-import { authorize } from '../authz/authorize.ts';
+import { authorizeAgentRequest } from '../authz/authorize.ts';
 import { anonymousId } from '../authz/caller.ts';
-import type { Refusal } from '../authz/refusals.ts';
+import type { Denial } from '../authz/refusals.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../core/query.ts';
 import type { AclContext } from './context.ts';
 
 /** Maximum recorded length of an operation name, in characters. */
 const maxOperation = 128;
 /** Timeout for looking up a denied request on another server, in milliseconds. */
-const askTimeoutMs = 3_000;
+const lookupTimeoutMs = 3_000;
 
 /** Returns the endpoints that authorize agent requests and look up denied requests. */
 export function accessEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     // Any token may query its own permissions.
     endpoint(ACL_Authorize, (args, rpc) => {
-      const caller = authorize(context, {
+      const caller = authorizeAgentRequest(context, {
         token: args.AuthToken,
-        right: rightOf(args.Right),
+        right: parsePermission(args.Right),
         operation: args.Operation.slice(0, maxOperation),
         namespace: namespaceOf(args),
         remoteAddress: rpc.remoteAddress,
@@ -44,28 +44,28 @@ export function accessEndpoints(context: AclContext): readonly Endpoint[] {
         Policies: [...policies],
         Roles: [...roles],
         ExpirationTime: expiresMs === undefined ? null : new Date(expiresMs).toISOString(),
-        ...metaAt(context.store.index),
+        ...queryMetaAt(context.store.index),
       };
     }),
     endpoint(ACL_GetRefusal, async (args, { signal }) => {
       const refusal = context.refusals.find(args.RequestID);
-      const Refusal = refusal ? shown(refusal) : await refusalElsewhere(context, args, signal);
-      return { Refusal, ...metaAt(context.store.index) };
+      const Refusal = refusal ? toApiDenial(refusal) : await findDenialOnOtherServers(context, args, signal);
+      return { Refusal, ...queryMetaAt(context.store.index) };
     }),
   ];
 }
 
 /** Queries all other servers, since only the server that denied a request stores it. */
-async function refusalElsewhere(
+async function findDenialOnOtherServers(
   { servers, calls }: AclContext,
   args: Args<typeof ACL_GetRefusal>,
   signal: AbortSignal,
 ): Promise<ACLRefusal | null> {
   if (args.Forwarded) return null;
   const question = { ...args, Forwarded: true, AllowStale: true };
-  const options = { signal, timeoutMs: askTimeoutMs };
+  const options = { signal, timeoutMs: lookupTimeoutMs };
   const answers = await Promise.all(
-    servers.neighbours.map((peer) =>
+    servers.livePeers.map((peer) =>
       calls
         .to(peer)
         .call(ACL_GetRefusal, question, options)
@@ -76,7 +76,7 @@ async function refusalElsewhere(
   return answers.find((each) => each?.Refusal)?.Refusal ?? null;
 }
 
-function rightOf(text: string): AgentPermission | '' {
+function parsePermission(text: string): AgentPermission | '' {
   const known =
     text === '' ? '' : (Object.keys(agentPermissions) as AgentPermission[]).find((right) => right === text);
   if (known === undefined)
@@ -84,7 +84,7 @@ function rightOf(text: string): AgentPermission | '' {
   return known;
 }
 
-function shown({ id, at, method, caller, remoteAddress, action, decision }: Refusal): ACLRefusal {
+function toApiDenial({ id, at, method, caller, remoteAddress, action, decision }: Denial): ACLRefusal {
   const { rule, remedy } = decision;
   return {
     ID: id,

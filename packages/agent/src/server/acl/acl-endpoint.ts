@@ -8,7 +8,7 @@ import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 
 /** Maximum number of ACL objects, such as policies, tokens or roles, in one request. */
-export const maxAclObjectsAtOnce = 100;
+export const maxAclObjectsPerRequest = 100;
 
 /** Defines an endpoint that fails with "ACL support disabled" when ACLs are off. */
 export function aclEndpoint<M extends RpcMethod>(
@@ -23,17 +23,17 @@ export function aclEndpoint<M extends RpcMethod>(
 }
 
 /** Returns the ACL objects of a request. Throws if there are none or too many. */
-export function someOf<T>(items: readonly T[] | null, what: string): readonly T[] {
+export function requireAclObjects<T>(items: readonly T[] | null, what: string): readonly T[] {
   if (!items || items.length === 0) throw new AppError('invalid', `must specify as least one ${what}`);
-  if (items.length <= maxAclObjectsAtOnce) return items;
+  if (items.length <= maxAclObjectsPerRequest) return items;
   throw new AppError(
     'limit',
-    `too many ACL objects in one request: ${items.length} (the limit is ${maxAclObjectsAtOnce})`,
+    `too many ACL objects in one request: ${items.length} (the limit is ${maxAclObjectsPerRequest})`,
   );
 }
 
 /** Throws `invalid` in Nomad's format if the object at position `at` of a request has validation errors. */
-export function refuseIfWrong(what: string, at: number, errors: readonly string[]): void {
+export function throwIfAclObjectInvalid(what: string, at: number, errors: readonly string[]): void {
   if (errors.length === 0) return;
   throw new AppError('invalid', `${what} ${at} invalid: ${formatErrors(errors)}`);
 }

@@ -5,7 +5,7 @@ import type { Endpoint } from '../core/endpoint.ts';
 import { aclBootstrapEndpoint } from './bootstrap-endpoint.ts';
 import type { AclContext } from './context.ts';
 import { explainEndpoint } from './explain/explain-endpoint.ts';
-import { mayEndpoints } from './explain/may-endpoints.ts';
+import { permissionCheckEndpoints } from './explain/may-endpoints.ts';
 import { authMethodEndpoints } from './login/auth-method-endpoints.ts';
 import { bindingRuleEndpoints } from './login/binding-rule-endpoints.ts';
 import { loginEndpoints } from './login/login-endpoints.ts';
@@ -29,7 +29,7 @@ export function aclEndpoints(context: AclContext): readonly Endpoint[] {
     ...sessionEndpoints(context),
     ...aclRoleEndpoints(context),
     explainEndpoint(context),
-    ...mayEndpoints(context),
+    ...permissionCheckEndpoints(context),
     ...authMethodEndpoints(context),
     ...bindingRuleEndpoints(context),
     ...loginEndpoints(context),

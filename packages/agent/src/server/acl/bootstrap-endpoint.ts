@@ -8,7 +8,7 @@ import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
-import { catalogTokenResponse, hashOf, sealedSecret } from './token.ts';
+import { tokenContentHash, sealedTokenSecret, toApiToken } from './token.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
@@ -39,13 +39,13 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
     const token = {
       ...fields,
       SecretHash: secretHash(secret),
-      ...sealedSecret(undefined, { AccessorID, secret }, context),
+      ...sealedTokenSecret(undefined, { AccessorID, secret }, context),
     };
-    const row = { ...token, Hash: hashOf(token) };
+    const row = { ...token, Hash: tokenContentHash(token) };
     const resetIndex = await readResetIndex(context);
     const { index, result } = await writes.write('bootstrap ACLs', (tx) => bootstrapAcl(tx, row, resetIndex));
     log.info('acl bootstrapped', { accessor_id: row.AccessorID, reset: resetIndex > 0 });
-    return { Tokens: result ? [catalogTokenResponse(result, secret)] : [], Index: index };
+    return { Tokens: result ? [toApiToken(result, secret)] : [], Index: index };
   });
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { Authority } from '../authz/authorizer.ts';
-import type { Refusals } from '../authz/refusals.ts';
+import type { RegionAuthorizer } from '../authz/authorizer.ts';
+import type { DenialLog } from '../authz/refusals.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -9,8 +9,8 @@ import type { Keyring } from '../keyring/keyring.ts';
 
 /** Dependencies of the ACL endpoints and ACL replication. */
 export interface AclContext extends CoreContext {
-  readonly authority: Authority;
-  readonly refusals: Refusals;
+  readonly authority: RegionAuthorizer;
+  readonly refusals: DenialLog;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly keyring: Keyring;

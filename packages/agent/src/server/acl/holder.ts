@@ -7,7 +7,7 @@ import { anonymousId } from '../authz/caller.ts';
 import type { ServerCall } from '../core/endpoint.ts';
 
 /** The caller's own token, roles and policies. */
-export interface Holder {
+export interface CallerGrants {
   readonly management: boolean;
   /** Undefined if the caller presented no ACL token. */
   readonly token: AclTokenRow | undefined;
@@ -18,7 +18,7 @@ export interface Holder {
 }
 
 /** Looks up the token, roles and policies of an RPC's caller. */
-export function holderOf(state: StateReader, { guard }: ServerCall): Holder {
+export function callerGrants(state: StateReader, { guard }: ServerCall): CallerGrants {
   const management = guard.allows({ on: 'management' });
   const { kind, id } = guard.caller;
   const token = kind === 'token' ? aclToken(state, id) : undefined;
@@ -35,4 +35,4 @@ export function holderOf(state: StateReader, { guard }: ServerCall): Holder {
 }
 
 /** Creates Nomad's generic "Permission denied" error. */
-export const denied = (): AppError => new AppError('denied', 'Permission denied');
+export const permissionDeniedError = (): AppError => new AppError('denied', 'Permission denied');

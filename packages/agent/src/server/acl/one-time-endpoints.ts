@@ -7,8 +7,8 @@ import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
-import { denied, holderOf } from './holder.ts';
-import { catalogTokenResponse, currentRoles } from './token.ts';
+import { permissionDeniedError, callerGrants } from './holder.ts';
+import { currentRoles, toApiToken } from './token.ts';
 
 /** Lifetime of a one-time token, in milliseconds. */
 export const oneTimeTokenTtlMs = 600_000;
@@ -18,9 +18,9 @@ export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[]
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_UpsertOneTimeToken, async (args, rpc) => {
-      const { token } = holderOf(store.snapshot(), rpc);
+      const { token } = callerGrants(store.snapshot(), rpc);
       // A browser session must not be exchangeable for the token behind it.
-      if (!token || isSessionSecret(args.AuthToken)) throw denied();
+      if (!token || isSessionSecret(args.AuthToken)) throw permissionDeniedError();
       const OneTimeSecretID = random.uuid();
       const row = {
         SecretHash: secretHash(OneTimeSecretID),
@@ -37,11 +37,11 @@ export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[]
       const { index, result } = await loop.write('exchange one-time token', (tx) =>
         takeOneTimeToken(tx, secretHash(OneTimeSecretID), clock.nowMs()),
       );
-      if (!result) throw denied();
+      if (!result) throw permissionDeniedError();
       const { token, oneTime } = result;
       const secret = openWithSecret(oneTime.SealedSecret, OneTimeSecretID);
       const Roles = currentRoles(store.snapshot(), token);
-      return { Token: catalogTokenResponse({ ...token, Roles }, secret), Index: index };
+      return { Token: toApiToken({ ...token, Roles }, secret), Index: index };
     }),
   ];
 }

@@ -19,8 +19,8 @@ import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
-import { holderOf } from './holder.ts';
+import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from './acl-endpoint.ts';
+import { callerGrants } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { rulesJson } from './rules-json.ts';
 
@@ -31,7 +31,7 @@ export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertPolicies, async (args) => {
-      const admissions = someOf(args.Policies, 'policy').map(admitted);
+      const admissions = requireAclObjects(args.Policies, 'policy').map(admitted);
       const policies = admissions.map(({ policy }) => policy);
       const { index } = await context.writes.write('upsert ACL policies', (tx) =>
         upsertAclPolicies(tx, policies),
@@ -43,7 +43,7 @@ export function aclPolicyEndpoints(context: CoreContext): readonly Endpoint[] {
       return { Index: index, Warnings: [...admissions.flatMap(({ warnings }) => warnings), ...exposing] };
     }),
     aclEndpoint(context, ACL_DeletePolicies, async (args) => {
-      const names = someOf(args.Names, 'policy');
+      const names = requireAclObjects(args.Names, 'policy');
       const { index } = await context.writes.write('delete ACL policies', (tx) =>
         deleteAclPolicies(tx, names),
       );
@@ -57,7 +57,7 @@ function readEndpoints(context: CoreContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_ListPolicies, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclPolicies', 'aclTokens', 'aclRoles');
-        const { management: all, policies } = holderOf(snapshot, rpc);
+        const { management: all, policies } = callerGrants(snapshot, rpc);
         const visible = [...snapshot.list('aclPolicies', { prefix: args.Prefix })].filter(
           ({ Name }) => all || policies.has(Name),
         );
@@ -67,7 +67,7 @@ function readEndpoints(context: CoreContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_GetPolicy, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('aclPolicies', args.Name);
-        const { management: all, policies } = holderOf(snapshot, rpc);
+        const { management: all, policies } = callerGrants(snapshot, rpc);
         if (!all && !policies.has(args.Name) && args.Name !== anonymousId) rpc.guard.demand(manage);
         const found = aclPolicy(snapshot, args.Name);
         const Policy = found ? { ...found, RulesJSON: rulesJson(found) } : null;
@@ -78,7 +78,7 @@ function readEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclPolicies');
         const names = args.Names ?? [];
-        const { management: all, policies } = holderOf(snapshot, rpc);
+        const { management: all, policies } = callerGrants(snapshot, rpc);
         if (!all && names.some((name) => !policies.has(name))) rpc.guard.demand(manage);
         const found = names.flatMap((name) => aclPolicy(snapshot, name) ?? []);
         const Policies = Object.fromEntries(found.map((policy) => [policy.Name, policy]));
@@ -98,7 +98,7 @@ interface Admission {
 function admitted(submitted: ACLPolicy, at: number): Admission {
   const { RulesJSON: _, ...policy } = submitted;
   const { warnings, errors } = checkedRules(policy);
-  refuseIfWrong('policy', at, [...validateAclPolicy(policy), ...errors]);
+  throwIfAclObjectInvalid('policy', at, [...validateAclPolicy(policy), ...errors]);
   return { policy: { ...policy, Hash: contentHash(policy) }, warnings };
 }
 

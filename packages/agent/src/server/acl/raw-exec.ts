@@ -5,7 +5,7 @@ import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable } from '#model';
 import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
 import { isTokenExpired, rolesOf, type StateReader } from '#state';
-import { PolicyRights } from '../authz/policy-rights.ts';
+import { AclCache } from '../authz/policy-rights.ts';
 
 type Reach = Omit<RawExecExposure, 'submitters'>;
 
@@ -56,7 +56,7 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
 export function rawExecExposures(state: StateReader, nowMs: number): RawExecExposure[] {
   const reaching = reachingNamespaces(state);
   if (reaching.length === 0) return [];
-  const rights = new PolicyRights();
+  const rights = new AclCache();
   const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => rights.of(state, policies));
   return reaching.flatMap((reach) => {
     const names = [...holders].flatMap(([acl, all]) =>
@@ -68,7 +68,7 @@ export function rawExecExposures(state: StateReader, nowMs: number): RawExecExpo
 
 /** A warning if the policies, taken together, allow raw_exec tasks. `subject` names the policy or token that has them. */
 export function rawExecWarnings(state: StateReader, subject: string, policies: readonly string[]): string[] {
-  const acl = new PolicyRights().of(state, policies);
+  const acl = new AclCache().of(state, policies);
   const reached = reachingNamespaces(state).filter(({ namespace }) => maySubmit(acl, namespace));
   const [first] = reached;
   if (!first) return [];

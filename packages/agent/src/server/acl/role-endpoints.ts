@@ -17,8 +17,8 @@ import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Args, Endpoint, ServerCall } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { aclEndpoint, refuseIfWrong, someOf } from './acl-endpoint.ts';
-import { holderOf } from './holder.ts';
+import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from './acl-endpoint.ts';
+import { callerGrants } from './holder.ts';
 
 const manage = { on: 'management' } as const;
 
@@ -28,13 +28,13 @@ export function aclRoleEndpoints(context: CoreContext): readonly Endpoint[] {
     ...listEndpoints(context),
     ...getEndpoints(context),
     aclEndpoint(context, ACL_UpsertRoles, async (args) => {
-      const roles = someOf(args.ACLRoles, 'role').map((role, at) => admitted(context, role, at));
+      const roles = requireAclObjects(args.ACLRoles, 'role').map((role, at) => admitted(context, role, at));
       const { index } = await context.writes.write('upsert ACL roles', (tx) => upsertAclRoles(tx, roles));
       const snapshot = context.store.snapshot();
       return { ACLRoles: roles.flatMap(({ ID }) => aclRole(snapshot, ID) ?? []), Index: index };
     }),
     aclEndpoint(context, ACL_DeleteRolesByID, async (args) => {
-      const ids = someOf(args.ACLRoleIDs, 'role');
+      const ids = requireAclObjects(args.ACLRoleIDs, 'role');
       const { index } = await context.writes.write('delete ACL roles', (tx) => deleteAclRoles(tx, ids));
       return { Index: index };
     }),
@@ -45,7 +45,7 @@ function admitted(context: CoreContext, submitted: ACLRole, at: number): ACLRole
   if (submitted.ID !== '' && !aclRole(context.store.snapshot(), submitted.ID)) {
     throw new AppError('invalid', `cannot find role ${submitted.ID}`);
   }
-  refuseIfWrong('role', at, validateAclRole(submitted));
+  throwIfAclObjectInvalid('role', at, validateAclRole(submitted));
   const names = new Set((submitted.Policies ?? []).map(({ Name }) => Name));
   const Policies = [...names].sort().map((Name) => ({ Name }));
   const role = { ...submitted, ID: submitted.ID || context.random.uuid(), Policies };
@@ -57,7 +57,7 @@ function listEndpoints(context: CoreContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_ListRoles, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclRoles', 'aclTokens');
-        const caller = holderOf(snapshot, rpc);
+        const caller = callerGrants(snapshot, rpc);
         const ACLRoles = [...snapshot.list('aclRoles', { prefix: args.Prefix })].filter(
           ({ ID }) => caller.management || caller.roles.has(ID),
         );
@@ -68,7 +68,7 @@ function listEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclRoles');
         const ids = args.ACLRoleIDs ?? [];
-        const caller = holderOf(snapshot, rpc);
+        const caller = callerGrants(snapshot, rpc);
         if (ids.some((id) => !caller.roles.has(id))) rpc.guard.demand(manage);
         const found = ids.flatMap((id) => aclRole(snapshot, id) ?? []);
         const ACLRoles = Object.fromEntries(found.map((role) => [role.ID, role]));
@@ -89,7 +89,7 @@ function getEndpoints(context: CoreContext): readonly Endpoint[] {
     query(context, call, (snapshot, watch) => {
       watch.table('aclRoles');
       const found = find(snapshot);
-      const caller = holderOf(snapshot, call.rpc);
+      const caller = callerGrants(snapshot, call.rpc);
       // Don't reveal whether the role exists.
       if (!found || !caller.roles.has(found.ID)) call.rpc.guard.demand(manage);
       return {

@@ -20,12 +20,12 @@ import {
   secretHash,
 } from '#state';
 import { sealWithSecret } from '../authz/sealed-secret.ts';
-import { sessionOf } from '../authz/session-secret.ts';
+import { findSession } from '../authz/session-secret.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
-import { denied, holderOf } from './holder.ts';
+import { permissionDeniedError, callerGrants } from './holder.ts';
 
 /** Maximum lifetime of a web UI session, in milliseconds. */
 export const sessionTtlMs = 12 * 3_600_000;
@@ -38,9 +38,9 @@ export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
   const { clock, random, store, writes: loop } = context;
   return [
     aclEndpoint(context, ACL_CreateSession, async (args, rpc) => {
-      const { token } = holderOf(store.snapshot(), rpc);
+      const { token } = callerGrants(store.snapshot(), rpc);
       // A session can't create another one, which would extend its lifetime.
-      if (!token || isSessionSecret(args.AuthToken)) throw denied();
+      if (!token || isSessionSecret(args.AuthToken)) throw permissionDeniedError();
       const nowMs = clock.nowMs();
       const tokenEndsMs = token.ExpirationTime === null ? Infinity : Date.parse(token.ExpirationTime);
       const Secret = sessionSecret(Buffer.from(random.bytes(secretBytes)).toString('base64url'));
@@ -55,12 +55,12 @@ export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
         Browser: args.Browser.slice(0, maxBrowser),
       };
       const { index, result } = await loop.write('begin session', (tx) => putBrowserSession(tx, row));
-      return { Secret, Session: shown(store.snapshot(), result, Secret), Index: index };
+      return { Secret, Session: toApiSession(store.snapshot(), result, Secret), Index: index };
     }),
     aclEndpoint(context, ACL_ListSessions, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
         watch.table('aclSessions', 'aclTokens');
-        const { management, token } = holderOf(state, rpc);
+        const { management, token } = callerGrants(state, rpc);
         const rows = management
           ? [...state.list('aclSessions')]
           : token
@@ -68,16 +68,16 @@ export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
             : [];
         const Sessions = rows
           .filter(({ Expires }) => Date.parse(Expires) > clock.nowMs())
-          .map((row) => shown(state, row, args.AuthToken))
+          .map((row) => toApiSession(state, row, args.AuthToken))
           .sort((a, b) => (a.Created < b.Created ? 1 : -1));
         return { index: state.tableIndex('aclSessions', 'aclTokens'), value: { Sessions } };
       }),
     ),
     aclEndpoint(context, ACL_EndSession, async (args, rpc) => {
       const state = store.snapshot();
-      const row = args.ID === '' ? sessionOf(state, args.AuthToken) : byId(state, args.ID);
-      const { management, token } = holderOf(state, rpc);
-      if (!management && (!token || (row && row.AccessorID !== token.AccessorID))) throw denied();
+      const row = args.ID === '' ? findSession(state, args.AuthToken) : byId(state, args.ID);
+      const { management, token } = callerGrants(state, rpc);
+      if (!management && (!token || (row && row.AccessorID !== token.AccessorID))) throw permissionDeniedError();
       if (!row) throw new AppError('not-found', 'session not found');
       const { index } = await loop.write('end session', (tx) => endBrowserSession(tx, row.SecretHash));
       return { Index: index };
@@ -90,7 +90,7 @@ function byId(state: StateReader, id: string): SessionRow | undefined {
   return undefined;
 }
 
-function shown(state: StateReader, row: SessionRow, secret: string): UISession {
+function toApiSession(state: StateReader, row: SessionRow, secret: string): UISession {
   const { ID, AccessorID, Created, Expires, Address, Browser } = row;
   return {
     ID,
@@ -100,6 +100,6 @@ function shown(state: StateReader, row: SessionRow, secret: string): UISession {
     Expires,
     Address,
     Browser,
-    Current: row === sessionOf(state, secret),
+    Current: row === findSession(state, secret),
   };
 }

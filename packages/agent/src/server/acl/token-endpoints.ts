@@ -21,14 +21,14 @@ import {
   secretHash,
   upsertAclTokens,
 } from '#state';
-import { sessionOf } from '../authz/session-secret.ts';
+import { findSession } from '../authz/session-secret.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { aclEndpoint, someOf } from './acl-endpoint.ts';
+import { aclEndpoint, requireAclObjects } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
-import { holderOf } from './holder.ts';
+import { callerGrants } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
-import { admitToken, catalogTokenResponse, currentRoles, readableSecret } from './token.ts';
+import { admitToken, currentRoles, readableTokenSecret, toApiToken } from './token.ts';
 
 /** Returns the RPC endpoints that read and write ACL tokens. */
 export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
@@ -36,7 +36,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
     listEndpoint(context),
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertTokens, async (args) => {
-      const tokens = someOf(args.Tokens, 'token');
+      const tokens = requireAclObjects(args.Tokens, 'token');
       const snapshot = context.store.snapshot();
       const admitted = tokens.map((token, at) => admitToken(token, { at, state: snapshot }, context));
       const { index, result } = await context.writes.write('upsert ACL tokens', (tx) =>
@@ -46,7 +46,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
         ),
       );
       // The only time that the secret of a new token is told.
-      const Tokens = result.map((row, i) => catalogTokenResponse(row, admitted[i]?.secret));
+      const Tokens = result.map((row, i) => toApiToken(row, admitted[i]?.secret));
       const Warnings = result.flatMap(({ AccessorID }) =>
         rawExecWarnings(
           context.store.snapshot(),
@@ -57,7 +57,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };
     }),
     aclEndpoint(context, ACL_DeleteTokens, async (args) => {
-      const ids = someOf(args.AccessorIDs, 'token');
+      const ids = requireAclObjects(args.AccessorIDs, 'token');
       const { index } = await context.writes.write('delete ACL tokens', (tx) => deleteAclTokens(tx, ids));
       return { Index: index };
     }),
@@ -101,14 +101,12 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
     aclEndpoint(context, ACL_GetToken, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('aclTokens', args.AccessorID).table('aclRoles');
-        const caller = holderOf(snapshot, rpc);
+        const caller = callerGrants(snapshot, rpc);
         const own = caller.token?.AccessorID === args.AccessorID;
         if (!own) rpc.guard.demand({ on: 'management' });
         const row = aclToken(snapshot, args.AccessorID);
-        const secret = own ? shownSecret(args.AuthToken) : row && readableSecret(row, context);
-        const Token = row
-          ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, secret)
-          : null;
+        const secret = own ? shownSecret(args.AuthToken) : row && readableTokenSecret(row, context);
+        const Token = row ? toApiToken({ ...row, Roles: currentRoles(snapshot, row) }, secret) : null;
         return { index: row?.ModifyIndex ?? snapshot.tableIndex('aclTokens'), value: { Token } };
       }),
     ),
@@ -118,7 +116,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         const found = tokenOf(snapshot, args.SecretID);
         const row = found && !isTokenExpired(found, context.clock.nowMs()) ? found : undefined;
         const Token = row
-          ? catalogTokenResponse({ ...row, Roles: currentRoles(snapshot, row) }, shownSecret(args.SecretID))
+          ? toApiToken({ ...row, Roles: currentRoles(snapshot, row) }, shownSecret(args.SecretID))
           : null;
         return { index: snapshot.tableIndex('aclTokens', 'aclRoles'), value: { Token } };
       }),
@@ -131,7 +129,7 @@ const shownSecret = (secret: string): string => (isSessionSecret(secret) ? '' : 
 
 /** Finds the token for a token or session secret. A session's token carries the session's expiration time. */
 function tokenOf(state: StateReader, secret: string): AclTokenRow | undefined {
-  const session = sessionOf(state, secret);
+  const session = findSession(state, secret);
   if (!session) return aclTokenBySecretHash(state, secretHash(secret));
   const token = aclToken(state, session.AccessorID);
   return token && { ...token, ExpirationTime: session.Expires };

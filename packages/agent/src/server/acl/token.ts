@@ -26,7 +26,7 @@ export interface AdmittedToken {
 }
 
 /** Returns the configured range of ACL token TTLs, in nanoseconds. */
-export const ttlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): TtlRange => ({
+export const tokenTtlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): TtlRange => ({
   min: minTokenTtlMs * 1e6,
   max: maxTokenTtlMs * 1e6,
 });
@@ -49,7 +49,7 @@ export function admitToken(
   const { clock, random, options } = dependencies;
   const createMs = clock.nowMs();
   const expires = existing ? existing : expiryOf(token, createMs);
-  if (!existing) errors.push(...wrongExpiry(token, expires.ExpirationTime, { createMs, acl: options.acl }));
+  if (!existing) errors.push(...expiryErrors(token, expires.ExpirationTime, { createMs, acl: options.acl }));
   if (errors.length > 0) {
     throw new AppError('invalid', `token ${place.at} invalid: ${formatErrors(errors)}`);
   }
@@ -63,13 +63,13 @@ export function admitToken(
     CreateTime: existing?.CreateTime ?? new Date(createMs).toISOString(),
     ExpirationTime: expires.ExpirationTime,
     ExpirationTTL: expires.ExpirationTTL,
-    ...sealedSecret(existing, { AccessorID, secret }, dependencies),
+    ...sealedTokenSecret(existing, { AccessorID, secret }, dependencies),
   };
-  return { row: { ...row, Hash: hashOf(row) }, secret };
+  return { row: { ...row, Hash: tokenContentHash(row) }, secret };
 }
 
 /** Returns a token row's encrypted secret field, which is absent unless `acl.token_secrets_readable` is set. */
-export function sealedSecret(
+export function sealedTokenSecret(
   existing: AclTokenRow | undefined,
   made: { readonly AccessorID: string; readonly secret: string },
   { options, keyring }: Pick<TokenDependencies, 'options' | 'keyring'>,
@@ -80,7 +80,7 @@ export function sealedSecret(
 }
 
 /** Decrypts a token's stored secret. Returns '' unless `acl.token_secrets_readable` is set and the secret was stored. */
-export function readableSecret(
+export function readableTokenSecret(
   { AccessorID, SealedSecret }: AclTokenRow,
   { options, keyring }: Pick<TokenDependencies, 'options' | 'keyring'>,
 ): string {
@@ -89,7 +89,7 @@ export function readableSecret(
 }
 
 /** Computes the content hash of an ACL token, excluding everything derived from its secret. */
-export function hashOf({ SecretHash: _, SealedSecret: _sealed, ...content }: NewAclToken): string {
+export function tokenContentHash({ SecretHash: _, SealedSecret: _sealed, ...content }: NewAclToken): string {
   return contentHash(content);
 }
 
@@ -115,7 +115,7 @@ function expiryOf({ ExpirationTTL, ExpirationTime }: ACLToken, createMs: number)
   return { ExpirationTTL: 0, ExpirationTime: ExpirationTime === zeroTime ? null : ExpirationTime };
 }
 
-function wrongExpiry(
+function expiryErrors(
   token: ACLToken,
   expires: string | null,
   of: { readonly createMs: number; readonly acl: AclOptions },
@@ -125,11 +125,11 @@ function wrongExpiry(
   }
   if (expires === null) return [];
   const ttl = (Date.parse(expires) - of.createMs) * 1e6;
-  return [checkTokenTtl(ttl, ttlRange(of.acl)) ?? []].flat();
+  return [checkTokenTtl(ttl, tokenTtlRange(of.acl)) ?? []].flat();
 }
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
-export function catalogTokenResponse(
+export function toApiToken(
   { SecretHash: _, SealedSecret: _sealed, ...row }: AclTokenRow,
   secret = '',
 ): ACLToken {

@@ -16,15 +16,15 @@ import type { VaultClusters } from '#vault';
 import { withVaultIdentities } from '#vault';
 import { anonymousId } from '../authz/caller.ts';
 import type { CoreContext } from '../core/context.ts';
-import type { Findings, Submitter } from './rule.ts';
+import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
-import { type VaultRights, vaultRightsOf } from './vault-rights.ts';
+import { type VaultTokenLookups, lookUpVaultTokens } from './vault-rights.ts';
 
 interface AdmissionContext extends Pick<CoreContext, 'store' | 'options' | 'log' | 'clock'> {
   readonly vaults: VaultClusters;
 }
 
-const somebody: Submitter = { accessorId: anonymousId, overrides: false };
+const anonymousSubmitter: Submitter = { accessorId: anonymousId, overrides: false };
 
 /**
  * Applies defaults and admission rules to a submitted job, and returns it as it would be stored. Throws if it is invalid.
@@ -33,12 +33,12 @@ const somebody: Submitter = { accessorId: anonymousId, overrides: false };
 export async function admitSpecification(
   context: AdmissionContext,
   submitted: Job,
-  { namespace, submitter = somebody }: { readonly namespace: string; readonly submitter?: Submitter },
+  { namespace, submitter = anonymousSubmitter }: { readonly namespace: string; readonly submitter?: Submitter },
 ): Promise<{ job: Job; warnings: readonly string[] }> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });
   await runCooperatively(checkJobSize(submitted));
-  const job = await completed(context, submitted);
+  const job = await withJobDefaults(context, submitted);
   // The request's namespace is the one that was authorized, so the job must be written there.
   if (namespace !== job.Namespace) {
     throw new AppError(
@@ -47,9 +47,9 @@ export async function admitSpecification(
     );
   }
   const verdict = await runCooperatively(
-    askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
+    runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
-  refuseWrong(verdict);
+  throwIfRejected(verdict);
   return { job, warnings: verdict.warnings };
 }
 
@@ -57,40 +57,40 @@ export async function admitSpecification(
 export async function checkJob(
   context: AdmissionContext,
   submitted: Job,
-  submitter: Submitter = somebody,
+  submitter: Submitter = anonymousSubmitter,
 ): Promise<JobValidation> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   await runCooperatively(checkJobSize(submitted));
-  const job = await completed(context, submitted);
+  const job = await withJobDefaults(context, submitted);
   return await runCooperatively(
-    askRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
+    runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
 }
 
 async function aboutSubmitted(
   { store, vaults }: AdmissionContext,
   of: { readonly submitted: Job; readonly job: Job; readonly submitter: Submitter },
-): Promise<Asked> {
-  const vaultRights = await vaultRightsOf(vaults, of.job, of.submitted.VaultToken);
-  return { state: () => store.snapshot(), submitter: of.submitter, vaultRights };
+): Promise<RuleInput> {
+  const vaultRights = await lookUpVaultTokens(vaults, of.job, of.submitted.VaultToken);
+  return { state: () => store.snapshot(), submitter: of.submitter, vaultLookups };
 }
 
 /**
  * Runs the admission rules on a job derived from a stored one: a child, a revert or a new count. Cluster policy may have
  * changed since the original was submitted. Runs inside a state operation and throws if the job is rejected.
- * Pass `vaultRights` if the caller must hold the job's Vault policies.
+ * Pass `vaultLookups` if the caller must hold the job's Vault policies.
  */
-export function admitCopy(
+export function admitDerivedJob(
   context: Omit<AdmissionContext, 'store'>,
   tx: StateReader,
-  { job, ...about }: { readonly job: Job } & Omit<Asked, 'state' | 'copy'>,
+  { job, ...about }: { readonly job: Job } & Omit<RuleInput, 'state' | 'copy'>,
 ): void {
-  refuseWrong(runToCompletion(askRules(context, job, { ...about, state: () => tx, copy: true })));
+  throwIfRejected(runToCompletion(runRules(context, job, { ...about, state: () => tx, copy: true })));
 }
 
 /** Fills in a submitted job's defaults and implied constraints, and removes its Consul and Vault tokens. */
-export async function completed(
+export async function withJobDefaults(
   context: Pick<AdmissionContext, 'store' | 'options' | 'vaults'>,
   submitted: Job,
 ): Promise<Job> {
@@ -102,60 +102,60 @@ export async function completed(
         context.store.snapshot().namespace(submitted.Namespace)?.NodePoolConfiguration?.Default ?? 'default',
     }),
   );
-  return withImpliedConstraints({ ...withLogins(context, job), ConsulToken: '', VaultToken: '' });
+  return withImpliedConstraints({ ...withVaultLogins(context, job), ConsulToken: '', VaultToken: '' });
 }
 
 /** Updates a job's Vault workload identities to match the servers' current Vault configuration. */
-export function withLogins({ vaults }: Pick<AdmissionContext, 'vaults'>, job: Job): Job {
+export function withVaultLogins({ vaults }: Pick<AdmissionContext, 'vaults'>, job: Job): Job {
   return withVaultIdentities(job, (name) => vaults.find(name));
 }
 
 interface Verdict extends JobValidation {
   /** Whether the errors are returned as a plain 400 response, as Nomad does. */
-  readonly alone?: boolean;
+  readonly standaloneError?: boolean;
 }
 
-interface Asked {
+interface RuleInput {
   readonly state: () => StateReader;
   readonly submitter: Submitter;
-  readonly vaultRights?: VaultRights | undefined;
+  readonly vaultLookups?: VaultTokenLookups | undefined;
   readonly copy?: boolean;
 }
 
 /** Runs each rule against the latest state, since a long check yields to writes. */
-function* askRules(
+function* runRules(
   { options, vaults, log, clock }: Omit<AdmissionContext, 'store'>,
   job: Job,
-  { state, submitter, vaultRights, copy = false }: Asked,
+  { state, submitter, vaultLookups, copy = false }: RuleInput,
 ): SlicedWork<Verdict> {
   const errors: string[] = [];
   const warnings: string[] = [];
   for (const rule of admissionRules) {
-    if (copy && rule.once) continue;
+    if (copy && rule.skipForDerivedJobs) continue;
     const asked = rule.check(job, {
       state: state(),
       options,
       submitter,
       vaults,
-      vaultRights,
+      vaultLookups,
       nowMs: clock.nowMs(),
     });
-    const found: Findings = isWork(asked) ? yield* asked : asked;
+    const found: AdmissionResult = isWork(asked) ? yield* asked : asked;
     warnings.push(...(found.warnings ?? []));
     if (!found.errors?.length) continue;
     log.debug('job not admitted', { job: job.ID, namespace: job.Namespace, rule: rule.name });
-    if (rule.alone) return { errors: found.errors, warnings, alone: true };
+    if (rule.standaloneError) return { errors: found.errors, warnings, standaloneError: true };
     errors.push(...found.errors);
   }
   return { errors, warnings };
 }
 
-function isWork(asked: Findings | SlicedWork<Findings>): asked is SlicedWork<Findings> {
+function isWork(asked: AdmissionResult | SlicedWork<AdmissionResult>): asked is SlicedWork<AdmissionResult> {
   return Symbol.iterator in asked;
 }
 
-function refuseWrong({ errors, alone = false }: Verdict): void {
+function throwIfRejected({ errors, standaloneError = false }: Verdict): void {
   if (errors.length === 0) return;
-  if (alone) throw new AppError('invalid', errors.join('; '));
+  if (standaloneError) throw new AppError('invalid', errors.join('; '));
   throw new AppError('invalid', formatErrors(errors), { status: 500 });
 }

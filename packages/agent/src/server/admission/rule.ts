@@ -6,10 +6,10 @@ import type { SlicedWork } from '#base';
 import type { StateReader } from '#state';
 import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
-import type { VaultRights } from './vault-rights.ts';
+import type { VaultTokenLookups } from './vault-rights.ts';
 
 /** The result of one job admission rule. */
-export interface Findings {
+export interface AdmissionResult {
   /** Any error rejects the job. */
   readonly errors?: readonly string[];
   readonly warnings?: readonly string[];
@@ -24,14 +24,14 @@ export interface Submitter {
 }
 
 /** The cluster state and request details that a job admission rule can inspect. */
-export interface Cluster {
+export interface AdmissionInput {
   readonly state: StateReader;
   readonly options: CoreOptions;
   readonly submitter: Submitter;
   readonly nowMs: number;
   readonly vaults: Pick<VaultClusters, 'find' | 'all'>;
   /** Undefined for a job derived from a stored one without a Vault token. */
-  readonly vaultRights: VaultRights | undefined;
+  readonly vaultLookups: VaultTokenLookups | undefined;
 }
 
 /** A check that a job must pass before it is stored. */
@@ -39,9 +39,9 @@ export interface AdmissionRule {
   /** Logged when the rule rejects a job. */
   readonly name: string;
   /** If true, the rule is skipped for jobs derived from a stored one. */
-  readonly once?: boolean;
+  readonly skipForDerivedJobs?: boolean;
   /** If true, the rule's errors end admission and are returned as a plain 400 response, as Nomad does. */
-  readonly alone?: boolean;
+  readonly standaloneError?: boolean;
   /** The job is canonicalized. */
-  readonly check: (job: Job, cluster: Cluster) => Findings | SlicedWork<Findings>;
+  readonly check: (job: Job, cluster: AdmissionInput) => AdmissionResult | SlicedWork<AdmissionResult>;
 }

@@ -5,7 +5,7 @@ import type { Job, SentinelPolicy } from '@serai/api';
 import { AppError, type SlicedWork } from '#base';
 import { formatTrace, nomadImport, Policy, type PolicyInput, submissionGlobals } from '#sentinel';
 import type { StateReader } from '#state';
-import type { Findings, Submitter } from './rule.ts';
+import type { AdmissionResult, Submitter } from './rule.ts';
 
 const imports = new Map([['nomad', nomadImport]]);
 
@@ -13,7 +13,7 @@ const imports = new Map([['nomad', nomadImport]]);
 const read = new WeakMap<SentinelPolicy, Policy>();
 
 /** Parses a stored Sentinel policy, with caching. @throws AppError `invalid` with line and column */
-export function readPolicy(row: SentinelPolicy): Policy {
+export function parseSentinelPolicy(row: SentinelPolicy): Policy {
   let policy = read.get(row);
   if (!policy) {
     policy = new Policy(row.Name, row.Policy ?? '', { imports });
@@ -23,7 +23,7 @@ export function readPolicy(row: SentinelPolicy): Policy {
 }
 
 /** The job submission that Sentinel policies evaluate. */
-export interface Submitted {
+export interface SentinelSubmission {
   readonly job: Job;
   readonly state: StateReader;
   readonly submitter: Submitter;
@@ -31,7 +31,7 @@ export interface Submitted {
 }
 
 /** Evaluates every applicable Sentinel policy against a job, yielding after each. */
-export function* judge({ job, state, submitter, nowMs }: Submitted): SlicedWork<Findings> {
+export function* evaluateSentinelPolicies({ job, state, submitter, nowMs }: SentinelSubmission): SlicedWork<AdmissionResult> {
   const policies = [...state.list('sentinelPolicies')].filter(
     ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
   );
@@ -65,7 +65,7 @@ function hintFor({ EnforcementLevel }: SentinelPolicy): string {
 /** Returns the failure report, or undefined if the job passes. A policy that can't be evaluated fails. */
 function failureOf(row: SentinelPolicy, input: PolicyInput): string | undefined {
   try {
-    const policy = readPolicy(row);
+    const policy = parseSentinelPolicy(row);
     if (policy.run(input).passed) return undefined;
     const { message, position, output, rules } = policy.explain(input);
     const place = position ? `${row.Name}:${position.line}:${position.column}: ` : '';

@@ -6,28 +6,28 @@ import { AppError, Secret } from '#base';
 import { defaultVaultCluster, type VaultClusters } from '#vault';
 
 /** The result of looking up a submitter's Vault token: its policies, no token (`silent`), or a failure (`refused`). */
-export type VaultRight =
+export type VaultTokenLookup =
   | { readonly kind: 'known'; readonly policies: readonly string[] }
   | { readonly kind: 'silent' }
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** Lookups of a submitter's token by Vault cluster name. Clusters that allow unauthenticated submissions are omitted. */
-export type VaultRights = ReadonlyMap<string, VaultRight>;
+export type VaultTokenLookups = ReadonlyMap<string, VaultTokenLookup>;
 
 /** Looks up the submitter's token in each Vault cluster that the job uses and that requires one. */
-export async function vaultRightsOf(vaults: VaultClusters, job: Job, token: string): Promise<VaultRights> {
+export async function lookUpVaultTokens(vaults: VaultClusters, job: Job, token: string): Promise<VaultTokenLookups> {
   const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
   const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVaultCluster] : [])));
-  const found = new Map<string, VaultRight>();
+  const found = new Map<string, VaultTokenLookup>();
   for (const name of used) {
     const auth = vaults.find(name)?.auth;
     if (auth?.kind === 'token' && !auth.allowUnauthenticated)
-      found.set(name, await rightOf(vaults, name, token.trim()));
+      found.set(name, await lookUpToken(vaults, name, token.trim()));
   }
   return found;
 }
 
-async function rightOf(vaults: VaultClusters, name: string, token: string): Promise<VaultRight> {
+async function lookUpToken(vaults: VaultClusters, name: string, token: string): Promise<VaultTokenLookup> {
   if (token === '') return { kind: 'silent' };
   try {
     const { policies, identityPolicies } = await vaults.issuer(name).lookUp(new Secret(token));

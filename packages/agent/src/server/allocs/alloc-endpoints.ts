@@ -62,8 +62,8 @@ export function allocEndpoints(context: AllocContext): readonly Endpoint[] {
     endpoint(Alloc_List, (args, rpc) =>
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         watch.table('allocs');
-        const include = rpc.guard.listed();
-        const asked = { key: listKey(rpc.guard.view, args), perPage: args.PerPage };
+        const include = rpc.guard.listFilter();
+        const asked = { key: listKey(rpc.guard.cacheKey, args), perPage: args.PerPage };
         const value = lists.getList(snapshot, asked, () => listAllocs(snapshot, args, include));
         return { index: snapshot.lastChange('allocs'), value };
       }),
@@ -71,7 +71,7 @@ export function allocEndpoints(context: AllocContext): readonly Endpoint[] {
     endpoint(Alloc_GetAlloc, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('allocs', args.AllocID);
-        const found = rpc.guard.own(snapshot.alloc(args.AllocID)) ?? null;
+        const found = rpc.guard.ifVisible(snapshot.alloc(args.AllocID)) ?? null;
         const value = { Alloc: found && withoutIdentities(found) };
         return { index: found?.ModifyIndex ?? snapshot.tableIndex('allocs'), value };
       }),
@@ -140,7 +140,7 @@ async function stopAlloc(
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('stop allocation', (tx) => {
     const at = stamp();
-    const alloc = guard.own(tx.alloc(args.AllocID));
+    const alloc = guard.ifVisible(tx.alloc(args.AllocID));
     if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(args.AllocID)}`);
     const evaluation = newEvaluation(
       {

@@ -4,7 +4,7 @@
 import type { Allocation, Node } from '@serai/api';
 import { snappyEncode } from '#base';
 import { findTaskGroup, isNomadNode } from '#model';
-import { lastingIdentity } from '../keyring/workload-identities.ts';
+import { signStableIdentity } from '../keyring/workload-identities.ts';
 import type { AllocContext } from './context.ts';
 
 /** Removes an allocation's signed workload identities, which would let any reader act as its tasks. */
@@ -33,7 +33,7 @@ function signed(
   alloc: Allocation,
 ): Pick<Allocation, 'SignedIdentities' | 'SigningKeyID'> {
   const tasks = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks ?? [];
-  const identities = tasks.map(({ Name }) => [Name, lastingIdentity(context, alloc, Name)] as const);
+  const identities = tasks.map(({ Name }) => [Name, signStableIdentity(context, alloc, Name)] as const);
   return {
     SignedIdentities: Object.fromEntries(identities.map(([name, { token }]) => [name, token])),
     SigningKeyID: identities[0]?.[1].keyId ?? '',

@@ -31,11 +31,11 @@ import {
   type StreamMethod,
 } from '@serai/api';
 import { AppError, must } from '#base';
-import type { Guard } from '../authz/guard.ts';
-import { pipe } from '../cluster/pipe.ts';
+import type { AccessGuard } from '../authz/guard.ts';
+import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
-import { demandExecRights } from '../jobs/job-rights.ts';
+import { requireExecPermissions } from '../jobs/job-rights.ts';
 import type { AllocContext } from './context.ts';
 
 /** Returns the RPC endpoints that forward a call to a client node. */
@@ -85,9 +85,9 @@ function toNode(context: AllocContext, from: RpcMethod, to = from): Endpoint {
   });
 }
 
-function allocOf(context: AllocContext, allocId: string, guard: Guard): Allocation {
+function allocOf(context: AllocContext, allocId: string, guard: AccessGuard): Allocation {
   if (allocId === '') throw new AppError('invalid', 'missing allocation ID');
-  const alloc = guard.own(context.store.snapshot().alloc(allocId));
+  const alloc = guard.ifVisible(context.store.snapshot().alloc(allocId));
   if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
   if (!context.store.snapshot().node(alloc.NodeID)) {
     throw new AppError('not-found', `Unknown node ${JSON.stringify(alloc.NodeID)}`);
@@ -96,10 +96,10 @@ function allocOf(context: AllocContext, allocId: string, guard: Guard): Allocati
 }
 
 /** Finds an allocation whose disk a node may migrate: only one that an allocation on that node replaces. */
-function predecessorOf(context: AllocContext, allocId: string, guard: Guard): Allocation {
+function predecessorOf(context: AllocContext, allocId: string, guard: AccessGuard): Allocation {
   const snapshot = context.store.snapshot();
   const heir = snapshot.allocsByNode(guard.caller.id).find((alloc) => alloc.PreviousAllocation === allocId);
-  const alloc = guard.own(heir) && snapshot.alloc(allocId);
+  const alloc = guard.ifVisible(heir) && snapshot.alloc(allocId);
   if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
   return alloc;
 }
@@ -113,12 +113,12 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
         : allocOf(context, request.AllocID, rpc.guard);
     if (method === Allocations_Exec) {
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
-      demandExecRights(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
+      requireExecPermissions(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });
       // A heartbeat that tells the caller's agent, for its audit log, that the session is authorized.
       await stream.send({ Error: null, Payload: Buffer.from('{}') });
     }
     const call = { nodeId: alloc.NodeID, from: method, to: method, args: request, rpc };
     const remote = await streamNode(context, call);
-    await pipe(method, { caller: stream, remote, signal: rpc.signal });
+    await pipeStreams(method, { caller: stream, remote, signal: rpc.signal });
   });
 }

@@ -3,7 +3,7 @@
 
 import { type Access, type AgentPermission, agentPermissions, reads } from '@serai/api';
 import type { Caller } from './caller.ts';
-import { Guard, type GuardDependencies } from './guard.ts';
+import { AccessGuard, type GuardDependencies } from './guard.ts';
 
 /** A request that an agent serves itself and needs authorized. */
 export interface AgentRequest {
@@ -17,7 +17,7 @@ export interface AgentRequest {
 }
 
 /** Authorizes a request that an agent serves itself and returns its caller. @throws AppError `denied` */
-export function authorize(context: GuardDependencies, request: AgentRequest): Caller {
+export function authorizeAgentRequest(context: GuardDependencies, request: AgentRequest): Caller {
   const { token, right, operation, namespace, remoteAddress } = request;
   if (right === '') {
     const caller = context.authority.resolve(token);
@@ -32,7 +32,7 @@ export function authorize(context: GuardDependencies, request: AgentRequest): Ca
     audit: 'none',
   };
   const method = { name: operation, access };
-  const guard = new Guard({ method, token, namespace, rpc, fromServer: false }, context);
+  const guard = new AccessGuard({ method, token, namespace, rpc, fromServer: false }, context);
   guard.enter();
   return guard.caller;
 }

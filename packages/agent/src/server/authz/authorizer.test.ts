@@ -24,7 +24,7 @@ import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
 import { mockAlloc, mockJob, mockNode, TestCluster } from '#testing';
 import { noAcls } from '../core/options.ts';
 import { serverEndpoints } from '../register.ts';
-import { Guard } from './guard.ts';
+import { AccessGuard } from './guard.ts';
 
 interface Region {
   readonly cluster: TestCluster;
@@ -168,7 +168,7 @@ test('without certificates nobody on the network is a server, and what only serv
       const rpc = { remoteAddress: '192.0.2.1', origin: 'network' } as const;
       const call = { method, token: '', namespace: 'default', rpc, fromServer: false };
       try {
-        new Guard(call, context).enter();
+        new AccessGuard(call, context).enter();
         return method.name;
       } catch (error) {
         assert.ok(denied(error));

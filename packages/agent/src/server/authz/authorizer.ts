@@ -7,13 +7,13 @@ import { AppError, type Clock } from '#base';
 import type { StateReader, StateStore } from '#state';
 import type { Caller } from './caller.ts';
 import { nodeAcl } from './node-acl.ts';
-import { TokenHash } from './token-hash.ts';
+import { TokenHasher } from './token-hash.ts';
 
 /** Maximum number of cached resolved tokens. The oldest is evicted first. */
-export const maxKnownCallers = 10_000;
+export const maxCachedCallers = 10_000;
 
 /** Looks up callers and their ACLs in the state. */
-export interface Identities {
+export interface CallerLookup {
   /** The tables that lookups depend on. Results stay valid while these objects are identical. */
   tables(state: StateReader): readonly unknown[];
   anonymous(state: StateReader): Caller;
@@ -21,41 +21,41 @@ export interface Identities {
   token(state: StateReader, hash: string): Caller | undefined;
   /** Finds a caller by its token's accessor ID. */
   accessor(state: StateReader, id: string): Caller | undefined;
-  workload(state: StateReader, identity: WorkloadIdentity): Caller;
+  workload(state: StateReader, identity: VerifiedWorkload): Caller;
 }
 
 /** A task's verified workload identity. */
-export interface WorkloadIdentity {
+export interface VerifiedWorkload {
   readonly allocId: string;
   readonly claims: Required<WorkloadClaims>;
   /** Expiration in Unix milliseconds. If undefined, it is valid while the allocation runs. */
   readonly expiresMs: number | undefined;
 }
 /** Verifies a workload identity JWT. Returns undefined if it is invalid or expired. */
-export type VerifyWorkload = (token: string) => WorkloadIdentity | undefined;
+export type VerifyWorkload = (token: string) => VerifiedWorkload | undefined;
 
-/** Services that the `Authorizer` needs. */
-export interface AuthorityDependencies {
+/** Services that the `RegionAuthorizer` needs. */
+export interface AuthorizerDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
   /** Undefined when ACLs are disabled. */
-  readonly identities: Identities | undefined;
+  readonly identities: CallerLookup | undefined;
   /** The caller of every request when ACLs are disabled. */
-  readonly everybody: Caller;
+  readonly defaultCaller: Caller;
   readonly verifyWorkload?: VerifyWorkload | undefined;
 }
 
 /** Resolves ACL tokens, node secrets and workload identities to callers with their permissions. */
-export class Authority {
-  readonly #deps: AuthorityDependencies;
-  readonly #hash = new TokenHash();
+export class RegionAuthorizer {
+  readonly #deps: AuthorizerDependencies;
+  readonly #hash = new TokenHasher();
   readonly #known = new Map<string, Caller>();
   readonly #listeners = new Set<() => void>();
   #tables: readonly unknown[] = [];
   #anonymous: Caller | undefined;
   #version = 0;
 
-  constructor(dependencies: AuthorityDependencies) {
+  constructor(dependencies: AuthorizerDependencies) {
     this.#deps = dependencies;
     if (!dependencies.identities) return;
     dependencies.store.onCommit(({ snapshot }) => {
@@ -81,8 +81,8 @@ export class Authority {
 
   /** Returns the caller for a token. @throws AppError `denied` if the token is unknown or expired */
   resolve(token: string): Caller {
-    const { identities, everybody, store, clock } = this.#deps;
-    if (!identities) return everybody;
+    const { identities, defaultCaller, store, clock } = this.#deps;
+    if (!identities) return defaultCaller;
     const state = store.snapshot();
     this.#forgetOld(state);
     if (token === '') {
@@ -102,7 +102,7 @@ export class Authority {
     return identities?.accessor(store.snapshot(), id);
   }
 
-  #find(identities: Identities, token: string): Caller | undefined {
+  #find(identities: CallerLookup, token: string): Caller | undefined {
     const { store, verifyWorkload } = this.#deps;
     const state = store.snapshot();
     // A signed identity has dots, a secret has none.
@@ -120,7 +120,7 @@ export class Authority {
       return acl && { kind: 'node', id: node.ID, name: node.Name, acl };
     }
     this.#known.set(key, found);
-    if (this.#known.size > maxKnownCallers) {
+    if (this.#known.size > maxCachedCallers) {
       const oldest = this.#known.keys().next().value;
       if (oldest !== undefined) this.#known.delete(oldest);
     }

@@ -37,7 +37,7 @@ export interface Caller {
 export const anonymousId = 'anonymous';
 
 /** Creates the caller for requests without a token. */
-export const nobody = (acl: Acl): Caller => ({
+export const anonymousCaller = (acl: Acl): Caller => ({
   kind: 'anonymous',
   id: anonymousId,
   name: 'Anonymous Token',

@@ -6,10 +6,10 @@ import type { Requirement, RpcMethod } from '@serai/api';
 import { type Action, describeAction, type NamespaceCapability } from '#acl';
 import { AppError, type Logger } from '#base';
 import type { RpcContext } from '#rpc';
-import type { Authority } from './authorizer.ts';
+import type { RegionAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
-import { permissionDenied, type Refusals } from './refusals.ts';
-import { missing, needsHandler, rightsUsed } from './requirement.ts';
+import { permissionDenied, type DenialLog } from './refusals.ts';
+import { missingPermission, isCheckedByHandler, permissionsUsed } from './requirement.ts';
 
 /** The call that an `AccessGuard` authorizes. */
 export interface GuardedCall {
@@ -25,8 +25,8 @@ export interface GuardedCall {
 
 /** Services that an `AccessGuard` needs. */
 export interface GuardDependencies {
-  readonly authority: Authority;
-  readonly refusals: Refusals;
+  readonly authority: RegionAuthorizer;
+  readonly refusals: DenialLog;
   readonly log: Logger;
 }
 
@@ -34,14 +34,14 @@ export interface GuardDependencies {
 const maxRemembered = 16;
 
 /** Checks the ACL permissions of one RPC call and records denials. */
-export class Guard {
+export class AccessGuard {
   readonly #call: GuardedCall;
   readonly #deps: GuardDependencies;
   /** The handler's checks, repeated on reauthorization. */
-  readonly #asks: (() => void)[] = [];
+  readonly #checks: (() => void)[] = [];
   #caller: Caller | undefined;
   #version = -1;
-  #asked = false;
+  #checked = false;
 
   constructor(call: GuardedCall, dependencies: GuardDependencies) {
     this.#call = call;
@@ -100,20 +100,20 @@ export class Guard {
     const { acl, kind, namespace: own } = this.caller;
     if (access.tasks && own === namespace) return;
     if (kind === 'node' && access.ownNode) return;
-    if (kind === 'node' && !access.callers.includes('client')) throw this.#refuse({ on: 'management' });
+    if (kind === 'node' && !access.callers.includes('client')) throw this.#deny({ on: 'management' });
     if (access.namespace === 'object' || acl.management) return;
     // A handler that doesn't support `*` would return unfiltered results.
     if (namespace === '*' && access.namespace === 'request' && !access.wildcard)
-      throw this.#refuse({ on: 'management' });
-    const refused = missing(acl, access.capability, namespace);
-    if (refused) throw this.#refuse(refused);
+      throw this.#deny({ on: 'management' });
+    const refused = missingPermission(acl, access.capability, namespace);
+    if (refused) throw this.#deny(refused);
   }
 
   /** Repeats all checks for a call that is still open. @throws AppError `denied` */
-  again(): void {
+  recheck(): void {
     this.#caller = undefined;
     this.enter();
-    for (const ask of this.#asks.splice(0)) ask();
+    for (const ask of this.#checks.splice(0)) ask();
   }
 
   /** Runs before the response is sent. @throws AppError if the handler skipped a required permission check */
@@ -125,36 +125,36 @@ export class Guard {
     const mustAsk =
       access.callers.includes('user') &&
       (access.namespace === 'object' ||
-        needsHandler(access.capability) ||
+        isCheckedByHandler(access.capability) ||
         (access.wildcard === true && namespace === '*'));
-    if (!mustAsk || this.#asked || !this.#deps.authority.enabled) return;
+    if (!mustAsk || this.#checked || !this.#deps.authority.enabled) return;
     this.#deps.log.error('an RPC method responded without checking permissions', { method: name });
     throw new AppError('internal', `${name} did not check the permissions of its caller: this is a bug`);
   }
 
   /** Requires one ACL action. @throws AppError `denied` */
   demand(action: Action): void {
-    if (!this.allows(action)) throw this.#refuse(action);
+    if (!this.allows(action)) throw this.#deny(action);
     this.#call.rpc.onPermission?.(describeAction(action));
     this.#remember(() => this.demand(action));
   }
 
   /** Requires declared permissions in a namespace, by default the request's. @throws AppError `denied` */
   require(requirement: Requirement, namespace = this.#call.namespace): void {
-    this.#asked = true;
-    const refused = missing(this.caller.acl, requirement, namespace);
-    if (refused) throw this.#refuse(refused);
+    this.#checked = true;
+    const refused = missingPermission(this.caller.acl, requirement, namespace);
+    if (refused) throw this.#deny(refused);
     this.#note(requirement, namespace);
     this.#remember(() => this.require(requirement, namespace));
   }
 
   has(requirement: Requirement, namespace = this.#call.namespace): boolean {
-    this.#asked = true;
-    return missing(this.caller.acl, requirement, namespace) === undefined;
+    this.#checked = true;
+    return missingPermission(this.caller.acl, requirement, namespace) === undefined;
   }
 
   allows(action: Action): boolean {
-    this.#asked = true;
+    this.#checked = true;
     return this.caller.acl.allows(action);
   }
 
@@ -162,29 +162,29 @@ export class Guard {
    * Returns the object if the caller has the method's capability in its namespace. Otherwise a caller with that capability
    * in the request's namespace gets undefined and any other is denied, so neither learns whether the object exists.
    */
-  own<T extends { readonly Namespace: string }>(object: T | undefined): T | undefined {
-    this.#asked = true;
+  ifVisible<T extends { readonly Namespace: string }>(object: T | undefined): T | undefined {
+    this.#checked = true;
     const { capability } = this.#call.method.access;
     const { acl, kind, id } = this.caller;
     // A node has full access to its own objects.
     if (kind === 'node')
       return object && (nodeOf(object) === id || this.has(capability, object.Namespace)) ? object : undefined;
-    const refused = object && missing(acl, capability, object.Namespace);
+    const refused = object && missingPermission(acl, capability, object.Namespace);
     if (object && !refused) {
       const { Namespace: namespace } = object;
       this.#note(capability, namespace);
       this.#remember(() => this.require(capability, namespace));
       return object;
     }
-    if (missing(acl, capability, this.#call.namespace)) throw this.#refuse(refused ?? this.#missingHere());
+    if (missingPermission(acl, capability, this.#call.namespace)) throw this.#deny(refused ?? this.#missingHere());
     return undefined;
   }
 
   /** Returns a list filter that accepts objects in the request's namespace that the caller may see. */
-  listed(
+  listFilter(
     requirement: Requirement = this.#call.method.access.capability,
   ): (object: { readonly Namespace: string }) => boolean {
-    this.#asked = true;
+    this.#checked = true;
     const { namespace } = this.#call;
     if (namespace !== '*') return (object) => object.Namespace === namespace;
     const known = new Map<string, boolean>();
@@ -196,7 +196,7 @@ export class Guard {
       of = caller;
       let visible = known.get(name);
       if (visible === undefined) {
-        visible = missing(caller.acl, requirement, name) === undefined;
+        visible = missingPermission(caller.acl, requirement, name) === undefined;
         known.set(name, visible);
       }
       return visible;
@@ -204,18 +204,18 @@ export class Guard {
   }
 
   /** A cache key that is equal for calls whose list filters accept the same objects. */
-  get view(): string {
+  get cacheKey(): string {
     const { namespace } = this.#call;
     const { acl, kind, id } = this.caller;
     return namespace !== '*' || acl.management ? namespace : `*/${kind}/${id}/${this.#version}`;
   }
 
   /** Keeps the objects in whose namespace the caller has the capability. */
-  only<T extends { readonly Namespace: string }>(
+  filterByCapability<T extends { readonly Namespace: string }>(
     objects: readonly T[],
     capability: NamespaceCapability,
   ): readonly T[] {
-    this.#asked = true;
+    this.#checked = true;
     const { acl } = this.caller;
     if (acl.management) return objects;
     return objects.filter(({ Namespace }) =>
@@ -227,12 +227,12 @@ export class Guard {
   #note(requirement: Requirement, namespace: string): void {
     const { onPermission } = this.#call.rpc;
     if (!onPermission) return;
-    for (const action of rightsUsed(this.caller.acl, requirement, namespace))
+    for (const action of permissionsUsed(this.caller.acl, requirement, namespace))
       onPermission(describeAction(action));
   }
 
   #remember(ask: () => void): void {
-    if (this.#asks.length < maxRemembered) this.#asks.push(ask);
+    if (this.#checks.length < maxRemembered) this.#checks.push(ask);
   }
 
   #missingHere(): Action {
@@ -240,10 +240,10 @@ export class Guard {
       namespace,
       method: { access },
     } = this.#call;
-    return missing(this.caller.acl, access.capability, namespace) ?? { on: 'management' };
+    return missingPermission(this.caller.acl, access.capability, namespace) ?? { on: 'management' };
   }
 
-  #refuse(action: Action): AppError {
+  #deny(action: Action): AppError {
     const {
       method: { name: method },
       rpc,

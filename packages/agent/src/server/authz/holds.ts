@@ -2,8 +2,8 @@
 // Reauthorizes streams and blocking queries when a token, policy or role changes and when their token expires.
 
 import { AppError, type Clock, type Timer } from '#base';
-import type { Authority } from './authorizer.ts';
-import type { Guard } from './guard.ts';
+import type { RegionAuthorizer } from './authorizer.ts';
+import type { AccessGuard } from './guard.ts';
 
 /** Longest delay before an open call's token expiration is checked again, in milliseconds. */
 const longestWaitMs = 24 * 3_600_000;
@@ -11,11 +11,11 @@ const longestWaitMs = 24 * 3_600_000;
 const workloadCheckMs = 1_000;
 
 /** Ends streams and blocking queries as soon as their caller loses permission. */
-export class Holds {
-  readonly #deps: { readonly authority: Authority; readonly clock: Clock };
+export class Reauthorizer {
+  readonly #deps: { readonly authority: RegionAuthorizer; readonly clock: Clock };
   readonly #open = new Set<() => void>();
 
-  constructor(dependencies: { readonly authority: Authority; readonly clock: Clock }) {
+  constructor(dependencies: { readonly authority: RegionAuthorizer; readonly clock: Clock }) {
     this.#deps = dependencies;
     dependencies.authority.onChange(() => {
       for (const check of [...this.#open]) check();
@@ -27,14 +27,14 @@ export class Holds {
   }
 
   /** Runs a call with a signal that also aborts when the caller loses permission. It then rejects with the denial. */
-  async run<T>(guard: Guard, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async run<T>(guard: AccessGuard, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (!this.#deps.authority.enabled) return await call(signal);
     const ended = new AbortController();
     let timer: Timer | undefined;
     const check = (): void => {
       timer?.cancel();
       try {
-        guard.again();
+        guard.recheck();
         timer = this.#untilExpiry(guard, check);
       } catch (error) {
         ended.abort(AppError.from(error));
@@ -52,7 +52,7 @@ export class Holds {
     }
   }
 
-  #untilExpiry(guard: Guard, check: () => void): Timer | undefined {
+  #untilExpiry(guard: AccessGuard, check: () => void): Timer | undefined {
     const { expiresMs, kind } = guard.knownCaller ?? {};
     // A workload identity is only valid while its task runs.
     const most = kind === 'workload' ? workloadCheckMs : longestWaitMs;

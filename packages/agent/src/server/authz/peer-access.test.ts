@@ -14,7 +14,7 @@ import {
 import { type CertifiedIdentity, type PeerIdentity, type Role, roleName } from '#pki';
 import { memoryServer, mockNode } from '#testing';
 import { serverEndpoints, serverStreams } from '../register.ts';
-import { type PeerCall, peerRefusal } from './peer-access.ts';
+import { type PeerCall, peerCertificateError } from './peer-access.ts';
 
 const region = 'global';
 
@@ -43,7 +43,7 @@ const secrets = new Map([
 const rules = { region, nodeSecret: (id: string) => secrets.get(id), nodeOf: () => undefined };
 
 function refusal(call: Partial<PeerCall> & Pick<PeerCall, 'method' | 'peer'>): string | undefined {
-  return peerRefusal({ args: {}, boundNode: undefined, ...call }, rules)?.message;
+  return peerCertificateError({ args: {}, boundNode: undefined, ...call }, rules)?.message;
 }
 
 const status = (NodeID: string, AuthToken = '') => make(Node_UpdateStatus.request, { NodeID, AuthToken });

@@ -16,7 +16,7 @@ export interface PeerCall extends Pick<IncomingCall, 'method' | 'args'> {
 }
 
 /** The region and node lookups needed to authorize an RPC peer. */
-export interface PeerRules {
+export interface PeerLookups {
   /** This server's region. */
   readonly region: string;
   /** Returns a registered node's SecretID. */
@@ -27,14 +27,14 @@ export interface PeerRules {
 /** Returns the distinct nodes that the call acts for. */
 function nodesOf(
   { method, args }: Pick<PeerCall, 'method' | 'args'>,
-  { nodeOf }: Pick<PeerRules, 'nodeOf'>,
+  { nodeOf }: Pick<PeerLookups, 'nodeOf'>,
 ): string[] {
   const nodes = 'actsFor' in method ? method.actsFor?.(args, nodeOf) : undefined;
   return [...new Set(nodes)].filter((id) => id !== '');
 }
 
 /** Returns an error if the peer's certificate may not call the method. ACL tokens are checked afterward. */
-export function peerRefusal(call: PeerCall, rules: PeerRules): AppError | undefined {
+export function peerCertificateError(call: PeerCall, rules: PeerLookups): AppError | undefined {
   const {
     peer,
     method: { access },
@@ -47,27 +47,27 @@ export function peerRefusal(call: PeerCall, rules: PeerRules): AppError | undefi
   // User calls are forwarded by clients of this region and by servers of other regions.
   if (access.callers.includes('user') && !actsForNode(call, rules)) return undefined;
   if (client && access.callers.includes('user')) return undefined;
-  if (client && access.callers.includes('client')) return nodeRefusal(call, rules);
+  if (client && access.callers.includes('client')) return nodeIdentityError(call, rules);
   return denied(call, expectedNames(access, rules.region));
 }
 
 /** Returns an error if a client call lacks its node's secret. Used when ACLs are enabled without mTLS. */
-export function secretRefusal(
+export function nodeSecretError(
   call: Omit<PeerCall, 'peer'>,
-  rules: Omit<PeerRules, 'region'>,
+  rules: Omit<PeerLookups, 'region'>,
 ): AppError | undefined {
-  return call.method.access.callers.includes('client') ? nodeRefusal(call, rules) : undefined;
+  return call.method.access.callers.includes('client') ? nodeIdentityError(call, rules) : undefined;
 }
 
 /** A method that both users and clients call is only a client's when it names the node it speaks for. */
-function actsForNode(call: PeerCall, rules: PeerRules): boolean {
+function actsForNode(call: PeerCall, rules: PeerLookups): boolean {
   return nodesOf(call, rules).length > 0;
 }
 
 /** Checks that a client acts only for its own node, as proven by its certificate, node secret or connection. */
-function nodeRefusal(
+function nodeIdentityError(
   call: Omit<PeerCall, 'peer'> & { readonly peer?: PeerIdentity },
-  rules: Omit<PeerRules, 'region'>,
+  rules: Omit<PeerLookups, 'region'>,
 ): AppError | undefined {
   const certified = call.peer?.certified;
   for (const nodeId of nodesOf(call, rules)) {
@@ -79,16 +79,16 @@ function nodeRefusal(
       );
     }
     const secret = rules.nodeSecret(nodeId);
-    const shown = shownSecret(call.args);
+    const shown = presentedSecret(call.args);
     // A migrated node has no secret until it registers.
     if (!secret || (shown === '' && call.boundNode === nodeId)) continue;
-    if (!sameText(secret, shown)) return new AppError('denied', 'node secret ID does not match');
+    if (!constantTimeEquals(secret, shown)) return new AppError('denied', 'node secret ID does not match');
   }
   return undefined;
 }
 
 /** The node's SecretID, wherever the method carries it. */
-function shownSecret(args: unknown): string {
+function presentedSecret(args: unknown): string {
   const { SecretID, AuthToken, Node } = args as {
     readonly SecretID?: string;
     readonly AuthToken?: string;
@@ -97,7 +97,7 @@ function shownSecret(args: unknown): string {
   return Node?.SecretID || SecretID || AuthToken || '';
 }
 
-function sameText(a: string, b: string): boolean {
+function constantTimeEquals(a: string, b: string): boolean {
   const [left, right] = [Buffer.from(a), Buffer.from(b)];
   return left.length === right.length && timingSafeEqual(left, right);
 }

@@ -17,7 +17,7 @@ import type { StateReader } from '#state';
 export const maxCompiledAcls = 1_000;
 
 /** Compiles sets of stored policies into ACLs and caches them until a policy changes. */
-export class PolicyRights {
+export class AclCache {
   readonly #parsed = new WeakMap<ACLPolicy, ParsedPolicy | undefined>();
   readonly #compiled = new Map<string, Acl>();
   #table: unknown;
@@ -25,7 +25,7 @@ export class PolicyRights {
   /** Returns the ACL for the named policies, ignoring names that don't exist. */
   of(state: StateReader, names: Iterable<string>): Acl {
     const wanted = [...new Set(names)].sort();
-    return this.#kept(state, wanted.join('\0'), () => {
+    return this.#cached(state, wanted.join('\0'), () => {
       const policies = this.#read(wanted.flatMap((name) => state.get('aclPolicies', name) ?? []));
       return policies && policies.length > 0 ? compileAcl(policies) : denyAll;
     });
@@ -33,14 +33,14 @@ export class PolicyRights {
 
   /** Returns a task's ACL: access to its own variables, plus the policies attached to its job. */
   ofWorkload(state: StateReader, claims: Required<WorkloadClaims>): Acl {
-    return this.#kept(state, JSON.stringify(claims), () => {
+    return this.#cached(state, JSON.stringify(claims), () => {
       const attached = [...state.list('aclPolicies')].filter(({ JobACL }) => JobACL && fits(JobACL, claims));
       const policies = this.#read(attached);
       return policies ? workloadAcl(claims, policies) : denyAll;
     });
   }
 
-  #kept(state: StateReader, key: string, compile: () => Acl): Acl {
+  #cached(state: StateReader, key: string, compile: () => Acl): Acl {
     const table = state.tables.aclPolicies;
     if (this.#table !== table) this.#compiled.clear();
     this.#table = table;

@@ -6,7 +6,7 @@ import { Allocations_Exec, Job_Register } from '@serai/api';
 import { managementAcl } from '#acl';
 import type { AuditedCall, AuditedOutcome, Auditor } from '#audit';
 import { AppError } from '#base';
-import { recorded, recordRefusal } from './recorded.ts';
+import { withAudit, auditDeniedCall } from './recorded.ts';
 
 const guard = { caller: { kind: 'token', id: 'a1', name: 'ci', acl: managementAcl } } as const;
 const call = {
@@ -41,7 +41,7 @@ class FakeAuditor implements Auditor {
 
 test('a call of another machine is recorded with who, what and how it ended', async () => {
   const auditor = new FakeAuditor();
-  assert.equal(await recorded(auditor, call, async (given) => given === guard), true);
+  assert.equal(await withAudit(auditor, call, async (given) => given === guard), true);
   assert.deepEqual(auditor.outcomes, [{ status: 200 }]);
   const [found] = auditor.calls;
   assert.deepEqual(
@@ -55,7 +55,7 @@ test('a refusal is recorded, also of somebody nobody knows', async () => {
   const auditor = new FakeAuditor();
   const denied = new AppError('denied', 'Permission denied', { context: { requestId: 'r1' } });
   await assert.rejects(
-    recorded(auditor, call, () => Promise.reject(denied)),
+    withAudit(auditor, call, () => Promise.reject(denied)),
     denied,
   );
   const unknown = new AppError('denied', 'ACL token not found');
@@ -65,10 +65,10 @@ test('a refusal is recorded, also of somebody nobody knows', async () => {
     },
   };
   await assert.rejects(
-    recorded(auditor, { ...call, guard: stranger }, async ({ caller }) => caller),
+    withAudit(auditor, { ...call, guard: stranger }, async ({ caller }) => caller),
     unknown,
   );
-  recordRefusal(auditor, call, denied);
+  auditDeniedCall(auditor, call, denied);
   assert.deepEqual(auditor.outcomes, [
     { status: 403, failure: 'denied', explanation: 'r1' },
     { status: 403, failure: 'unauthenticated' },
@@ -83,14 +83,14 @@ test('a refusal is recorded, also of somebody nobody knows', async () => {
 test('what cannot be recorded does not run; what comes from this process is recorded elsewhere', async () => {
   const full = new AppError('unavailable', 'full');
   let ran = 0;
-  const run = recorded(new FakeAuditor(full), call, async () => {
+  const run = withAudit(new FakeAuditor(full), call, async () => {
     ran += 1;
   });
   await assert.rejects(run, full);
   assert.equal(ran, 0);
   const auditor = new FakeAuditor();
   const rpc = { ...call.rpc, origin: 'local', remoteAddress: '' } as const;
-  await recorded(auditor, { ...call, rpc }, async () => {});
+  await withAudit(auditor, { ...call, rpc }, async () => {});
   assert.deepEqual(auditor.calls, []);
 });
 
@@ -101,7 +101,7 @@ test('an exec session through another agent is recorded with its command, withou
     method: Allocations_Exec,
     args: { AllocID: 'a1', Cmd: ['/bin/sh', '-c', 'echo canary'] },
   } as const;
-  await recorded(auditor, exec, async () => {});
+  await withAudit(auditor, exec, async () => {});
   const [found] = auditor.calls;
   assert.deepEqual([found?.caller.accessorId, found?.object, found?.program], ['a1', 'a1', '/bin/sh']);
   assert.doesNotMatch(JSON.stringify(found), /canary/);

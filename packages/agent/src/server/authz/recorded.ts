@@ -16,7 +16,7 @@ import { anonymousId, type Caller } from './caller.ts';
 import type { IncomingCall } from './incoming-call.ts';
 
 /** Lookups that add job and catalog token details to an audit record. */
-export interface RecordSources {
+export interface AuditSources {
   readonly store: Pick<StateStore, 'snapshot'>;
   readonly catalogTokenResolver: {
     resolve(token: string): { readonly accessorId: string; readonly management: boolean };
@@ -24,9 +24,9 @@ export interface RecordSources {
 }
 
 /** Runs an RPC call after auditing its arrival, then audits its outcome. */
-export async function recorded<T, G extends { readonly caller: Caller }>(
+export async function withAudit<T, G extends { readonly caller: Caller }>(
   auditor: Auditor,
-  call: IncomingCall & { readonly guard: G; readonly sources?: RecordSources },
+  call: IncomingCall & { readonly guard: G; readonly sources?: AuditSources },
   run: (guard: G, running?: () => void) => Promise<T>,
 ): Promise<T> {
   if (call.rpc.origin === 'local') return await run(call.guard);
@@ -51,7 +51,7 @@ export async function recorded<T, G extends { readonly caller: Caller }>(
 }
 
 /** Audits a call that the peer's certificate does not allow. */
-export function recordRefusal(auditor: Auditor, call: IncomingCall, error: AppError): void {
+export function auditDeniedCall(auditor: Auditor, call: IncomingCall, error: AppError): void {
   auditor.begin(auditedCall(call, undefined)).end(outcomeOf(error));
 }
 
@@ -72,7 +72,7 @@ function callerOf(who: { readonly caller: Caller }): Caller | undefined {
 function auditedCall(
   { method, args, rpc }: IncomingCall,
   caller: Caller | undefined,
-  sources?: RecordSources,
+  sources?: AuditSources,
 ): AuditedCall {
   const {
     Namespace: namespace,
@@ -100,7 +100,7 @@ function auditedCall(
 
 type Identity = Pick<AuditedCaller, 'accessorId' | 'name' | 'management'>;
 
-function catalogIdentityOf(token: string, sources: RecordSources | undefined): Identity {
+function catalogIdentityOf(token: string, sources: AuditSources | undefined): Identity {
   if (token === '' || !sources) return { accessorId: '' };
   try {
     const { accessorId, management } = sources.catalogTokenResolver.resolve(token);

@@ -6,7 +6,7 @@ import { ACL_GetRefusal } from '@serai/api';
 import { denyAll } from '#acl';
 import { seededRandom } from '#base';
 import { ServerGroup, VirtualClock } from '#testing';
-import { maxRefusals, Refusals } from './refusals.ts';
+import { maxDenials, DenialLog } from './refusals.ts';
 
 const action = { on: 'node', access: 'read' } as const;
 const refused = {
@@ -18,8 +18,8 @@ const refused = {
 } as const;
 
 test('the latest refusals are kept, each under an id of its own', () => {
-  const refusals = new Refusals({ clock: new VirtualClock(), random: seededRandom(1) });
-  const ids = Array.from({ length: maxRefusals + 1 }, () => refusals.add(refused).id);
+  const refusals = new DenialLog({ clock: new VirtualClock(), random: seededRandom(1) });
+  const ids = Array.from({ length: maxDenials + 1 }, () => refusals.add(refused).id);
   assert.equal(new Set(ids).size, ids.length);
   assert.equal(refusals.find(ids[0] ?? ''), undefined);
   assert.equal(refusals.find(ids[1] ?? '')?.caller.id, 'a1');

@@ -6,12 +6,12 @@ import { AppError, type Clock, type Random } from '#base';
 import type { CallerKind } from './caller.ts';
 
 /** Maximum number of denied requests that a server remembers. The oldest is evicted first. */
-export const maxRefusals = 1_000;
+export const maxDenials = 1_000;
 /** Bytes of an id, which is written in hex. */
 const idBytes = 8;
 
 /** A request that the ACL system denied, with the reason. */
-export interface Refusal {
+export interface Denial {
   /** Returned to the caller as X-Request-Id. */
   readonly id: string;
   /** RFC 3339 */
@@ -25,28 +25,28 @@ export interface Refusal {
 }
 
 /** A bounded in-memory log of denied requests, by request ID. */
-export class Refusals {
+export class DenialLog {
   readonly #deps: { readonly clock: Clock; readonly random: Random };
-  readonly #kept = new Map<string, Refusal>();
+  readonly #entries = new Map<string, Denial>();
 
   constructor(dependencies: { readonly clock: Clock; readonly random: Random }) {
     this.#deps = dependencies;
   }
 
-  add(refused: Omit<Refusal, 'id' | 'at'>): Refusal {
+  add(refused: Omit<Denial, 'id' | 'at'>): Denial {
     const { clock, random } = this.#deps;
     const id = Buffer.from(random.bytes(idBytes)).toString('hex');
     const refusal = { id, at: clock.nowIso(), ...refused };
-    this.#kept.set(id, refusal);
-    if (this.#kept.size > maxRefusals) {
-      const oldest = this.#kept.keys().next().value;
-      if (oldest !== undefined) this.#kept.delete(oldest);
+    this.#entries.set(id, refusal);
+    if (this.#entries.size > maxDenials) {
+      const oldest = this.#entries.keys().next().value;
+      if (oldest !== undefined) this.#entries.delete(oldest);
     }
     return refusal;
   }
 
-  find(id: string): Refusal | undefined {
-    return this.#kept.get(id);
+  find(id: string): Denial | undefined {
+    return this.#entries.get(id);
   }
 }
 

@@ -8,13 +8,13 @@ import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 const byHandler = /^(node_pool:|variables:|by_kind$|holder$|quota_user$)/;
 
 /** Whether a requirement includes a permission that only the method's handler can check. */
-export function needsHandler(requirement: Requirement): boolean {
+export function isCheckedByHandler(requirement: Requirement): boolean {
   if (typeof requirement === 'string') return byHandler.test(requirement);
-  return ('anyOf' in requirement ? requirement.anyOf : requirement.allOf).some(needsHandler);
+  return ('anyOf' in requirement ? requirement.anyOf : requirement.allOf).some(isCheckedByHandler);
 }
 
 /** Converts a declared permission to an ACL action. Returns undefined if there is none or it depends on the object. */
-export function actionOf(right: Permission, namespace: string): Action | undefined {
+export function actionForPermission(right: Permission, namespace: string): Action | undefined {
   if (right === 'none' || byHandler.test(right)) return undefined;
   if (right === 'management') return { on: 'management' };
   if (right === 'any') return { on: 'any-of-namespace', namespace };
@@ -27,21 +27,21 @@ export function actionOf(right: Permission, namespace: string): Action | undefin
 }
 
 /** Returns the first required action that the ACL denies, or undefined if the requirement is met. */
-export function missing(acl: Acl, requirement: Requirement, namespace: string): Action | undefined {
+export function missingPermission(acl: Acl, requirement: Requirement, namespace: string): Action | undefined {
   if (typeof requirement === 'string') {
-    const action = actionOf(requirement, namespace);
+    const action = actionForPermission(requirement, namespace);
     return action === undefined || acl.allows(action) ? undefined : action;
   }
   if ('allOf' in requirement) {
     for (const part of requirement.allOf) {
-      const refused = missing(acl, part, namespace);
+      const refused = missingPermission(acl, part, namespace);
       if (refused) return refused;
     }
     return undefined;
   }
   let first: Action | undefined;
   for (const part of requirement.anyOf) {
-    const refused = missing(acl, part, namespace);
+    const refused = missingPermission(acl, part, namespace);
     if (!refused) return undefined;
     first ??= refused;
   }
@@ -49,12 +49,12 @@ export function missing(acl: Acl, requirement: Requirement, namespace: string): 
 }
 
 /** Returns the ACL actions that satisfy a requirement, choosing the first allowed alternative. */
-export function rightsUsed(acl: Acl, requirement: Requirement, namespace: string): readonly Action[] {
+export function permissionsUsed(acl: Acl, requirement: Requirement, namespace: string): readonly Action[] {
   if (typeof requirement === 'string') {
-    const action = actionOf(requirement, namespace);
+    const action = actionForPermission(requirement, namespace);
     return action === undefined ? [] : [action];
   }
-  if ('allOf' in requirement) return requirement.allOf.flatMap((part) => rightsUsed(acl, part, namespace));
-  const part = requirement.anyOf.find((each) => missing(acl, each, namespace) === undefined);
-  return part === undefined ? [] : rightsUsed(acl, part, namespace);
+  if ('allOf' in requirement) return requirement.allOf.flatMap((part) => permissionsUsed(acl, part, namespace));
+  const part = requirement.anyOf.find((each) => missingPermission(acl, each, namespace) === undefined);
+  return part === undefined ? [] : permissionsUsed(acl, part, namespace);
 }

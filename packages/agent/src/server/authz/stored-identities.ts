@@ -3,19 +3,19 @@
 
 import { managementAcl } from '#acl';
 import { type AclTokenRow, rolesOf, type StateReader } from '#state';
-import type { Identities } from './authorizer.ts';
-import { type Caller, nobody } from './caller.ts';
-import { PolicyRights } from './policy-rights.ts';
+import type { CallerLookup } from './authorizer.ts';
+import { type Caller, anonymousCaller } from './caller.ts';
+import { AclCache } from './policy-rights.ts';
 
 /** The policy that applies to requests without a token. */
 const anonymousPolicy = 'anonymous';
 
 /** Creates the caller lookup backed by the ACL tables. */
-export function storedIdentities(): Identities {
-  const rights = new PolicyRights();
+export function storedCallerLookup(): CallerLookup {
+  const rights = new AclCache();
   return {
     tables: ({ tables }) => [tables.aclTokens, tables.aclRoles, tables.aclPolicies, tables.aclSessions],
-    anonymous: (state) => nobody(rights.of(state, [anonymousPolicy])),
+    anonymous: (state) => anonymousCaller(rights.of(state, [anonymousPolicy])),
     token: (state, hash) => {
       const [row] = state.byIndex('aclTokens', 'secret', hash);
       if (row) return callerOf(state, row, rights);
@@ -42,7 +42,7 @@ export function storedIdentities(): Identities {
   };
 }
 
-function callerOf(state: StateReader, token: AclTokenRow, rights: PolicyRights): Caller {
+function callerOf(state: StateReader, token: AclTokenRow, rights: AclCache): Caller {
   const { AccessorID: id, Name: name, ExpirationTime: expires } = token;
   const roles = rolesOf(state, token);
   const ofRoles = roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));

@@ -18,7 +18,7 @@ import { AppError } from '#base';
 import { frameError, type RpcStream } from '#rpc';
 import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
 import { mockJob, TestCluster } from '#testing';
-import { pipe } from '../cluster/pipe.ts';
+import { pipeStreams } from '../cluster/pipe.ts';
 import { noAcls } from '../core/options.ts';
 
 async function setUp(t: TestContext, more: Partial<ACLToken> = {}) {
@@ -146,7 +146,7 @@ test('whoever loses the right to a stream of a client is told why, whoever is go
   for (const reason of [new AppError('denied', 'ACL token expired'), undefined]) {
     const abort = new AbortController();
     const between = { caller: silent(), remote: silent(), signal: abort.signal };
-    const done = pipe(Allocations_Exec, between);
+    const done = pipeStreams(Allocations_Exec, between);
     abort.abort(reason);
     if (reason) await assert.rejects(done, reason);
     else await done;

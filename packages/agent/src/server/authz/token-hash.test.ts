@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test } from 'node:test';
-import { TokenHash } from './token-hash.ts';
+import { TokenHasher } from './token-hash.ts';
 
 test('a token has its own hash, whichever was asked before', () => {
-  const hashes = new TokenHash();
+  const hashes = new TokenHasher();
   const uuid = '6b1d8c52-6e6a-4d3f-8f0b-6a8f4d1c0001';
   const near = [
     uuid,

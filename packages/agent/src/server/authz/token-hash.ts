@@ -7,7 +7,7 @@ import { hash, timingSafeEqual } from 'node:crypto';
 const keptBytes = 64;
 
 /** Hashes token secrets and caches the most recent result. */
-export class TokenHash {
+export class TokenHasher {
   readonly #last = Buffer.alloc(keptBytes);
   readonly #given = Buffer.alloc(keptBytes);
   #lastLength = 0;

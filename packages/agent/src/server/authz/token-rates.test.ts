@@ -6,12 +6,12 @@ import { Job_Register, Status_Leader } from '@serai/api';
 import { denyAll, managementAcl } from '#acl';
 import { nullMetrics } from '#base';
 import { VirtualClock } from '#testing';
-import { TokenRates } from './token-rates.ts';
+import { TokenRateLimiter } from './token-rates.ts';
 
 const call = { method: Job_Register, rpc: { origin: 'network' } } as const;
 const token = { caller: { kind: 'token', id: 'a', name: '', acl: denyAll } } as const;
-const make = (exemptManagement = false): TokenRates =>
-  new TokenRates({ perToken: 1, exemptManagement }, { clock: new VirtualClock(), metrics: nullMetrics });
+const make = (exemptManagement = false): TokenRateLimiter =>
+  new TokenRateLimiter({ perToken: 1, exemptManagement }, { clock: new VirtualClock(), metrics: nullMetrics });
 
 test('a token that comes in through other agents has its budget here, too', () => {
   const rates = make();
@@ -35,7 +35,7 @@ test('nobody is asked who they are where it does not matter', () => {
 
 test('management tokens are free only if configured', () => {
   const management = { caller: { ...token.caller, acl: managementAcl } };
-  const spend = (rates: TokenRates): void => {
+  const spend = (rates: TokenRateLimiter): void => {
     for (let i = 0; i < 3; i++) rates.check(call, management);
   };
   assert.throws(() => spend(make()), /try again/);

@@ -13,7 +13,7 @@ export interface TokenRateOptions {
 }
 
 /** Rate-limits RPC calls per ACL token. */
-export class TokenRates {
+export class TokenRateLimiter {
   readonly #exemptManagement: boolean;
   readonly #metrics: Metrics;
   readonly #limiter: RateLimiter;

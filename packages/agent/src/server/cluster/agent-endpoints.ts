@@ -31,17 +31,17 @@ export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
   const diagnostics = context.diagnostics ?? noDiagnostics;
   return [
     endpoint(Agent_Profile, async (args, rpc) => {
-      const elsewhere = await callTarget(context, { method: Agent_Profile, args, rpc });
+      const elsewhere = await callTargetAgent(context, { method: Agent_Profile, args, rpc });
       if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Profile>;
       return serveProfile(args, { diagnostics, agentId: context.options.serverId, signal: rpc.signal });
     }),
     endpoint(Agent_Host, async (args, rpc) => {
-      const elsewhere = await callTarget(context, { method: Agent_Host, args, rpc });
+      const elsewhere = await callTargetAgent(context, { method: Agent_Host, args, rpc });
       if (elsewhere) return elsewhere.reply as Reply<typeof Agent_Host>;
       return serveHost(diagnostics, context.options.serverId);
     }),
     endpoint(AgentTls_Status, async (args, rpc) => {
-      const elsewhere = await callTarget(context, { method: AgentTls_Status, args, rpc });
+      const elsewhere = await callTargetAgent(context, { method: AgentTls_Status, args, rpc });
       if (elsewhere) return elsewhere.reply as Reply<typeof AgentTls_Status>;
       return { Status: (await context.tlsStatus?.(rpc.signal)) ?? null };
     }),
@@ -67,7 +67,7 @@ interface TargetArgs {
 }
 
 /** Forwards a call to the node or server that it targets. Returns undefined if the target is this server. */
-export async function callTarget(
+export async function callTargetAgent(
   context: RoutingContext,
   call: { readonly method: RpcMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
 ): Promise<{ readonly reply: unknown } | undefined> {
@@ -99,7 +99,7 @@ async function openTarget(
 
 type Target =
   | { readonly kind: 'node'; readonly id: string }
-  | { readonly kind: 'server'; readonly peer: ServerPlace };
+  | { readonly kind: 'server'; readonly peer: ServerAddress };
 
 /** Resolves the target. Returns undefined for this server. */
 function targetOf(context: RoutingContext, args: TargetArgs): Target | undefined {
@@ -117,13 +117,13 @@ function targetOf(context: RoutingContext, args: TargetArgs): Target | undefined
     const leader = context.isLeader() ? undefined : context.servers.contact.known;
     return leader && { kind: 'server', peer: { ...leader, region } };
   }
-  const peer = context.servers.neighbours.find((each) => isNamed(each, serverId));
+  const peer = context.servers.livePeers.find((each) => isNamed(each, serverId));
   // Nomad responds with 500 here.
   if (!peer) throw new AppError('invalid', `unknown Nomad server ${serverId.slice(0, 100)}`, { status: 500 });
   return { kind: 'server', peer };
 }
 
-type ServerPlace = Pick<Peer, 'id' | 'region' | 'address'>;
+type ServerAddress = Pick<Peer, 'id' | 'region' | 'address'>;
 
 const isNamed = ({ id, name, region }: Peer, wanted: string): boolean =>
   [id, name].includes(wanted) || name === `${wanted}.${region}`;

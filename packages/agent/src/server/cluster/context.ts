@@ -4,7 +4,7 @@ import type { AgentTlsStatus } from '@serai/api';
 import type { AgentDiagnostics } from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import type { ServerGossip } from './gossip-view.ts';
-import type { Fitness } from './leadership/fitness.ts';
+import type { SelfCheck } from './leadership/fitness.ts';
 import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
 import type { StateMembers } from './state-members.ts';
@@ -13,7 +13,7 @@ import type { StateMembers } from './state-members.ts';
 export interface ClusterContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: Fitness;
+  readonly fitness: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

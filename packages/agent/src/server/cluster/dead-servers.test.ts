@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mayRemove } from './dead-servers.ts';
+import { mayRemoveFailedServer } from './dead-servers.ts';
 
 test('a failed server is removed only when that makes the region safer', () => {
   const cases: readonly [total: number, alive: number, minQuorum: number, may: boolean, why: string][] = [
@@ -16,5 +16,5 @@ test('a failed server is removed only when that makes the region safer', () => {
     [1, 1, 0, false, 'alone'],
   ];
   for (const [total, alive, minQuorum, may, why] of cases)
-    assert.equal(mayRemove({ total, alive, minQuorum }), may, why);
+    assert.equal(mayRemoveFailedServer({ total, alive, minQuorum }), may, why);
 });

@@ -10,7 +10,7 @@ import type { StateMembers } from './state-members.ts';
 type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
 /** The server counts that decide whether autopilot may remove a failed server. */
-export interface Census {
+export interface ServerCounts {
   /** All members, including failed ones. */
   readonly total: number;
   readonly alive: number;
@@ -27,12 +27,12 @@ const smallestGroup = 3;
  * Whether removing one failed server improves fault tolerance. That holds only for an even member count: with an odd
  * count nothing is gained, and the server could no longer simply return.
  */
-export function mayRemove({ total, alive, minQuorum }: Census): boolean {
+export function mayRemoveFailedServer({ total, alive, minQuorum }: ServerCounts): boolean {
   return total % 2 === 0 && total - 1 >= Math.max(smallestGroup, minQuorum) && alive > total / 2;
 }
 
 /** Removes servers that left, and at most one failed server. The leader calls it periodically. */
-export async function cleanUpServers(context: Context): Promise<void> {
+export async function cleanUpDeadServers(context: Context): Promise<void> {
   if (!context.stateMembers) return;
   await removeThoseThatLeft(context, context.stateMembers);
   const config = context.store.snapshot().autopilotConfig();
@@ -41,7 +41,7 @@ export async function cleanUpServers(context: Context): Promise<void> {
   const gone = entries.filter(({ status }) => status === 'failed');
   const census = { total: entries.length, alive: entries.length - gone.length, minQuorum: config.MinQuorum };
   const peer = gone.find((each) => each.peer !== undefined)?.peer;
-  if (!peer || !mayRemove(census)) return;
+  if (!peer || !mayRemoveFailedServer(census)) return;
   context.log.info('removing a failed server that has been replaced', { server: peer.name });
   await removeServer(context, peer);
 }

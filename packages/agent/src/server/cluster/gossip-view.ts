@@ -15,7 +15,7 @@ export interface ServerGossip {
 }
 
 /** Converts a gossip member to Nomad's API form. */
-export function agentMember(member: Member): AgentMember {
+export function toAgentMember(member: Member): AgentMember {
   return {
     Name: member.name,
     Addr: member.address,

@@ -13,10 +13,10 @@ import type { RpcContext } from '#rpc';
 
 const envelopes: readonly RpcMethod[] = [ServerJoin_Renew, ServerJoin_Claim, ServerJoin_Rejoin];
 
-type PassedCaller = RequestOf<typeof ServerJoin_Renew>['Caller'];
+type ForwardedCaller = RequestOf<typeof ServerJoin_Renew>['Caller'];
 
 /** Returns the method and arguments with which to forward a call to another server. */
-export function passedOn(
+export function forwardedCall(
   call: { readonly method: RpcMethod; readonly args: unknown; readonly rpc: RpcContext },
   region: string,
 ): { readonly method: RpcMethod; readonly args: never } {
@@ -27,7 +27,7 @@ export function passedOn(
   return { method: envelope, args: { Request: args, Caller: callerOf(rpc), ...common } as never };
 }
 
-function callerOf({ peer, remoteAddress, binding }: RpcContext): PassedCaller {
+function callerOf({ peer, remoteAddress, binding }: RpcContext): ForwardedCaller {
   const certified = peer?.certified;
   return {
     RemoteAddress: remoteAddress,
@@ -40,7 +40,7 @@ function callerOf({ peer, remoteAddress, binding }: RpcContext): PassedCaller {
 }
 
 /** Restores the original caller's address, certificate and TLS binding in the RPC context of a forwarded call. */
-export function asCalled<C extends RpcContext>(rpc: C, caller: PassedCaller): C {
+export function withOriginalCaller<C extends RpcContext>(rpc: C, caller: ForwardedCaller): C {
   const { RemoteAddress: remoteAddress, Binding: binding, Role: role } = caller;
   const { peer: server, binding: _own, ...rest } = rpc;
   const identity = {

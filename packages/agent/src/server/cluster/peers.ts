@@ -86,4 +86,4 @@ function peerOf({ name, address, tags, status }: Member): Peer | undefined {
 }
 
 /** Whether a server has failed or left, so that its lease need not be waited for. */
-export const isGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';
+export const isPeerGone = ({ status }: Peer): boolean => status === 'failed' || status === 'left';

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { RpcStream } from '#rpc';
 
 /** Copies frames between two RPC streams until the remote end finishes or either side disconnects. */
-export async function pipe(
+export async function pipeStreams(
   method: StreamMethod,
   between: { readonly caller: RpcStream; readonly remote: RpcStream; readonly signal: AbortSignal },
 ): Promise<void> {

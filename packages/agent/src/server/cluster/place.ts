@@ -4,7 +4,7 @@
 import type { RpcMethod, ServingServer, StreamMethod } from '@serai/api';
 
 /** Returns where a method is served: as declared, or else on the leader for writes and from local tables for reads. */
-export function placeOf(method: RpcMethod | StreamMethod): ServingServer {
+export function routingTargetOf(method: RpcMethod | StreamMethod): ServingServer {
   const { place, rate, audit } = method.access;
   if (place) return place;
   // Some writes have the shape of reads: garbage collection, a restore.

@@ -15,7 +15,7 @@ import { isShared } from '#engine';
 import { setAutopilotConfig } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import type { ClusterContext } from './context.ts';
-import { answers, serverHealth } from './server-health.ts';
+import { isServerResponding, serverHealth } from './server-health.ts';
 import { removeServer, type ServerEntry, serverEntries } from './server-list.ts';
 
 type Peer = NonNullable<Reply<typeof Operator_RaftGetConfiguration>['Servers']>[number];
@@ -24,7 +24,7 @@ type Peer = NonNullable<Reply<typeof Operator_RaftGetConfiguration>['Servers']>[
 export function raftPeerEndpoints(context: ClusterContext): readonly Endpoint[] {
   return [
     endpoint(Operator_RaftGetConfiguration, () => ({
-      Servers: serverEntries(context).map(shown),
+      Servers: serverEntries(context).map(toRaftPeer),
       Index: context.store.index,
     })),
     endpoint(Operator_RaftRemovePeerByID, (args, { signal }) => removePeer(context, args, signal)),
@@ -36,7 +36,7 @@ export function raftPeerEndpoints(context: ClusterContext): readonly Endpoint[] 
   ];
 }
 
-const shown = ({ id, name, address, leads }: ServerEntry): Peer => ({
+const toRaftPeer = ({ id, name, address, leads }: ServerEntry): Peer => ({
   ID: id,
   Node: name,
   Address: address,
@@ -46,7 +46,7 @@ const shown = ({ id, name, address, leads }: ServerEntry): Peer => ({
 });
 
 /** The server that was named. @throws AppError with Nomad's text when there is none */
-function known(
+function findServer(
   context: ClusterContext,
   { ID: id, Address: address }: { ID: string; Address: string },
 ): ServerEntry {
@@ -64,12 +64,12 @@ async function removePeer(
   args: Args<typeof Operator_RaftRemovePeerByID>,
   signal: AbortSignal,
 ): Promise<Record<string, never>> {
-  const entry = known(context, args);
+  const entry = findServer(context, args);
   const { name, status, peer } = entry;
   const refused = (why: string): AppError => new AppError('conflict', `${name} ${why}`, { status: 500 });
   if (serverEntries(context).length === 1) throw refused('is the only server and cannot be removed');
   // Gossip is slow to detect a failure, so probe the server directly.
-  if (!peer || (status === 'alive' && (await answers(context, entry, signal))))
+  if (!peer || (status === 'alive' && (await isServerResponding(context, entry, signal))))
     throw refused('is alive: stop its agent first');
   await removeServer(context, peer);
   return {};
@@ -79,10 +79,10 @@ async function transfer(
   context: ClusterContext,
   args: Args<typeof Operator_TransferLeadershipToPeer>,
 ): Promise<Reply<typeof Operator_TransferLeadershipToPeer>> {
-  const to = known(context, args);
-  const from = known(context, { ID: context.options.serverId, Address: '' });
+  const to = findServer(context, args);
+  const from = findServer(context, { ID: context.options.serverId, Address: '' });
   const { engine, store } = context;
-  const reply = { From: shown(from), To: shown(to), Err: null, Index: store.index };
+  const reply = { From: toRaftPeer(from), To: toRaftPeer(to), Err: null, Index: store.index };
   if (to.leads || !isShared(engine)) return { ...reply, Noop: true };
   if (!(await engine.transferLeadership(to.id))) {
     throw new AppError('conflict', `${to.name} cannot become leader: it is not a candidate in the election`, {

@@ -18,13 +18,13 @@ export interface ReadIndexDependencies {
 
 /** Makes local reads consistent by waiting until the tables reach the engine's committed index. */
 export class ReadIndex {
-  readonly #with: ReadIndexDependencies;
+  readonly #deps: ReadIndexDependencies;
   #running: Promise<number> | undefined;
   #next: Promise<number> | undefined;
   #isSilent = false;
 
   constructor(dependencies: ReadIndexDependencies) {
-    this.#with = dependencies;
+    this.#deps = dependencies;
   }
 
   /** Whether the last request to the engine timed out. */
@@ -34,12 +34,12 @@ export class ReadIndex {
 
   /** Resolves once the tables hold all that was committed before the call. @throws AppError `unavailable` */
   async caughtUp(signal: AbortSignal, timeoutMs = readIndexTimeoutMs): Promise<void> {
-    const { clock, store } = this.#with;
+    const { clock, store } = this.#deps;
     const late = new AbortController();
-    const timer = clock.after(timeoutMs, () => late.abort(noLeader()), { unref: true });
+    const timer = clock.after(timeoutMs, () => late.abort(noLeaderError()), { unref: true });
     const either = AbortSignal.any([signal, late.signal]);
     try {
-      const index = await aborted(either, this.#ask());
+      const index = await aborted(either, this.#fetchIndex());
       if (store.index < index) await store.snapshotAt(index, { signal: either });
       either.throwIfAborted();
     } catch (error) {
@@ -48,13 +48,13 @@ export class ReadIndex {
       // The next caller starts a new request instead of waiting for this one.
       this.#running = undefined;
       this.#isSilent = true;
-      throw noLeader(error);
+      throw noLeaderError(error);
     } finally {
       timer.cancel();
     }
   }
 
-  #ask(): Promise<number> {
+  #fetchIndex(): Promise<number> {
     if (this.#running === undefined) return this.#start();
     this.#next ??= this.#running.then(
       () => this.#start(),
@@ -65,8 +65,8 @@ export class ReadIndex {
 
   #start(): Promise<number> {
     this.#next = undefined;
-    const asked = this.#with.engine.committedIndex().catch((error: unknown) => {
-      throw noLeader(error);
+    const asked = this.#deps.engine.committedIndex().catch((error: unknown) => {
+      throw noLeaderError(error);
     });
     this.#running = asked;
     asked.then(
@@ -84,7 +84,7 @@ export class ReadIndex {
 }
 
 /** Creates Nomad's "No cluster leader" error, which clients recognize and retry. */
-export function noLeader(cause?: unknown): AppError {
+export function noLeaderError(cause?: unknown): AppError {
   return new AppError('unavailable', 'No cluster leader', cause === undefined ? {} : { cause });
 }
 

@@ -17,15 +17,15 @@ import { type Engine, isShared } from '#engine';
 import { connectionError, connectionFailure, hasReason, type NodeConnections, type RpcStream } from '#rpc';
 import { type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
-import { tokenBehind } from '../authz/session-secret.ts';
+import { tokenForSession } from '../authz/session-secret.ts';
 import type { CoreOptions } from '../core/options.ts';
 import { changesGlobalAcl } from './global-changes.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
-import { passedOn } from './pass-on.ts';
-import { isGone, type Peer, type Peers } from './peers.ts';
-import { pipe } from './pipe.ts';
-import { placeOf } from './place.ts';
-import { noLeader, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
+import { forwardedCall } from './pass-on.ts';
+import { isPeerGone, type Peer, type Peers } from './peers.ts';
+import { pipeStreams } from './pipe.ts';
+import { routingTargetOf } from './place.ts';
+import { noLeaderError, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
 import type { ServerCalls } from './server-calls.ts';
 
 /** How long a call waits for a leader, in milliseconds. */
@@ -39,7 +39,7 @@ const stateMs = 2_000;
 /** How long a read waits for this server's etcd if the previous request timed out, in milliseconds. */
 const silentStateMs = 250;
 /** Timeout for querying whether a server holds a node's connection, in milliseconds. */
-const askNodeTimeoutMs = 3_000;
+const nodeLookupTimeoutMs = 3_000;
 
 /** Services that `RegionServers` needs. */
 export interface RegionServersDependencies {
@@ -71,7 +71,7 @@ type Self = Pick<CoreOptions, 'region' | 'serverId'> & { readonly acl?: CoreOpti
 export class RegionServers {
   readonly contact: LeaderContact;
   readonly #self: Self;
-  readonly #with: RegionServersDependencies;
+  readonly #deps: RegionServersDependencies;
   readonly #readIndex: ReadIndex;
   readonly #since = new Map<string, { readonly status: string; readonly sinceIso: string }>();
   #startedIso = '';
@@ -80,17 +80,17 @@ export class RegionServers {
 
   constructor(self: Self, dependencies: RegionServersDependencies) {
     this.#self = self;
-    this.#with = dependencies;
+    this.#deps = dependencies;
     this.#readIndex = new ReadIndex(dependencies);
     this.contact = new LeaderContact(self, {
       ...dependencies,
-      neighbours: () => this.neighbours,
+      livePeers: () => this.livePeers,
       onGone: ({ id }) => this.#replace(id),
     });
   }
 
   async start(): Promise<void> {
-    const { peers, clock, engine } = this.#with;
+    const { peers, clock, engine } = this.#deps;
     this.#startedIso = clock.nowIso();
     this.#unsubscribe = peers.onChange(() => this.#onPeers());
     this.#onPeers();
@@ -100,13 +100,13 @@ export class RegionServers {
   async stop(): Promise<void> {
     this.#unsubscribe();
     await this.contact.stop();
-    await this.#with.calls.stop();
+    await this.#deps.calls.stop();
   }
 
   /** The other live servers of this region. */
-  get neighbours(): readonly Peer[] {
+  get livePeers(): readonly Peer[] {
     const { region } = this.#self;
-    return this.#with.peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
+    return this.#deps.peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
   }
 
   /** The other live and failed servers of this region. */
@@ -120,7 +120,7 @@ export class RegionServers {
   }
 
   forget(name: string): Promise<void> {
-    return this.#with.peers.forget(name);
+    return this.#deps.peers.forget(name);
   }
 
   /** Returns when the server's status last changed, as seen from here, in RFC 3339. */
@@ -130,23 +130,23 @@ export class RegionServers {
 
   /** All known regions, sorted. */
   get regions(): string[] {
-    const others = this.#with.peers.others().filter(({ status }) => status !== 'left');
+    const others = this.#deps.peers.others().filter(({ status }) => status !== 'left');
     return [...new Set([this.#self.region, ...others.map(({ region }) => region)])].sort();
   }
 
   /** Handles a call locally, or forwards it to the server that must handle it. */
-  async answer(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
+  async dispatch(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { method, args, rpc } = call;
-    if (placeOf(method) === 'self') return await local();
-    const region = this.#otherRegion(args) ?? this.#authorityFor(method, args);
+    if (routingTargetOf(method) === 'self') return await local();
+    const region = this.#otherRegion(args) ?? this.#authoritativeRegionFor(method, args);
     if (region !== undefined)
       return await this.callRegion(
         region,
         method,
-        { ...this.#abroad(args), Region: region } as never,
+        { ...this.#forOtherRegion(args), Region: region } as never,
         rpc.signal,
       );
-    switch (placeOf(method)) {
+    switch (routingTargetOf(method)) {
       case 'self':
       case 'here':
         return await local();
@@ -165,10 +165,10 @@ export class RegionServers {
     signal: AbortSignal,
   ): Promise<ReplyOf<M>> {
     const passed = { ...(args as object), PassedOn: true } as RequestOf<M>;
-    return await this.#eachOf(region, (peer) => this.#with.calls.to(peer).call(method, passed, { signal }));
+    return await this.#callAnyServerOf(region, (peer) => this.#deps.calls.to(peer).call(method, passed, { signal }));
   }
 
-  async answerStream(
+  async dispatchStream(
     call: IncomingCall<StreamMethod> & { readonly stream: RpcStream },
     local: () => Promise<void>,
   ): Promise<void> {
@@ -177,36 +177,36 @@ export class RegionServers {
     const region = this.#otherRegion(args);
     const request = args as Record<string, unknown>;
     if (region !== undefined) {
-      const wanted = this.#abroad(args);
-      const remote = await this.#eachOf(region, (peer) =>
-        this.#with.calls.to(peer).stream(method, { ...wanted, PassedOn: true }, { signal: rpc.signal }),
+      const wanted = this.#forOtherRegion(args);
+      const remote = await this.#callAnyServerOf(region, (peer) =>
+        this.#deps.calls.to(peer).stream(method, { ...wanted, PassedOn: true }, { signal: rpc.signal }),
       );
-      return await pipe(method, { caller: call.stream, remote, signal: rpc.signal });
+      return await pipeStreams(method, { caller: call.stream, remote, signal: rpc.signal });
     }
-    const place = placeOf(method);
+    const place = routingTargetOf(method);
     if (place === 'tables') await this.#current(stale, rpc.signal);
-    if (place !== 'leader' || this.#with.isLeader()) return await local();
+    if (place !== 'leader' || this.#deps.isLeader()) return await local();
     const leader = forwarded ? undefined : await this.#leaderSoon(rpc.signal);
     if (leader === 'self') return await local();
-    if (!leader) throw noLeader();
-    const remote = await this.#with.calls
+    if (!leader) throw noLeaderError();
+    const remote = await this.#deps.calls
       .to({ region: this.#self.region, address: leader })
       .stream(method, { ...request, Forwarded: true }, { signal: rpc.signal });
-    await pipe(method, { caller: call.stream, remote, signal: rpc.signal });
+    await pipeStreams(method, { caller: call.stream, remote, signal: rpc.signal });
   }
 
   /** Finds the server of this region that holds the node's connection. @throws AppError `not-found` */
-  async holderOf(nodeId: string, signal: AbortSignal): Promise<Peer> {
-    const { calls } = this.#with;
+  async serverConnectedTo(nodeId: string, signal: AbortSignal): Promise<Peer> {
+    const { calls } = this.#deps;
     const args = make(Status_HasNodeConn.request, {
       Region: this.#self.region,
       NodeID: nodeId,
       AllowStale: true,
     });
     const answers = await Promise.all(
-      this.neighbours.map(async (peer) => {
+      this.livePeers.map(async (peer) => {
         try {
-          const options = { signal, timeoutMs: askNodeTimeoutMs };
+          const options = { signal, timeoutMs: nodeLookupTimeoutMs };
           const { Connected, Established } = await calls.to(peer).call(Status_HasNodeConn, args, options);
           return Connected ? { peer, established: Date.parse(Established) } : undefined;
         } catch {
@@ -222,23 +222,23 @@ export class RegionServers {
 
   #ofRegion(is: (status: Peer['status']) => boolean): readonly Peer[] {
     const { region } = this.#self;
-    return this.#with.peers.others().filter((peer) => peer.region === region && is(peer.status));
+    return this.#deps.peers.others().filter((peer) => peer.region === region && is(peer.status));
   }
 
   #onPeers(): void {
-    const { clock } = this.#with;
+    const { clock } = this.#deps;
     const sinceIso = clock.nowIso();
     for (const { id, status } of [...this.members, ...this.left]) {
       if (this.#since.get(id)?.status !== status) this.#since.set(id, { status, sinceIso });
     }
     const leader = this.contact.last;
-    const gone = this.#with.peers.others().find((peer) => peer.id === leader?.id && isGone(peer));
+    const gone = this.#deps.peers.others().find((peer) => peer.id === leader?.id && isPeerGone(peer));
     if (gone) void this.#replace(gone.id);
   }
 
   /** Replaces a dead leader without waiting for its lease. If it is still alive, its commits are fenced. */
   async #replace(id: string): Promise<void> {
-    const { engine, log } = this.#with;
+    const { engine, log } = this.#deps;
     if (!isShared(engine) || this.#replacing) return;
     this.#replacing = true;
     try {
@@ -251,19 +251,19 @@ export class RegionServers {
   }
 
   /** Returns the authoritative region if the call must go there. */
-  #authorityFor(method: RpcMethod, args: unknown): string | undefined {
+  #authoritativeRegionFor(method: RpcMethod, args: unknown): string | undefined {
     const { acl, region } = this.#self;
     const authority = acl?.enabled ? (acl.authoritativeRegion ?? '') : '';
     if (authority === '' || authority === region) return undefined;
-    return changesGlobalAcl(method, args, this.#with.store.snapshot()) ? authority : undefined;
+    return changesGlobalAcl(method, args, this.#deps.store.snapshot()) ? authority : undefined;
   }
 
   /** Prepares a request for another region, replacing a web UI session secret with its token. */
-  #abroad(args: unknown): Record<string, unknown> {
+  #forOtherRegion(args: unknown): Record<string, unknown> {
     const request = args as Record<string, unknown>;
     const { AuthToken: token } = request;
     return typeof token === 'string'
-      ? { ...request, AuthToken: tokenBehind(this.#with.store.snapshot(), token) }
+      ? { ...request, AuthToken: tokenForSession(this.#deps.store.snapshot(), token) }
       : request;
   }
 
@@ -278,8 +278,8 @@ export class RegionServers {
   }
 
   /** Calls a random server of the region, trying the next if it is unreachable. */
-  async #eachOf<T>(region: string, call: (peer: Peer) => Promise<T>): Promise<T> {
-    const { peers, random, metrics } = this.#with;
+  async #callAnyServerOf<T>(region: string, call: (peer: Peer) => Promise<T>): Promise<T> {
+    const { peers, random, metrics } = this.#deps;
     const left = peers.others().filter((peer) => peer.region === region && peer.status === 'alive');
     metrics.incr('nomad.rpc.cross-region');
     for (;;) {
@@ -298,7 +298,7 @@ export class RegionServers {
   async #fromTables(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
     const { AllowStale: stale = false, Forwarded: forwarded = false } = call.args as CommonFields;
     const { signal } = call.rpc;
-    const { engine, clock, stopping } = this.#with;
+    const { engine, clock, stopping } = this.#deps;
     const untilMs = clock.monotonicMs() + readIndexTimeoutMs;
     const mayPass = engine.shared && !stale && !forwarded && call.method.access.callers.includes('user');
     if (!mayPass) await this.#current(stale, signal);
@@ -308,7 +308,7 @@ export class RegionServers {
         break;
       } catch (error) {
         if (signal.aborted) throw error;
-        const passed = await this.#pass(call).catch((failed: unknown) => {
+        const passed = await this.#forwardToLeader(call).catch((failed: unknown) => {
           if (!connectionFailure(failed)) throw failed;
         });
         if (passed) return passed.reply;
@@ -316,19 +316,19 @@ export class RegionServers {
         await clock.sleep(leaderPollMs, AbortSignal.any([signal, stopping]));
       }
     }
-    return this.#honest(await local(), stale);
+    return this.#withLeaderContact(await local(), stale);
   }
 
   /** Waits until the tables are current, unless a stale read is allowed. */
   async #current(stale: boolean, signal: AbortSignal): Promise<void> {
     if (stale) return;
-    if (this.#with.engine.shared) await this.#readIndex.caughtUp(signal);
-    else if ((await this.#leaderSoon(signal)) === undefined) throw noLeader();
+    if (this.#deps.engine.shared) await this.#readIndex.caughtUp(signal);
+    else if ((await this.#leaderSoon(signal)) === undefined) throw noLeaderError();
   }
 
   /** Adds KnownLeader and LastContact to a follower's response. */
-  #honest(reply: unknown, stale: boolean): unknown {
-    const { isLeader, engine } = this.#with;
+  #withLeaderContact(reply: unknown, stale: boolean): unknown {
+    const { isLeader, engine } = this.#deps;
     if (!engine.shared || isLeader() || !isMeta(reply)) return reply;
     const { known, silenceMs = 0 } = this.contact;
     return stale
@@ -338,36 +338,36 @@ export class RegionServers {
 
   /** Handles a call locally on the leader, and otherwise forwards it, retrying across leader changes. */
   async atLeader(call: IncomingCall<RpcMethod>, local: () => Promise<unknown>): Promise<unknown> {
-    const { clock, stopping, isLeader, engine } = this.#with;
+    const { clock, stopping, isLeader, engine } = this.#deps;
     const { rpc } = call;
     const { Forwarded: forwarded = false } = call.args as CommonFields;
     const untilMs = clock.monotonicMs() + (forwarded && engine.shared ? forwardedHoldMs : leaderHoldMs);
     for (;;) {
       try {
         if (isLeader()) return await local();
-        const passed = await this.#pass(call);
+        const passed = await this.#forwardToLeader(call);
         if (passed) return passed.reply;
       } catch (error) {
-        if (connectionFailure(error)) this.contact.doubt();
+        if (connectionFailure(error)) this.contact.probeNow();
         if (!engine.shared || !mayTryAgain(call.method, error)) throw error;
         // Only this error tells another server that nothing was written, so that it may retry on the next leader.
         const isOver = stopping.aborted || clock.monotonicMs() >= untilMs;
-        if (isOver) throw wasNotWritten(error) ? noLeader() : error;
+        if (isOver) throw wasNotWritten(error) ? noLeaderError() : error;
       }
-      if (clock.monotonicMs() >= untilMs || stopping.aborted) throw noLeader();
+      if (clock.monotonicMs() >= untilMs || stopping.aborted) throw noLeaderError();
       await clock.sleep(leaderPollMs, AbortSignal.any([rpc.signal, stopping]));
     }
   }
 
   /** Forwards a call to the leader. Returns undefined if there is none yet. */
-  async #pass(call: IncomingCall<RpcMethod>): Promise<{ readonly reply: unknown } | undefined> {
+  async #forwardToLeader(call: IncomingCall<RpcMethod>): Promise<{ readonly reply: unknown } | undefined> {
     const { Forwarded: forwarded = false, NodeID, Node } = call.args as CommonFields;
-    const to = this.contact.answering;
+    const to = this.contact.responsive;
     // The sender believes this server is the leader, and it may be about to be. Forwarding again could loop.
     if (forwarded || !to) return undefined;
-    const { calls, metrics } = this.#with;
+    const { calls, metrics } = this.#deps;
     metrics.incr('nomad.rpc.forwarded');
-    const { method, args } = passedOn(call, this.#self.region);
+    const { method, args } = forwardedCall(call, this.#self.region);
     const signal = AbortSignal.any([call.rpc.signal, to.replaced]);
     const reply = await calls
       .to({ region: this.#self.region, address: to.leader.address })
@@ -381,7 +381,7 @@ export class RegionServers {
 
   /** Waits for a leader. Returns its address, `self`, or undefined on timeout. */
   async #leaderSoon(signal: AbortSignal): Promise<string | undefined> {
-    const { clock, isLeader, stopping } = this.#with;
+    const { clock, isLeader, stopping } = this.#deps;
     if (isLeader()) return 'self';
     const untilMs = clock.monotonicMs() + leaderHoldMs;
     const either = AbortSignal.any([signal, stopping]);

@@ -11,13 +11,13 @@ import {
 import { lastLeader } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import type { ClusterContext } from './context.ts';
-import { agentMember } from './gossip-view.ts';
+import { toAgentMember } from './gossip-view.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'fitness' | 'gossip' | 'servers'>;
 
 /** Returns the RPC addresses of the region's live servers, starting with this one. */
 export function serverAddresses(context: Context): string[] {
-  return [context.rpcAddress(), ...context.servers.neighbours.map(({ address }) => address)];
+  return [context.rpcAddress(), ...context.servers.livePeers.map(({ address }) => address)];
 }
 
 /** Returns this server's last leader contact, index and health conditions as a Status.RaftStats response. */
@@ -34,7 +34,7 @@ export async function raftStats(context: Context): Promise<ReplyOf<typeof Status
 /** Returns this server's entry in the member list, with the tags that Nomad's servers gossip. */
 export function selfMember(context: Context): AgentMember {
   const { options, gossip } = context;
-  if (gossip) return agentMember(gossip.membership.self());
+  if (gossip) return toAgentMember(gossip.membership.self());
   return {
     Name: `${options.name}.${options.region}`,
     Addr: options.serfAdvertise.host,

@@ -27,7 +27,7 @@ export interface ServerCallsDependencies {
 /** The RPC client for calling other servers, with one connection pool per region. */
 export class ServerCalls {
   readonly #yamux: Partial<YamuxLimits>;
-  readonly #with: ServerCallsDependencies;
+  readonly #deps: ServerCallsDependencies;
   readonly #pools = new Map<string, ConnectionPool>();
 
   constructor(
@@ -35,7 +35,7 @@ export class ServerCalls {
     dependencies: ServerCallsDependencies,
   ) {
     this.#yamux = options.yamux ?? {};
-    this.#with = dependencies;
+    this.#deps = dependencies;
     dependencies.tls?.onReplace(() => {
       for (const pool of this.#pools.values()) pool.renew();
     });
@@ -44,7 +44,7 @@ export class ServerCalls {
   to(server: { readonly region: string; readonly address: string }): RpcCaller {
     const known = this.#pools.get(server.region);
     if (known) return known.to(server.address);
-    const { clock, log, metrics } = this.#with;
+    const { clock, log, metrics } = this.#deps;
     const pool = new ConnectionPool(
       { ...serverPool, yamux: this.#yamux },
       { clock, log: log.child('servers'), metrics, dial: this.#dial(server.region) },
@@ -58,7 +58,7 @@ export class ServerCalls {
   }
 
   #dial(region: string): Dial {
-    const { clock, tls } = this.#with;
+    const { clock, tls } = this.#deps;
     return tls
       ? secureDial({ region, timeoutMs: dialTimeoutMs }, { clock, store: tls })
       : tcpDial(clock, dialTimeoutMs);

@@ -14,7 +14,7 @@ import { raftStats } from './self.ts';
 import { type ServerEntry, serverEntries } from './server-list.ts';
 
 /** Timeout for querying one server's health, in milliseconds. */
-const askTimeoutMs = 2_000;
+const healthTimeoutMs = 2_000;
 
 type Stats = Awaited<ReturnType<typeof raftStats>>;
 
@@ -65,7 +65,7 @@ export async function serverHealth(
 const minContactNs = 2_500_000_000;
 
 /** Whether a server responds to RPC. A permission error counts as a response. */
-export async function answers(
+export async function isServerResponding(
   { calls }: ClusterContext,
   { peer }: ServerEntry,
   signal: AbortSignal,
@@ -73,7 +73,7 @@ export async function answers(
   if (!peer) return true;
   try {
     const args = make(Status_RaftStats.request, { Region: peer.region });
-    await calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: askTimeoutMs });
+    await calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: healthTimeoutMs });
     return true;
   } catch (error) {
     return AppError.from(error).code === 'denied';
@@ -88,7 +88,7 @@ async function statsOf(
   if (!peer) return await raftStats(context);
   try {
     const args = make(Status_RaftStats.request, { Region: peer.region });
-    return await context.calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: askTimeoutMs });
+    return await context.calls.to(peer).call(Status_RaftStats, args, { signal, timeoutMs: healthTimeoutMs });
   } catch (error) {
     context.log.debug('failed to query server health', { server: peer.name, error: AppError.from(error) });
     return undefined;

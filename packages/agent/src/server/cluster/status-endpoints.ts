@@ -13,9 +13,9 @@ import {
   zeroTime,
 } from '@serai/api';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
-import { metaAt } from '../core/query.ts';
+import { queryMetaAt } from '../core/query.ts';
 import type { ClusterContext } from './context.ts';
-import { agentMember } from './gossip-view.ts';
+import { toAgentMember } from './gossip-view.ts';
 import { raftStats, selfMember, serverAddresses } from './self.ts';
 
 /** Returns the RPC endpoints that report the leader, peers, members and regions. */
@@ -31,21 +31,21 @@ export function statusEndpoints(context: ClusterContext): readonly Endpoint[] {
       ServerName: options.name,
       ServerRegion: options.region,
       ServerDC: options.datacenter,
-      Members: context.gossip?.membership.members().map(agentMember) ?? [selfMember(context)],
+      Members: context.gossip?.membership.members().map(toAgentMember) ?? [selfMember(context)],
     })),
     endpoint(Status_HasNodeConn, (args) => {
       const established = context.nodes.established(args.NodeID);
       return {
         Connected: established !== undefined,
         Established: established ?? zeroTime,
-        ...metaAt(context.store.index),
+        ...queryMetaAt(context.store.index),
       };
     }),
     endpoint(Status_RaftStats, () => raftStats(context)),
     endpoint(Status_Version, () => ({
       Build: options.version.nomad,
       Versions: null,
-      ...metaAt(context.store.index),
+      ...queryMetaAt(context.store.index),
     })),
     endpoint(Region_List, () => context.servers.regions),
   ];

@@ -27,7 +27,7 @@ export async function callNode(context: Context, call: NodeCall<RpcMethod>): Pro
   const { signal } = rpc;
   if (isHere(context, call))
     return await context.nodes.callNode(nodeId, to, withoutToken(context, nodeId, args), { signal });
-  const peer = await context.servers.holderOf(nodeId, signal);
+  const peer = await context.servers.serverConnectedTo(nodeId, signal);
   return await context.calls.to(peer).call(from, { ...args, Forwarded: true } as never, { signal });
 }
 
@@ -37,7 +37,7 @@ export async function streamNode(context: Context, call: NodeCall<StreamMethod>)
   const { signal } = rpc;
   if (isHere(context, call))
     return await context.nodes.streamNode(nodeId, to, withoutToken(context, nodeId, args), { signal });
-  const peer = await context.servers.holderOf(nodeId, signal);
+  const peer = await context.servers.serverConnectedTo(nodeId, signal);
   return await context.calls.to(peer).stream(from, { ...args, Forwarded: true }, { signal });
 }
 

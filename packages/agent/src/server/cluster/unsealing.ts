@@ -10,11 +10,11 @@ import { rootKeys, type StateStore } from '#state';
 import type { Peer } from './peers.ts';
 import type { ServerCalls } from './server-calls.ts';
 
-/** Services that `Unsealing` needs. */
-export interface UnsealingDependencies {
+/** Services that `Unsealer` needs. */
+export interface UnsealerDependencies {
   readonly store: StateStore;
   readonly calls: ServerCalls;
-  readonly neighbours: () => readonly Peer[];
+  readonly livePeers: () => readonly Peer[];
   /** Starts the keyring and the CA. It is called again if it fails. */
   readonly start: () => Promise<void>;
   readonly clock: Clock;
@@ -22,20 +22,20 @@ export interface UnsealingDependencies {
 }
 
 /** Timeout for fetching the sealing key from one server, in milliseconds. */
-const askTimeoutMs = 5_000;
+const fetchTimeoutMs = 5_000;
 /** Delay between attempts to unseal the root keys, in milliseconds. */
 const retryMs = 250;
 
 /** Obtains the sealing key if necessary, and decrypts the root keys and CA keys at startup. */
-export class Unsealing {
+export class Unsealer {
   readonly #wrapping: SealingKeyOptions;
-  readonly #with: UnsealingDependencies;
+  readonly #deps: UnsealerDependencies;
   #open = false;
   #running: Promise<void> = Promise.resolve();
 
-  constructor(wrapping: SealingKeyOptions, dependencies: UnsealingDependencies) {
+  constructor(wrapping: SealingKeyOptions, dependencies: UnsealerDependencies) {
     this.#wrapping = wrapping;
-    this.#with = dependencies;
+    this.#deps = dependencies;
   }
 
   /** Unseals the keys, creating any that are missing. */
@@ -45,7 +45,7 @@ export class Unsealing {
 
   /** Resolves once a leader has created the keys and this server has decrypted them. */
   async asFollower(signal: AbortSignal): Promise<void> {
-    const { store, clock, log } = this.#with;
+    const { store, clock, log } = this.#deps;
     while (!this.#open && !signal.aborted) {
       try {
         if (rootKeys(store.snapshot()).length > 0) await this.#inOrder(() => this.#start(signal));
@@ -64,23 +64,23 @@ export class Unsealing {
 
   async #start(signal: AbortSignal): Promise<void> {
     if (this.#open || signal.aborted) return;
-    const sealed = rootKeys(this.#with.store.snapshot()).length > 0;
+    const sealed = rootKeys(this.#deps.store.snapshot()).length > 0;
     if (sealed && this.#wrapping.kind === 'file' && !existsSync(this.#wrapping.path)) {
       await this.#obtain(this.#wrapping.path, signal);
     }
-    await this.#with.start();
+    await this.#deps.start();
     this.#open = true;
   }
 
   async #obtain(path: string, signal: AbortSignal): Promise<void> {
-    const { calls, neighbours, log } = this.#with;
+    const { calls, livePeers, log } = this.#deps;
     let failure = new AppError('unavailable', 'no known server has the sealing key');
-    for (const peer of neighbours()) {
+    for (const peer of livePeers()) {
       try {
         const args = make(ServerJoin_SealingKeys.request, { Region: peer.region });
         const { Keys } = await calls
           .to(peer)
-          .call(ServerJoin_SealingKeys, args, { signal, timeoutMs: askTimeoutMs });
+          .call(ServerJoin_SealingKeys, args, { signal, timeoutMs: fetchTimeoutMs });
         if (Keys === '') continue;
         await installSealingKeys(path, Keys);
         log.info('sealing key received', { from: peer.name });

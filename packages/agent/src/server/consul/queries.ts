@@ -15,7 +15,7 @@ import { AppError } from '#base';
 import { allows, byDistance, checkTemplate, renderQuery, requirePermission } from '#consul';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { metaAt, query } from '../core/query.ts';
+import { queryMetaAt, query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { authorizerOf, visible } from './permissions.ts';
@@ -85,7 +85,7 @@ function executes(context: CatalogContext): Endpoint {
   return endpoint(PreparedQuery_Execute, async (args, rpc) => {
     const snapshot = context.store.snapshot();
     const stored = findQuery(snapshot, args.QueryIDOrName);
-    const meta: QueryMeta = { ...metaAt(1), KnownLeader: true };
+    const meta: QueryMeta = { ...queryMetaAt(1), KnownLeader: true };
     if (!stored) throw new AppError('not-found', 'Query not found');
     const rendered = renderQuery(stored, args.QueryIDOrName);
     if (args.Explain) {

@@ -4,11 +4,11 @@
 
 import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 import type { RpcContext, RpcStream } from '#rpc';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 
 /** The RPC context passed to a server's handler, with the guard for permission checks. */
 export interface ServerCall extends RpcContext {
-  readonly guard: Guard;
+  readonly guard: AccessGuard;
 }
 
 /** Handles one request-response RPC method on a server. */

@@ -15,10 +15,10 @@ const jitterFraction = 16;
 const jitterStepMs = 100;
 
 /** A response's query metadata, without the paging token. */
-export type Meta = Omit<QueryMeta, 'NextToken'>;
+export type ReplyMeta = Omit<QueryMeta, 'NextToken'>;
 
 /** Builds the query metadata of a response at this index. */
-export function metaAt(index: number, KnownLeader = true): QueryMeta {
+export function queryMetaAt(index: number, KnownLeader = true): QueryMeta {
   return { Index: index, LastContact: 0, KnownLeader, NextToken: '' };
 }
 
@@ -58,7 +58,7 @@ export async function query<T extends object>(
           .catch((error: unknown) => {
             throw context.stopping.aborted ? AppError.from(context.stopping.reason) : error;
           });
-  return Object.assign(metaAt(index, context.isLeader()), found.value);
+  return Object.assign(queryMetaAt(index, context.isLeader()), found.value);
 }
 
 function waitMs(context: CoreContext, args: QueryOptions): number {
@@ -113,8 +113,8 @@ const maxCachedRows = 10_000;
 const maxCachedPage = 1_000;
 
 /** One cache level per table, weakly keyed so that responses don't keep old rows alive. */
-interface Kept {
-  byTable?: WeakMap<object, Kept>;
+interface CacheLevel {
+  byTable?: WeakMap<object, CacheLevel>;
   replies?: Map<string, object>;
 }
 
@@ -124,7 +124,7 @@ interface Kept {
  */
 export class ReplyCache {
   readonly #tables: readonly TableName[];
-  readonly #root: Kept = {};
+  readonly #root: CacheLevel = {};
 
   constructor(tables: readonly TableName[]) {
     this.#tables = tables;

@@ -25,7 +25,7 @@ export function deploymentReadEndpoints(context: CoreContext): readonly Endpoint
             schema: Deployment,
             reverse: args.Reverse,
             tokenizer: args.Prefix === '' ? createIndexToken : idToken,
-            include: rpc.guard.listed(),
+            include: rpc.guard.listFilter(),
           },
         );
         const value = { Deployments: page.items, NextToken: page.nextToken };
@@ -35,7 +35,7 @@ export function deploymentReadEndpoints(context: CoreContext): readonly Endpoint
     endpoint(Deployment_GetDeployment, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('deployments', args.DeploymentID);
-        const found = rpc.guard.own(snapshot.deployment(args.DeploymentID)) ?? null;
+        const found = rpc.guard.ifVisible(snapshot.deployment(args.DeploymentID)) ?? null;
         return {
           index: found?.ModifyIndex ?? snapshot.tableIndex('deployments'),
           value: { Deployment: found },
@@ -46,7 +46,7 @@ export function deploymentReadEndpoints(context: CoreContext): readonly Endpoint
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         watch.index('allocs', 'deployment', args.DeploymentID);
         const found = snapshot.allocsByDeployment(args.DeploymentID);
-        const owned = rpc.guard.own(snapshot.deployment(args.DeploymentID) ?? found[0]);
+        const owned = rpc.guard.ifVisible(snapshot.deployment(args.DeploymentID) ?? found[0]);
         const allocs = owned ? found.map((alloc) => allocListStub(alloc)) : [];
         return { index: snapshot.lastChange('allocs'), value: { Allocations: allocs } };
       }),

@@ -20,12 +20,12 @@ import {
   failDeployment,
   failedByProgress,
   progressDeadlineMs,
-  type StepOptions,
+  type DeploymentStepOptions,
   withNewDeadlines,
 } from './deployment-steps.ts';
 
 const clock = new VirtualClock();
-const options = (): StepOptions => ({
+const options = (): DeploymentStepOptions => ({
   trackedVersions: 6,
   stamp: stampNow({ clock, random: seededRandom(clock.nowMs()) }),
 });

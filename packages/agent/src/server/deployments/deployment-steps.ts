@@ -26,7 +26,7 @@ export const failedByUser = 'Deployment marked as failed';
 const deploymentTrigger = 'deployment-watcher';
 
 /** Inputs shared by the operations that advance or fail a deployment. */
-export interface StepOptions {
+export interface DeploymentStepOptions {
   /** Number of job versions to keep (`job_tracked_versions`). */
   readonly trackedVersions: number;
   readonly stamp: Stamp;
@@ -43,7 +43,7 @@ function jobOf(state: StateReader, deployment: Deployment): Job | undefined {
  * Reacts to a change in allocation health: fails or promotes the deployment, or allows rescheduling, and creates an
  * evaluation. Does nothing if the deployment has ended or its job has a newer version.
  */
-export function advanceDeployment(tx: Tx, deploymentId: string, options: StepOptions): void {
+export function advanceDeployment(tx: Tx, deploymentId: string, options: DeploymentStepOptions): void {
   const deployment = tx.deployment(deploymentId);
   if (!deployment || isTerminalDeployment(deployment)) return;
   const job = jobOf(tx, deployment);
@@ -111,7 +111,7 @@ function isCanarying(group: DeploymentState): boolean {
 }
 
 /** A deployment to mark as failed, and the status description to give it. */
-export interface Failure {
+export interface DeploymentFailure {
   readonly deployment: Deployment;
   readonly description: string;
 }
@@ -120,11 +120,11 @@ export interface Failure {
  * Marks a deployment as failed. With `auto_revert`, it rolls the job back to the newest stable version, unless that has the
  * same specification and would fail in a loop. Returns the version that it rolled back to.
  */
-export function failDeployment(tx: Tx, failure: Failure, options: StepOptions): number | undefined {
+export function failDeployment(tx: Tx, failure: DeploymentFailure, options: DeploymentStepOptions): number | undefined {
   const { deployment } = failure;
   const { stamp } = options;
   const job = jobOf(tx, deployment);
-  const back = wayBack(tx, { job, deployment });
+  const back = rollbackTarget(tx, { job, deployment });
   updateDeploymentStatus(tx, {
     update: {
       DeploymentID: deployment.ID,
@@ -158,7 +158,7 @@ export function failDeployment(tx: Tx, failure: Failure, options: StepOptions): 
   return back.to.Version;
 }
 
-function wayBack(
+function rollbackTarget(
   state: StateReader,
   of: { readonly job: Job | undefined; readonly deployment: Deployment },
 ): { readonly to?: Job; readonly text: string } {

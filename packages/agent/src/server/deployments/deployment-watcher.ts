@@ -11,7 +11,7 @@ import {
   failDeployment,
   failedByProgress,
   progressDeadlineMs,
-  type StepOptions,
+  type DeploymentStepOptions,
 } from './deployment-steps.ts';
 
 interface Watched {
@@ -115,7 +115,7 @@ export class DeploymentWatcher {
     });
   }
 
-  async #write(name: string, operation: (tx: Tx, options: StepOptions) => void): Promise<void> {
+  async #write(name: string, operation: (tx: Tx, options: DeploymentStepOptions) => void): Promise<void> {
     const { writes, options } = this.#context;
     const stamp = stampFor(this.#context);
     await writes.write(name, (tx) =>

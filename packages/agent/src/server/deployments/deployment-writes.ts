@@ -21,7 +21,7 @@ import {
   upsertDeployment,
   upsertEvals,
 } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
@@ -34,7 +34,7 @@ import {
   withNewDeadlines,
 } from './deployment-steps.ts';
 
-type Answer = Reply<typeof Deployment_Fail>;
+type UpdateResponse = Reply<typeof Deployment_Fail>;
 
 /** The result of a deployment operation. */
 interface Done {
@@ -61,11 +61,11 @@ const refused = (text: string): AppError => new AppError('invalid', text, { stat
 /** `doing` completes "can't … terminal deployment". */
 function open(
   state: StateReader,
-  guard: Guard,
+  guard: AccessGuard,
   { id, doing }: { readonly id: string; readonly doing: string },
 ): Deployment {
   if (id === '') throw refused('missing deployment ID');
-  const found = guard.own(state.deployment(id));
+  const found = guard.ifVisible(state.deployment(id));
   if (!found) throw new AppError('not-found', 'deployment not found');
   if (isTerminalDeployment(found)) {
     throw new AppError('conflict', `can't ${doing} terminal deployment`, { status: 500 });
@@ -89,7 +89,7 @@ async function change(
   context: CoreContext,
   name: string,
   operation: (tx: Tx, stamp: Stamp) => Done,
-): Promise<Answer> {
+): Promise<UpdateResponse> {
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write(name, (tx) => operation(tx, stamp()));
   return {
@@ -101,7 +101,7 @@ async function change(
   };
 }
 
-function fail(context: CoreContext, args: Args<typeof Deployment_Fail>, guard: Guard): Promise<Answer> {
+function fail(context: CoreContext, args: Args<typeof Deployment_Fail>, guard: AccessGuard): Promise<UpdateResponse> {
   return change(context, 'fail deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'fail' });
     return failNow(context, tx, { deployment, description: failedByUser, stamp });
@@ -129,7 +129,7 @@ function failNow(
   return { evalId, revertedTo };
 }
 
-function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard: Guard): Promise<Answer> {
+function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard: AccessGuard): Promise<UpdateResponse> {
   return change(context, 'pause deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: args.Pause ? 'pause' : 'resume' });
     const resumes = !args.Pause && deployment.Status === 'paused';
@@ -149,7 +149,7 @@ function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard:
   });
 }
 
-function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, guard: Guard): Promise<Answer> {
+function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, guard: AccessGuard): Promise<UpdateResponse> {
   const groups = args.Groups ?? [];
   return change(context, 'promote deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'promote' });
@@ -168,7 +168,7 @@ function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, gu
 }
 
 /** Completes a deployment that is blocked on other regions. */
-function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, guard: Guard): Promise<Answer> {
+function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, guard: AccessGuard): Promise<UpdateResponse> {
   return change(context, 'unblock deployment', (tx) => {
     const { ID, Status } = open(tx, guard, { id: args.DeploymentID, doing: 'unblock' });
     if (Status !== 'blocked') {
@@ -184,8 +184,8 @@ function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, gu
 function setHealth(
   context: CoreContext,
   args: Args<typeof Deployment_SetAllocHealth>,
-  guard: Guard,
-): Promise<Answer> {
+  guard: AccessGuard,
+): Promise<UpdateResponse> {
   const healthy = args.HealthyAllocationIDs ?? [];
   const unhealthy = args.UnhealthyAllocationIDs ?? [];
   return change(context, 'allocation health', (tx, stamp) => {

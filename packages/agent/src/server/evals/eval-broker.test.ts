@@ -230,9 +230,9 @@ test('of many that come together the most important is handed out first', async 
   const low = evaluation({ Priority: 10 });
   const high = evaluation({ Priority: 90 });
   const waiting = b.dequeue(['service']);
-  b.together(() => {
+  b.batch(() => {
     b.enqueue(low);
-    b.together(() => b.enqueue(high));
+    b.batch(() => b.enqueue(high));
   });
   assert.equal((await waiting)?.evaluation.ID, high.ID);
   assert.equal((await b.dequeue(['service']))?.evaluation.ID, low.ID);
@@ -244,7 +244,7 @@ test('a failure among those that come together does not hold up the broker', asy
   const e = evaluation({});
   assert.throws(
     () =>
-      b.together(() => {
+      b.batch(() => {
         b.enqueue(e);
         throw new Error('in between');
       }),

@@ -8,7 +8,7 @@
 
 import type { Evaluation } from '@serai/api';
 import { AppError, type Clock, type Metrics, type Random, type Timer } from '#base';
-import { Lanes } from './lanes/lanes.ts';
+import { ReadyEvals } from './lanes/lanes.ts';
 import { PriorityQueue } from './lanes/priority-queue.ts';
 
 /** Timeouts and the delivery limit of the evaluation broker. */
@@ -35,7 +35,7 @@ export const defaultEvalBrokerOptions: EvalBrokerOptions = {
 export const failedQueue = '_failed';
 
 /** An evaluation that the broker has handed to a worker. */
-export interface Delivery {
+export interface EvalDelivery {
   readonly evaluation: Evaluation;
   /** Proves that the worker still owns the evaluation. */
   readonly token: string;
@@ -52,7 +52,7 @@ export interface BrokerStats {
   readonly failed: number;
 }
 
-interface Outstanding extends Delivery {
+interface Outstanding extends EvalDelivery {
   timer: Timer;
   /** A newer copy that arrived while this one was outstanding. */
   requeue: Evaluation | undefined;
@@ -61,7 +61,7 @@ interface Outstanding extends Delivery {
 interface Waiter {
   readonly queues: readonly string[];
   readonly only: 'quick' | undefined;
-  readonly resolve: (delivery: Delivery | undefined) => void;
+  readonly resolve: (delivery: EvalDelivery | undefined) => void;
 }
 
 /** The newest of a job's pending evaluations sees all that the older ones were made for. */
@@ -76,13 +76,13 @@ export class EvalBroker {
   #enabled = false;
   #paused = false;
   /** True while `batch` suspends deliveries. */
-  #holds = false;
+  #batching = false;
   /** evaluation id → deliveries so far */
   readonly #known = new Map<string, number>();
   /** job key → id of the evaluation that is ready or in work */
   readonly #busyJobs = new Map<string, string>();
   readonly #pending = new Map<string, PriorityQueue<Evaluation>>();
-  readonly #ready: Lanes;
+  readonly #ready: ReadyEvals;
   readonly #outstanding = new Map<string, Outstanding>();
   readonly #waiting = new Map<string, { evaluation: Evaluation; timer: Timer }>();
   #waiters: Waiter[] = [];
@@ -99,7 +99,7 @@ export class EvalBroker {
     },
   ) {
     this.#options = options;
-    this.#ready = new Lanes(deps.isQuick ?? (() => false));
+    this.#ready = new ReadyEvals(deps.isQuick ?? (() => false));
     this.#clock = deps.clock;
     this.#random = deps.random;
     this.#metrics = deps.metrics;
@@ -141,16 +141,16 @@ export class EvalBroker {
   }
 
   /** Suspends deliveries while `enqueue` runs, so that the highest priority is delivered first. */
-  together(enqueue: () => void): void {
-    if (this.#holds) {
+  batch(enqueue: () => void): void {
+    if (this.#batching) {
       enqueue();
       return;
     }
-    this.#holds = true;
+    this.#batching = true;
     try {
       enqueue();
     } finally {
-      this.#holds = false;
+      this.#batching = false;
       this.#serveWaiters();
     }
   }
@@ -174,7 +174,7 @@ export class EvalBroker {
    * Waits for the next evaluation in one of these queues. Resolves to undefined if the broker is disabled or the signal
    * aborts. With `quick`, only small evaluations are delivered.
    */
-  dequeue(queues: readonly string[], signal?: AbortSignal, only?: 'quick'): Promise<Delivery | undefined> {
+  dequeue(queues: readonly string[], signal?: AbortSignal, only?: 'quick'): Promise<EvalDelivery | undefined> {
     const now = this.#take(queues, only);
     if (now || !this.#enabled || signal?.aborted) return Promise.resolve(now);
     return new Promise((resolve) => {
@@ -304,13 +304,13 @@ export class EvalBroker {
     for (const other of pending.values()) if (!replaces(next, other)) this.#offer(other, other.Type);
   }
 
-  #take(queues: readonly string[], only: 'quick' | undefined): Delivery | undefined {
+  #take(queues: readonly string[], only: 'quick' | undefined): EvalDelivery | undefined {
     if (!this.#enabled || this.#paused) return undefined;
     const next = this.#ready.take(queues, only);
     return next && this.#hand(next.evaluation, next.name);
   }
 
-  #hand(evaluation: Evaluation, queue: string): Delivery {
+  #hand(evaluation: Evaluation, queue: string): EvalDelivery {
     const token = this.#random.uuid();
     const timer = this.#clock.after(this.#options.nackTimeoutMs, () => this.#expire(evaluation.ID, token));
     this.#known.set(evaluation.ID, (this.#known.get(evaluation.ID) ?? 0) + 1);
@@ -333,7 +333,7 @@ export class EvalBroker {
   }
 
   #serveWaiters(): void {
-    if (this.#holds) return;
+    if (this.#batching) return;
     for (const waiter of [...this.#waiters]) {
       const delivery = this.#take(waiter.queues, waiter.only);
       if (!delivery) continue;

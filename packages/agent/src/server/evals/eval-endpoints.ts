@@ -32,7 +32,7 @@ export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
     endpoint(Eval_GetEval, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('evals', args.EvalID);
-        const found = rpc.guard.own(snapshot.evaluation(args.EvalID));
+        const found = rpc.guard.ifVisible(snapshot.evaluation(args.EvalID));
         const shown =
           found && args.IncludeRelated ? { ...found, RelatedEvals: relatedEvals(snapshot, found) } : found;
         return { index: found?.ModifyIndex ?? snapshot.tableIndex('evals'), value: { Eval: shown ?? null } };
@@ -44,8 +44,8 @@ export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
       }
       return query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         watch.table('evals');
-        const include = rpc.guard.listed();
-        const asked = { key: listKey(rpc.guard.view, args), perPage: args.PerPage };
+        const include = rpc.guard.listFilter();
+        const asked = { key: listKey(rpc.guard.cacheKey, args), perPage: args.PerPage };
         const value = lists.getList(snapshot, asked, () => listEvals(snapshot, args, include));
         return { index: snapshot.lastChange('evals'), value };
       });
@@ -54,7 +54,7 @@ export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('evals');
         const matches = args.Filter === '' ? undefined : compileFilter(args.Filter, Evaluation);
-        const include = rpc.guard.listed();
+        const include = rpc.guard.listFilter();
         let count = 0;
         for (const evaluation of snapshot.evalsByPrefix(checkIdPrefix(args.Prefix))) {
           if (include(evaluation) && (!matches || matches(evaluation))) count += 1;
@@ -66,7 +66,7 @@ export function evalEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         watch.index('allocs', 'eval', args.EvalID);
         const found = snapshot.allocsByEval(args.EvalID);
-        const owned = rpc.guard.own(snapshot.evaluation(args.EvalID) ?? found[0]);
+        const owned = rpc.guard.ifVisible(snapshot.evaluation(args.EvalID) ?? found[0]);
         const allocs = owned ? found.map((alloc) => allocListStub(alloc)) : [];
         return { index: snapshot.lastChange('allocs'), value: { Allocations: allocs } };
       }),

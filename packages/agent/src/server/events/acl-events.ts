@@ -18,7 +18,7 @@ const event = (
 });
 
 /** Builds the stream event for a changed ACL row, without its type. Returns undefined for other tables. */
-export function describeAcl(change: RowChange): Omit<Event, 'type'> | undefined {
+export function aclEventOf(change: RowChange): Omit<Event, 'type'> | undefined {
   const row = change.after ?? change.before;
   switch (change.table) {
     case 'aclTokens': {

@@ -91,7 +91,7 @@ test('a reader that falls too far behind is cut off, the others stay', () => {
       while (fast.take());
     }
     assert.throws(() => slow.take(), { code: 'limit', message: /too slow/ });
-    assert.equal(slow.place.next, undefined, 'nothing is held for it');
+    assert.equal(slow.cursor.next, undefined, 'nothing is held for it');
     assert.deepEqual([woken, events.subscribers], [true, 1]);
   }
 });

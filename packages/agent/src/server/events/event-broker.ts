@@ -48,8 +48,8 @@ export class EventBroker {
     this.#buffer.append(index, events);
     const { end } = this.#buffer;
     for (const subscription of this.#subscriptions) {
-      const { place } = subscription;
-      if (end.batches - place.batches > maxBehindBatches || end.events - place.events > maxBehindEvents) {
+      const { cursor } = subscription;
+      if (end.batches - cursor.batches > maxBehindBatches || end.events - cursor.events > maxBehindEvents) {
         subscription.end(tooSlow());
       } else subscription.wake();
     }
@@ -68,7 +68,7 @@ export class EventBroker {
         Math.max(0, oldestIndex - index),
       );
     }
-    const subscription = new Subscription(filter, this.#buffer.placeOf(index), () => {
+    const subscription = new Subscription(filter, this.#buffer.cursorAt(index), () => {
       this.#subscriptions.delete(subscription);
       if (this.#subscriptions.size === 0) this.frames.clear();
     });

@@ -4,18 +4,18 @@
 import type { Event } from './event.ts';
 
 /** Maximum number of events buffered for new subscribers. It bounds the old rows kept in memory. */
-export const maxKeptEvents = 20_000;
+export const maxBufferedEvents = 20_000;
 
 /** A position in the event buffer's linked list of batches. */
-export interface Place {
-  next: Batch | undefined;
+export interface EventCursor {
+  next: EventBatch | undefined;
   /** batches and events published up to here */
   readonly batches: number;
   readonly events: number;
 }
 
 /** The events of one commit in the event buffer. */
-export interface Batch extends Place {
+export interface EventBatch extends EventCursor {
   readonly index: number;
   readonly content: readonly Event[];
 }
@@ -23,9 +23,9 @@ export interface Batch extends Place {
 /** Buffers the events of recent commits for subscribers that start at an earlier index. */
 export class EventBuffer {
   readonly #size: number;
-  #oldest: Batch | undefined;
-  #newest: Batch | undefined;
-  #end: Place = { next: undefined, batches: 0, events: 0 };
+  #oldest: EventBatch | undefined;
+  #newest: EventBatch | undefined;
+  #end: EventCursor = { next: undefined, batches: 0, events: 0 };
 
   /** `size`: commits kept for new subscribers; 0: they see only what comes after them. */
   constructor(size: number) {
@@ -33,13 +33,13 @@ export class EventBuffer {
   }
 
   /** Where the next batch will be appended. */
-  get end(): Place {
+  get end(): EventCursor {
     return this.#end;
   }
 
   append(index: number, content: readonly Event[]): void {
     const { batches, events } = this.#end;
-    const batch: Batch = {
+    const batch: EventBatch = {
       index,
       content,
       next: undefined,
@@ -57,7 +57,7 @@ export class EventBuffer {
    * Returns a cursor before the first batch at or after this index, or before the newest batch if there is none. Index 0
    * starts at the oldest.
    */
-  placeOf(index: number): Place {
+  cursorAt(index: number): EventCursor {
     let found = this.#oldest;
     while (found && found.index < index) found = found.next;
     found ??= this.#oldest && this.#newest;
@@ -83,7 +83,7 @@ export class EventBuffer {
     for (let oldest = this.#oldest; oldest; oldest = this.#oldest) {
       const kept = batches - oldest.batches + 1;
       const keptEvents = events - oldest.events + oldest.content.length;
-      if (kept <= this.#size && (kept === 1 || keptEvents <= maxKeptEvents)) return;
+      if (kept <= this.#size && (kept === 1 || keptEvents <= maxBufferedEvents)) return;
       this.#oldest = oldest.next;
       if (this.#oldest === undefined) this.#newest = undefined;
     }

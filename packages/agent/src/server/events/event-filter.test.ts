@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Event } from './event.ts';
-import { type EventScope, eventFilter, maxKeys, maxTopics } from './event-filter.ts';
+import { type EventScope, eventFilter, maxTopicKeys, maxTopics } from './event-filter.ts';
 
 const scope = (namespace: string): EventScope => ({
   visible: (event) => namespace === '*' || event.namespace === namespace,
@@ -77,7 +77,7 @@ test('names of JavaScript are names like others', () => {
 test('too many topics and too many keys are refused', () => {
   const topics = Object.fromEntries(Array.from({ length: maxTopics + 1 }, (_, i) => [`t${i}`, ['*']]));
   assert.throws(() => eventFilter(topics, scope('default')), /may name 64 topics, not 65/);
-  const keys = Array.from({ length: maxKeys + 1 }, (_, i) => `k${i}`);
+  const keys = Array.from({ length: maxTopicKeys + 1 }, (_, i) => `k${i}`);
   assert.throws(() => eventFilter({ Job: keys }, scope('default')), /may name 1024 keys, not 1025/);
 });
 

@@ -7,7 +7,7 @@ import type { Event } from './event.ts';
 /** Maximum number of topics in one event subscription. More get a 400. */
 export const maxTopics = 64;
 /** Maximum total number of keys in one event subscription. More get a 400. */
-export const maxKeys = 1024;
+export const maxTopicKeys = 1024;
 
 const any = '*';
 
@@ -59,7 +59,7 @@ function checkSizes(entries: readonly (readonly [string, readonly string[] | nul
   const keys = entries.reduce((sum, [, list]) => sum + (list?.length ?? 0), 0);
   if (entries.length > maxTopics)
     throw new AppError('invalid', `a subscription may name ${maxTopics} topics, not ${entries.length}`);
-  if (keys > maxKeys) throw new AppError('invalid', `a subscription may name ${maxKeys} keys, not ${keys}`);
+  if (keys > maxTopicKeys) throw new AppError('invalid', `a subscription may name ${maxTopicKeys} keys, not ${keys}`);
 }
 
 function signatureOf(wanted: ReadonlyMap<string, ReadonlySet<string>>): string {

@@ -3,7 +3,7 @@
 
 import { unpooledBuffer } from '#base';
 import { eventJson } from './events-of.ts';
-import type { Delivery } from './subscription.ts';
+import type { EventDelivery } from './subscription.ts';
 
 /** Maximum size of the cache of encoded event frames, in bytes. The oldest are evicted first. */
 export const maxEncodedBytes = 8 * 1024 * 1024;
@@ -16,7 +16,7 @@ export const maxFrameLength = 1024 * 1024;
 const frameOverheadBytes = 256;
 
 /** The `{}` frame that keeps an idle event stream alive. */
-export const emptyFrame: Uint8Array = Buffer.from('{}');
+export const heartbeatFrame: Uint8Array = Buffer.from('{}');
 
 /** Encodes event deliveries as JSON frames and caches them for subscribers with the same filter. */
 export class EncodedFrames {
@@ -24,7 +24,7 @@ export class EncodedFrames {
   #bytes = 0;
 
   /** Yields frames one at a time, so that a large commit doesn't block the event loop. */
-  *of(delivery: Delivery, signature: string): Generator<Uint8Array> {
+  *of(delivery: EventDelivery, signature: string): Generator<Uint8Array> {
     const key = `${delivery.index}/${signature}`;
     const known = this.#known.get(key);
     if (known) {
@@ -57,7 +57,7 @@ export class EncodedFrames {
   }
 }
 
-function* encoded({ index, events }: Delivery): Generator<Uint8Array> {
+function* encoded({ index, events }: EventDelivery): Generator<Uint8Array> {
   let part: string[] = [];
   let length = 0;
   for (const event of events) {

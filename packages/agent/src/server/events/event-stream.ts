@@ -4,13 +4,13 @@
 import { Event_Stream, type RequestOf, type Requirement } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcStream } from '#rpc';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { type ServerCall, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
 import type { EventContext } from './context.ts';
 import type { EventBroker } from './event-broker.ts';
 import { type EventScope, eventFilter } from './event-filter.ts';
-import { emptyFrame } from './event-frames.ts';
-import type { Delivery, Subscription } from './subscription.ts';
+import { heartbeatFrame } from './event-frames.ts';
+import type { EventDelivery, Subscription } from './subscription.ts';
 
 /** Interval between heartbeats on an event stream, in milliseconds. */
 export const eventHeartbeatMs = 30_000;
@@ -41,18 +41,18 @@ const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
 
 const needOf = (topic: string): Requirement => needs.get(topic) ?? 'management';
 
-function checkTopics(args: RequestOf<typeof Event_Stream>, guard: Guard): void {
+function checkTopics(args: RequestOf<typeof Event_Stream>, guard: AccessGuard): void {
   const topics = Object.keys(args.Topics ?? {});
   const asked = new Set((topics.length > 0 ? topics : ['*']).map(needOf));
   for (const need of asked) guard.require(need);
 }
 
 /** Checks each event against its topic's permission in the event's namespace. */
-function visibleTo(guard: Guard): EventScope['visible'] {
-  const byNeed = new Map<Requirement, ReturnType<Guard['listed']>>();
+function visibleTo(guard: AccessGuard): EventScope['visible'] {
+  const byNeed = new Map<Requirement, ReturnType<AccessGuard['listFilter']>>();
   return ({ topic, namespace }) => {
     const need = needOf(topic);
-    const visible = byNeed.get(need) ?? guard.listed(need);
+    const visible = byNeed.get(need) ?? guard.listFilter(need);
     byNeed.set(need, visible);
     return visible({ Namespace: namespace });
   };
@@ -72,7 +72,7 @@ class EventStream {
   async run(args: RequestOf<typeof Event_Stream>, rpc: ServerCall): Promise<void> {
     const { guard } = rpc;
     checkTopics(args, guard);
-    const filter = eventFilter(args.Topics, { visible: visibleTo(guard), view: () => guard.view });
+    const filter = eventFilter(args.Topics, { visible: visibleTo(guard), view: () => guard.cacheKey });
     const subscription = this.#broker.subscribe(filter, args.Index);
     const gone = (): void => subscription.end(new AppError('canceled', 'the subscriber is gone'));
     rpc.signal.addEventListener('abort', gone, { once: true });
@@ -87,12 +87,12 @@ class EventStream {
 
   /** Delivers events until the subscription or the stream throws. */
   async #deliver(subscription: Subscription): Promise<never> {
-    await this.#send(emptyFrame);
+    await this.#send(heartbeatFrame);
     let signOfLifeMs = this.#clock.monotonicMs() + eventHeartbeatMs;
     for (;;) {
       const leftMs = signOfLifeMs - this.#clock.monotonicMs();
       if (leftMs <= 0) {
-        await this.#send(emptyFrame);
+        await this.#send(heartbeatFrame);
         signOfLifeMs = this.#clock.monotonicMs() + eventHeartbeatMs;
         continue;
       }
@@ -102,7 +102,7 @@ class EventStream {
     }
   }
 
-  async #sendAll(delivery: Delivery, subscription: Subscription): Promise<void> {
+  async #sendAll(delivery: EventDelivery, subscription: Subscription): Promise<void> {
     for (const frame of this.#broker.frames.of(delivery, subscription.filter.signature)) {
       await this.#send(frame);
     }

@@ -11,7 +11,7 @@ import type {
   ServiceRegistration,
 } from '@serai/api';
 import type { CommittedOperation, RowChange, StateReader } from '#state';
-import { describeAcl } from './acl-events.ts';
+import { aclEventOf } from './acl-events.ts';
 import type { Event } from './event.ts';
 import { eventType } from './event-type.ts';
 import { volumeEvents } from './volume-events.ts';
@@ -54,7 +54,7 @@ function describe(change: RowChange): Described | undefined {
     case 'services':
       return ofService(row as ServiceRegistration);
     default:
-      return describeAcl(change);
+      return aclEventOf(change);
   }
 }
 

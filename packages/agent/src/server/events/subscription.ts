@@ -3,11 +3,11 @@
 
 import type { AppError } from '#base';
 import type { Event } from './event.ts';
-import type { Batch, Place } from './event-buffer.ts';
+import type { EventBatch, EventCursor } from './event-buffer.ts';
 import type { EventFilter } from './event-filter.ts';
 
 /** The events of one commit that match a subscriber's filter. Never empty. */
-export interface Delivery {
+export interface EventDelivery {
   readonly index: number;
   readonly events: readonly Event[];
 }
@@ -16,26 +16,26 @@ export interface Delivery {
 export class Subscription {
   readonly filter: EventFilter;
   readonly #onEnd: () => void;
-  #place: Place;
+  #cursor: EventCursor;
   #error: AppError | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(filter: EventFilter, place: Place, onEnd: () => void) {
+  constructor(filter: EventFilter, place: EventCursor, onEnd: () => void) {
     this.filter = filter;
-    this.#place = place;
+    this.#cursor = place;
     this.#onEnd = onEnd;
   }
 
   /** The subscriber's read position. */
-  get place(): Place {
-    return this.#place;
+  get cursor(): EventCursor {
+    return this.#cursor;
   }
 
   /** Returns the next matching events, if any. Throws once the subscription has ended. */
-  take(): Delivery | undefined {
+  take(): EventDelivery | undefined {
     if (this.#error) throw this.#error;
-    for (let batch = this.#place.next; batch; batch = this.#place.next) {
-      this.#place = batch;
+    for (let batch = this.#cursor.next; batch; batch = this.#cursor.next) {
+      this.#cursor = batch;
       const events = this.#wanted(batch);
       if (events.length > 0) return { index: batch.index, events };
     }
@@ -44,7 +44,7 @@ export class Subscription {
 
   /** Calls back once: at the next commit, or at the end. At once when either has happened already. */
   onReady(wake: () => void): void {
-    if (this.#error || this.#place.next) wake();
+    if (this.#error || this.#cursor.next) wake();
     else this.#wake = wake;
   }
 
@@ -58,12 +58,12 @@ export class Subscription {
   end(error: AppError): void {
     if (this.#error) return;
     this.#error = error;
-    this.#place = { ...this.#place, next: undefined };
+    this.#cursor = { ...this.#cursor, next: undefined };
     this.#onEnd();
     this.wake();
   }
 
-  #wanted(batch: Batch): readonly Event[] {
+  #wanted(batch: EventBatch): readonly Event[] {
     return batch.content.filter((event) => this.filter.matches(event));
   }
 }

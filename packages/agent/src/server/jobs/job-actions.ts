@@ -12,17 +12,17 @@ import {
   upsertEvals,
   upsertJob,
 } from '#state';
-import { admitCopy, withLogins } from '../admission/admission.ts';
+import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
-import { vaultRightsOf } from '../admission/vault-rights.ts';
-import type { Guard } from '../authz/guard.ts';
+import { lookUpVaultTokens } from '../admission/vault-rights.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { demandJobRights, submitterOf } from './job-rights.ts';
-import { needsEvaluation, registered } from './job-writes.ts';
+import { requireJobPermissions, submitterOf } from './job-rights.ts';
+import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
 export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
@@ -54,7 +54,7 @@ async function evaluate(
     upsertEvals(tx, [evaluation]);
     return { job, evalId: evaluation.ID };
   });
-  return registered({ ...result, index });
+  return jobRegisterResponse({ ...result, index });
 }
 
 /** Failed allocations that nothing has replaced yet are replaced whatever their policy says. */
@@ -75,22 +75,22 @@ function forceReschedule(tx: Tx, job: Job, stamp: Stamp): void {
 async function revert(
   context: JobContext,
   args: Args<typeof Job_Revert>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Promise<Reply<typeof Job_Revert>> {
   checkRegistrationAllowed(context.store.snapshot());
   const namespace = namespaceOf(args);
   const stamp = stampFor(context);
   const wanted = revertTarget(context.store.snapshot(), args);
   // An old version may mount volumes that the caller could not submit.
-  demandJobRights(guard, { job: wanted, override: false });
+  requireJobPermissions(guard, { job: wanted, override: false });
   const submitter = submitterOf(guard);
-  const vaultRights = await vaultRightsOf(context.vaults, wanted, args.VaultToken);
+  const vaultRights = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
-    const target = withLogins(context, revertTarget(tx, args));
-    admitCopy(context, tx, { job: target, submitter, vaultRights });
-    const evals = needsEvaluation(target) ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)] : [];
+    const target = withVaultLogins(context, revertTarget(tx, args));
+    admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
+    const evals = jobNeedsEvaluation(target) ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)] : [];
     const job = upsertJob(tx, {
       job: { ...target, Stable: false, Stop: false, VersionTag: null, SubmitTime: at.nowNs },
       submission: tx.jobSubmission(namespace, args.JobID, args.JobVersion) ?? null,
@@ -99,7 +99,7 @@ async function revert(
     });
     return { job, evalId: evals[0]?.ID ?? '' };
   });
-  return registered({ ...result, index });
+  return jobRegisterResponse({ ...result, index });
 }
 
 function revertTarget(state: StateReader, args: Args<typeof Job_Revert>): Job {

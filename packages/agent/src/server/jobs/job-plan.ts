@@ -15,14 +15,14 @@ import { stampNow } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 import type { JobContext } from './context.ts';
-import { demandJobRights, submitterOf } from './job-rights.ts';
+import { requireJobPermissions, submitterOf } from './job-rights.ts';
 import { nextLaunchMs } from './launch/periodic-schedule.ts';
 
 /** Returns the Job.Plan endpoint, which previews what registering a job would do. */
 export function jobPlanEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Plan, (args, { guard }) => {
-      demandJobRights(guard, { job: args.Job, override: args.PolicyOverride });
+      requireJobPermissions(guard, { job: args.Job, override: args.PolicyOverride });
       return plan(context, args, submitterOf(guard, args.PolicyOverride));
     }),
   ];

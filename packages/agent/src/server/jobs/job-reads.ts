@@ -25,7 +25,7 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query, ReplyCache, totalOf } from '../core/query.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
-import { lastingJobStub } from '../lists/job-stubs.ts';
+import { cachedJobStub } from '../lists/job-stubs.ts';
 import { jobKeyOf, jobOrders } from '../lists/orders.ts';
 import { checkHistorySize, VersionDiffs } from './version-diffs.ts';
 
@@ -40,9 +40,9 @@ function jobLists(context: CoreContext): readonly Endpoint[] {
     endpoint(Job_List, (args, rpc) =>
       query(context, { args, rpc, leastIndex: 0 }, (snapshot, watch) => {
         watch.table('jobs', 'jobSummaries');
-        const include = rpc.guard.listed();
+        const include = rpc.guard.listFilter();
         const key = JSON.stringify([
-          rpc.guard.view,
+          rpc.guard.cacheKey,
           args.Prefix,
           args.Filter,
           args.PerPage,
@@ -82,7 +82,7 @@ export function listJobs(
       ? paginate<Job>(jobs, { ...options, tokenizer: namespaceIdToken })
       : sortedPage<Job>(jobs, { ...options, sort, orders: jobOrders, keyOf: jobKeyOf });
   const stubs = page.items.map((job) => {
-    const stub = lastingJobStub(job, snapshot.jobSummary(job.Namespace, job.ID) ?? null);
+    const stub = cachedJobStub(job, snapshot.jobSummary(job.Namespace, job.ID) ?? null);
     return args.Fields?.Meta ? { ...stub, Meta: job.Meta } : stub;
   });
   return { Jobs: stubs, NextToken: page.nextToken, ...totalOf(page) };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DriverInfo, isolationAttribute, make } from '@serai/api';
 import type { Action } from '#acl';
 import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
-import { demandExecRights } from './job-rights.ts';
+import { requireExecPermissions } from './job-rights.ts';
 
 /** What is asked for besides the right to start a program in a task of a driver that the node describes so. */
 function asked(attributes: Readonly<Record<string, string>> | undefined, taskName = 't'): readonly Action[] {
@@ -15,7 +15,7 @@ function asked(attributes: Readonly<Record<string, string>> | undefined, taskNam
   const info = attributes && make(DriverInfo, { Attributes: attributes, Detected: true, Healthy: true });
   const node = mockNode({ Drivers: info ? { [driver]: info } : {} });
   const actions: Action[] = [];
-  demandExecRights({ demand: (action) => actions.push(action) }, { alloc, node, taskName });
+  requireExecPermissions({ demand: (action) => actions.push(action) }, { alloc, node, taskName });
   return actions;
 }
 

@@ -11,27 +11,27 @@ import {
 } from '@serai/api';
 import type { Action } from '#acl';
 import type { Submitter } from '../admission/rule.ts';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { namespaceOf } from '../core/query.ts';
 
 /** Describes a job's submitter for admission. Check `sentinel-override` before passing `overrides`. */
-export function submitterOf({ caller }: Pick<Guard, 'caller'>, overrides = false): Submitter {
+export function submitterOf({ caller }: Pick<AccessGuard, 'caller'>, overrides = false): Submitter {
   return { accessorId: caller.id, overrides };
 }
 
 /** Requires the `sentinel-override` capability in a namespace. @throws AppError `denied` */
-export function demandOverride(guard: Pick<Guard, 'demand'>, namespace: string): void {
+export function requireSentinelOverride(guard: Pick<AccessGuard, 'demand'>, namespace: string): void {
   guard.demand({ on: 'namespace', namespace, capability: 'sentinel-override' });
 }
 
 /** Requires the permissions for a job's volumes, CSI plugins and policy override. @throws AppError `denied` */
-export function demandJobRights(
-  guard: Guard,
+export function requireJobPermissions(
+  guard: AccessGuard,
   { job, override }: { readonly job: Job | null; readonly override: boolean },
 ): void {
   if (!job) return;
   const namespace = namespaceOf(job);
-  if (override) demandOverride(guard, namespace);
+  if (override) requireSentinelOverride(guard, namespace);
   for (const group of job.TaskGroups ?? []) {
     for (const action of volumeActions(group, namespace)) guard.demand(action);
     const isPlugin = (task: Task): boolean => task.CSIPluginConfig !== null;
@@ -70,8 +70,8 @@ function isSharedBack(group: TaskGroup, volume: string): boolean {
  * Requires `alloc-node-exec` to exec into a task whose driver has no isolation, since that runs on the node itself.
  * A driver that reports nothing counts as not isolated. @throws AppError `denied`
  */
-export function demandExecRights(
-  guard: Pick<Guard, 'demand'>,
+export function requireExecPermissions(
+  guard: Pick<AccessGuard, 'demand'>,
   { alloc, node, taskName }: { readonly alloc: Allocation; readonly node: Node; readonly taskName: string },
 ): void {
   const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);

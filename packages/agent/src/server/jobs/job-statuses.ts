@@ -28,7 +28,7 @@ export function jobStatusesEndpoints(context: CoreContext): readonly Endpoint[] 
         watch.table('jobs', 'allocs', 'deployments');
         return {
           index: snapshot.tableIndex('jobs', 'allocs', 'deployments'),
-          value: statuses(snapshot, args, rpc.guard.listed()),
+          value: statuses(snapshot, args, rpc.guard.listFilter()),
         };
       });
     }),

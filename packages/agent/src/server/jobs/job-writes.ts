@@ -17,17 +17,17 @@ import { admitSpecification, checkJob } from '../admission/admission.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { demandJobRights, submitterOf } from './job-rights.ts';
+import { requireJobPermissions, submitterOf } from './job-rights.ts';
 
 /** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Register, (args, { guard }) => {
-      demandJobRights(guard, { job: args.Job, override: args.PolicyOverride });
+      requireJobPermissions(guard, { job: args.Job, override: args.PolicyOverride });
       return register(context, args, submitterOf(guard, args.PolicyOverride));
     }),
     endpoint(Job_Validate, (args, { guard }) => validate(context, args, submitterOf(guard))),
@@ -37,7 +37,7 @@ export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
 }
 
 /** Whether registering a job creates an evaluation. Periodic and parameterized jobs only launch children. */
-export function needsEvaluation(job: Job): boolean {
+export function jobNeedsEvaluation(job: Job): boolean {
   return !isPeriodic(job) && !isParameterized(job);
 }
 
@@ -69,11 +69,11 @@ async function register(
       stamp(),
     ),
   );
-  return registered({ ...result, index, warnings: [...warnings, ...submission.warnings] });
+  return jobRegisterResponse({ ...result, index, warnings: [...warnings, ...submission.warnings] });
 }
 
 /** Builds the response to a job registration. */
-export function registered(of: {
+export function jobRegisterResponse(of: {
   readonly index: number;
   readonly job: Job;
   readonly evalId: string;
@@ -84,7 +84,7 @@ export function registered(of: {
     EvalCreateIndex: of.evalId === '' ? 0 : of.index,
     JobModifyIndex: of.job.JobModifyIndex,
     Warnings: formatWarnings(of.warnings ?? []),
-    ...metaAt(of.index),
+    ...queryMetaAt(of.index),
   };
 }
 
@@ -101,7 +101,7 @@ function keptSubmission(
 }
 
 /** The inputs of the `registerJob` operation. */
-export interface Registration {
+export interface JobRegistration {
   /** A job that has passed admission. */
   readonly job: Job;
   readonly submission: JobSubmission | null;
@@ -115,13 +115,13 @@ export interface Registration {
 /** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
 export function registerJob(
   tx: Tx,
-  of: Registration,
+  of: JobRegistration,
   stamp: Stamp,
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
   const own = { ...withServerFields(of.job, existing), SubmitTime: stamp.nowNs };
   const job = of.preserveCounts ? withCountsOf(existing, own) : own;
-  const evals = needsEvaluation(job)
+  const evals = jobNeedsEvaluation(job)
     ? [jobEvaluation(job, { triggeredBy: 'job-register', priority: of.evalPriority }, stamp)]
     : [];
   const evalId = evals[0]?.ID ?? '';
@@ -186,7 +186,7 @@ async function deregister(
     JobModifyIndex: index,
     VolumeEvalID: '',
     VolumeEvalIndex: 0,
-    ...metaAt(index),
+    ...queryMetaAt(index),
   };
 }
 
@@ -219,7 +219,7 @@ function deregisterEvaluations(
   },
 ): Evaluation[] {
   const { job, namespace, args, stamp } = of;
-  if (job && !needsEvaluation(job)) return [];
+  if (job && !jobNeedsEvaluation(job)) return [];
   const target = job ?? {
     Namespace: namespace,
     ID: args.JobID,

@@ -24,7 +24,7 @@ import {
   type Tx,
   upsertJob,
 } from '#state';
-import { admitCopy } from '../admission/admission.ts';
+import { admitDerivedJob } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -32,14 +32,14 @@ import { namespaceOf, query } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { demandOverride, submitterOf } from './job-rights.ts';
-import { needsEvaluation, registered } from './job-writes.ts';
+import { requireSentinelOverride, submitterOf } from './job-rights.ts';
+import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints for job scaling and scaling policies. */
 export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
   return [
     endpoint(Job_Scale, (args, { guard }) => {
-      if (args.PolicyOverride) demandOverride(guard, namespaceOf(args));
+      if (args.PolicyOverride) requireSentinelOverride(guard, namespaceOf(args));
       return scale(context, args, submitterOf(guard, args.PolicyOverride));
     }),
     endpoint(Job_ScaleStatus, (args, rpc) =>
@@ -56,7 +56,7 @@ export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
         watch.table('scalingPolicies');
         return {
           index: snapshot.lastChange('scalingPolicies'),
-          value: { Policies: listPolicies(snapshot, args, rpc.guard.listed()) },
+          value: { Policies: listPolicies(snapshot, args, rpc.guard.listFilter()) },
         };
       }),
     ),
@@ -64,7 +64,7 @@ export function scalingEndpoints(context: JobContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('scalingPolicies', args.ID);
         const found = snapshot.scalingPolicy(args.ID);
-        const allowed = rpc.guard.own(found && { Namespace: found.Target?.['Namespace'] ?? '' });
+        const allowed = rpc.guard.ifVisible(found && { Namespace: found.Target?.['Namespace'] ?? '' });
         const policy = allowed && found;
         const index = policy?.ModifyIndex ?? snapshot.tableIndex('scalingPolicies');
         return { index, value: { Policy: policy ?? null } };
@@ -89,12 +89,12 @@ async function scale(
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('scale job', (tx) =>
     scaleGroup(tx, args, {
-      admit: (job) => admitCopy(context, tx, { job, submitter }),
+      admit: (job) => admitDerivedJob(context, tx, { job, submitter }),
       trackedVersions,
       stamp: stamp(),
     }),
   );
-  return registered({ ...result, index });
+  return jobRegisterResponse({ ...result, index });
 }
 
 function checkArguments(args: Args<typeof Job_Scale>): void {
@@ -135,7 +135,7 @@ function scaleGroup(
     const scaled = withCount(job, group.Name, args.Count);
     options.admit(scaled);
     checkCount(tx, { job, group, count: args.Count });
-    const evals = needsEvaluation(job) ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)] : [];
+    const evals = jobNeedsEvaluation(job) ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)] : [];
     evalId = evals[0]?.ID ?? '';
     stored = upsertJob(tx, {
       job: { ...scaled, SubmitTime: stamp.nowNs },

@@ -14,7 +14,7 @@ import {
 import { AppError } from '#base';
 import { type RootKeyRow, rootKeys } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
-import { metaAt, query } from '../core/query.ts';
+import { queryMetaAt, query } from '../core/query.ts';
 import type { KeyringContext } from './context.ts';
 import { signIdentities } from './workload-identities.ts';
 
@@ -51,11 +51,11 @@ export function keyringEndpoints(context: KeyringContext): readonly Endpoint[] {
     ),
     endpoint(Keyring_GetConfig, () => ({
       Issuer: context.keyring.options.issuer,
-      ...metaAt(context.store.index),
+      ...queryMetaAt(context.store.index),
     })),
     endpoint(Alloc_SignIdentities, (args) => ({
       ...signIdentities(context, args),
-      ...metaAt(context.store.index),
+      ...queryMetaAt(context.store.index),
     })),
   ];
 }

@@ -30,7 +30,7 @@ import {
   rotateRootKey,
 } from '#state';
 import type { KeyringDependencies, KeyringOptions } from './options.ts';
-import { applyResealed, holdsOld, holdsSealed, isKeyInUse, resealed } from './sealed-fields.ts';
+import { applyResealed, hasLegacySealedFields, hasSealedFields, isKeyInUse, resealFields } from './sealed-fields.ts';
 
 /** Maximum number of fields re-encrypted in one write. */
 const fieldsPerWrite = 100;
@@ -65,7 +65,7 @@ export class Keyring implements Sealer {
     const { store } = this.#dependencies;
     await this.#load();
     this.#unsubscribe = store.onCommit(({ changes, reset }) => this.#onCommit(changes, reset));
-    if (holdsOld(store.snapshot())) await this.#asLeader(async () => void (await this.#resealAll()));
+    if (hasLegacySealedFields(store.snapshot())) await this.#asLeader(async () => void (await this.#resealAll()));
   }
 
   async stop(): Promise<void> {
@@ -114,7 +114,7 @@ export class Keyring implements Sealer {
     metrics.incr('nomad.nomad.keyring.rotated');
     log.info('root key rotated', { key_id: result.KeyID, state: result.State });
     await this.settled();
-    if (how.full) await this.tidy();
+    if (how.full) await this.maintain();
     return result;
   }
 
@@ -133,14 +133,14 @@ export class Keyring implements Sealer {
   }
 
   /** Rotates keys that are due, re-encrypts data with the active key, and removes unused keys. */
-  tidy(): Promise<void> {
-    this.#tidying = this.#tidying.catch(() => {}).then(() => this.#tidy());
+  maintain(): Promise<void> {
+    this.#tidying = this.#tidying.catch(() => {}).then(() => this.#maintain());
     return this.#tidying;
   }
 
-  async #tidy(): Promise<void> {
+  async #maintain(): Promise<void> {
     await this.#source.keepAlive?.();
-    await this.#takeTurns();
+    await this.#rotateIfDue();
     await this.#reseal();
     const { store, clock } = this.#dependencies;
     const state = store.snapshot();
@@ -153,7 +153,7 @@ export class Keyring implements Sealer {
   }
 
   /** A key is published before it is used, so that relying parties know it when they see its first token. */
-  async #takeTurns(): Promise<void> {
+  async #rotateIfDue(): Promise<void> {
     const { store, writes, clock } = this.#dependencies;
     const state = store.snapshot();
     const active = activeRootKey(state);
@@ -191,7 +191,7 @@ export class Keyring implements Sealer {
     for (;;) {
       const ring = this.ring;
       const by = { sealer: ring, activeId: ring.active.id, limit: fieldsPerWrite };
-      const moves = resealed(store.snapshot(), by);
+      const moves = resealFields(store.snapshot(), by);
       if (moves.length === 0) return count;
       await writes.write('encrypt anew', (tx) => applyResealed(tx, moves));
       count += moves.length;
@@ -231,7 +231,7 @@ export class Keyring implements Sealer {
     const { store, writes, random, log } = this.#dependencies;
     const state = store.snapshot();
     const wrapping = await this.#source.open({
-      mayMake: rootKeys(state).length === 0 && !holdsSealed(state),
+      mayMake: rootKeys(state).length === 0 && !hasSealedFields(state),
     });
     this.#wrapping = wrapping;
     if (!activeRootKey(state)) {

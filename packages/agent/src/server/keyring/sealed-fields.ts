@@ -4,16 +4,16 @@
 
 import type { CsiVolumeRow } from '#model';
 import { rootKeyIdOf, type Sealer } from '#secrets';
-import type { PkiAuthorityRow, Rows, StateReader, TableName, Tx, VariableRow } from '#state';
+import type { CaRow, TableRows, StateReader, TableName, Tx, VariableRow } from '#state';
 
 /** Describes a stored field that is encrypted with a root key. */
 export interface SealedField<N extends TableName = TableName> {
   readonly table: N;
   /** Returns the ciphertext, or '' if the row has none. */
-  readonly read: (row: Rows[N]) => string;
+  readonly read: (row: TableRows[N]) => string;
   /** Returns the associated data that the field was encrypted with. */
-  readonly purpose: (row: Rows[N]) => string;
-  readonly replace: (row: Rows[N], sealed: string) => Rows[N];
+  readonly purpose: (row: TableRows[N]) => string;
+  readonly replace: (row: TableRows[N], sealed: string) => TableRows[N];
 }
 
 function field<N extends TableName>(declared: SealedField<N>): SealedField {
@@ -28,7 +28,7 @@ export const variablePurpose = (of: Pick<VariableRow, 'Namespace' | 'Path'>): st
 export const csiSecretsPurpose = (of: Pick<CsiVolumeRow, 'Namespace' | 'ID'>): string =>
   `CSI volume ${of.Namespace}/${of.ID}`;
 /** Returns the associated data for encrypting a CA's private key. */
-export const authorityPurpose = (id: string): string => `CA ${id}`;
+export const caKeyPurpose = (id: string): string => `CA ${id}`;
 /** Returns the associated data for encrypting an ACL token's secret. */
 export const tokenSecretPurpose = (accessorId: string): string => `ACL token ${accessorId}`;
 /** Returns the associated data for encrypting an auth method's OIDC client secret. */
@@ -44,8 +44,8 @@ export const sealedFields: readonly SealedField[] = [
   }),
   field<'pkiAuthorities'>({
     table: 'pkiAuthorities',
-    read: (row: PkiAuthorityRow) => row.SealedKey,
-    purpose: (row) => authorityPurpose(row.ID),
+    read: (row: CaRow) => row.SealedKey,
+    purpose: (row) => caKeyPurpose(row.ID),
     replace: (row, SealedKey) => ({ ...row, SealedKey }),
   }),
   field<'aclTokens'>({
@@ -80,7 +80,7 @@ export function isKeyInUse(state: StateReader, id: string): boolean {
 }
 
 /** Whether the state contains any encrypted field. */
-export function holdsSealed(state: StateReader): boolean {
+export function hasSealedFields(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) if (read(row) !== '') return true;
     return false;
@@ -88,7 +88,7 @@ export function holdsSealed(state: StateReader): boolean {
 }
 
 /** Whether any field was encrypted by a version that predates root keys. */
-export function holdsOld(state: StateReader): boolean {
+export function hasLegacySealedFields(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) {
       if (read(row) !== '' && rootKeyIdOf(read(row)) === undefined) return true;
@@ -106,7 +106,7 @@ interface Move {
 }
 
 /** Re-encrypts up to `limit` fields that don't use the active root key, and returns the changes to apply. */
-export function resealed(
+export function resealFields(
   state: StateReader,
   by: { readonly sealer: Sealer; readonly activeId: string; readonly limit: number },
 ): readonly Move[] {

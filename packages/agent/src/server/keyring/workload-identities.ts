@@ -24,11 +24,11 @@ import {
 } from '#secrets';
 import { rootKeys, type StateReader } from '#state';
 import { operatorClaims } from '#vault';
-import type { WorkloadIdentity as ProvenWorkload } from '../authz/authorizer.ts';
+import type { VerifiedWorkload as ProvenWorkload } from '../authz/authorizer.ts';
 import type { KeyringContext } from './context.ts';
 
 /** Maximum number of workload identities in one signing request. */
-export const maxIdentitiesAtOnce = 1_000;
+export const maxIdentitiesPerRequest = 1_000;
 
 type Wanted = NonNullable<RequestOf<typeof Alloc_SignIdentities>['Identities']>[number];
 type SignReply = ReplyOf<typeof Alloc_SignIdentities>;
@@ -46,7 +46,7 @@ export function verifyWorkload(
 ): WorkloadCheck {
   const state = context.store.snapshot();
   const checked = verifyToken(token, {
-    key: (id) => publicKey(state, id),
+    key: (id) => findPublicKey(state, id),
     nowMs: context.clock.nowMs(),
     audience: defaultAudience,
   });
@@ -58,7 +58,7 @@ export function verifyWorkload(
 }
 
 /** Returns the task that a workload identity JWT authenticates, or undefined if the token is not valid. */
-export function workloadIdentity(
+export function authenticateWorkload(
   context: Pick<KeyringContext, 'store' | 'clock'>,
   token: string,
 ): ProvenWorkload | undefined {
@@ -78,7 +78,7 @@ export function workloadIdentity(
 }
 
 /** Finds a root key's public key by key ID. */
-export function publicKey(
+export function findPublicKey(
   state: StateReader,
   id: string,
 ): ReturnType<Parameters<typeof verifyToken>[1]['key']> {
@@ -99,10 +99,10 @@ export function signIdentities(
   const node = state.nodeBySecret(args.AuthToken);
   if (!node) throw new AppError('denied', 'Permission denied');
   if (wanted.length === 0) throw new AppError('invalid', 'no identities requested');
-  if (wanted.length > maxIdentitiesAtOnce) {
+  if (wanted.length > maxIdentitiesPerRequest) {
     throw new AppError(
       'limit',
-      `too many identities in one request: ${wanted.length} (the limit is ${maxIdentitiesAtOnce})`,
+      `too many identities in one request: ${wanted.length} (the limit is ${maxIdentitiesPerRequest})`,
     );
   }
   const signed: NonNullable<SignReply['SignedIdentities']>[number][] = [];
@@ -121,7 +121,7 @@ export function signIdentities(
  * Signs a task's default identity for clients that receive it with the allocation, as Nomad up to 1.6 does. The token is
  * identical on every call until the root key changes.
  */
-export function lastingIdentity(
+export function signStableIdentity(
   { keyring, options }: Pick<KeyringContext, 'keyring' | 'options'>,
   alloc: Allocation,
   taskName: string,

@@ -13,7 +13,7 @@ import {
   upsertPlanResults,
 } from '#state';
 import { mockAlloc, mockBatchJob, mockEvalOf, mockJob, mockNode, mockTaskGroup, TestCluster } from '#testing';
-import { Collector } from './collector.ts';
+import { GarbageCollector } from './collector.ts';
 
 const second = 1_000;
 const minute = 60 * second;
@@ -139,7 +139,7 @@ test('an allocation whose node came back in the meantime is kept', async (t) => 
     ClientStatus: 'lost',
   });
   await put(cluster, { allocs: [lost] });
-  const collecting = new Collector(context).collect({ force: true });
+  const collecting = new GarbageCollector(context).collect({ force: true });
   // The report is in the queue before the deletion.
   const reported = context.writes.write('report', (tx) =>
     updateAllocsFromClient(tx, { allocs: [{ ...lost, ClientStatus: 'running' }], nowNs: 1 }),
@@ -192,14 +192,14 @@ test('two rounds at once do not disturb each other; a failed one does not end al
   await put(cluster, {
     evals: Array.from({ length: 50 }, (_, i) => mockEvalOf(job, { ID: `e${i}`, ...done })),
   });
-  const collector = new Collector(context);
+  const collector = new GarbageCollector(context);
   await Promise.all([
     collector.collect({ force: true }),
     collector.collect(),
     collector.collect({ force: true }),
   ]);
   assert.equal(cluster.state.count('evals'), 0);
-  const failing = new Collector({
+  const failing = new GarbageCollector({
     ...context,
     store: new Proxy(context.store, {
       get: (target, key) => {

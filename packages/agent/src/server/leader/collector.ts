@@ -16,8 +16,8 @@ import {
 } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
-import { loseStopped } from '../nodes/node-status.ts';
-import { type Cutoffs, type DeadJob, type Garbage, gatherGarbage, timesOf } from './garbage.ts';
+import { markAllocsLost } from '../nodes/node-status.ts';
+import { type GcCutoffs, type DeadJob, type Garbage, gatherGarbage, indexTimesOf } from './garbage.ts';
 import { TimeTable } from './time-table.ts';
 
 /** Rows deleted by one write. */
@@ -26,7 +26,7 @@ const rowsPerWrite = 500;
 const rowsPerJob = 10;
 
 /** Deletes old terminal jobs, evaluations, allocations, deployments, nodes and expired tokens in small batches. */
-export class Collector {
+export class GarbageCollector {
   readonly #context: CoreContext;
   readonly #times: TimeTable;
   readonly #clockJumps: ClockJumpDetector;
@@ -54,7 +54,7 @@ export class Collector {
   restore(): void {
     const { store, clock } = this.#context;
     this.#offsetMs = clock.nowMs() - clock.monotonicMs();
-    this.#times.restore(timesOf(store.snapshot()), this.#nowMs);
+    this.#times.restore(indexTimesOf(store.snapshot()), this.#nowMs);
   }
 
   get #nowMs(): number {
@@ -110,7 +110,7 @@ export class Collector {
   }
 
   /** Scans one snapshot, yielding to the event loop. */
-  #find(cutoffs: Cutoffs): Promise<Garbage> {
+  #find(cutoffs: GcCutoffs): Promise<Garbage> {
     return runCooperatively(gatherGarbage(this.#context.store.snapshot(), cutoffs));
   }
 
@@ -123,7 +123,7 @@ export class Collector {
           const status = tx.node(alloc.NodeID)?.Status;
           return !isClientTerminal(alloc) && (status === undefined || status === 'down');
         });
-      loseStopped(tx, still, stamp());
+      markAllocsLost(tx, still, stamp());
     });
   }
 
@@ -163,7 +163,7 @@ export class Collector {
     }
   }
 
-  #cutoffs(): Cutoffs {
+  #cutoffs(): GcCutoffs {
     const { gc } = this.#context.options;
     const before = (ageMs: number): number => this.#times.indexAt(this.#nowMs - ageMs);
     return {
@@ -207,7 +207,7 @@ function isGone(tx: Tx): (nodeId: string) => boolean {
     tx.node(nodeId)?.Status === 'down' && tx.allocsByNode(nodeId).every((alloc) => isTerminal(alloc));
 }
 
-const everything: Cutoffs = {
+const everything: GcCutoffs = {
   evals: Number.POSITIVE_INFINITY,
   batchEvals: Number.POSITIVE_INFINITY,
   jobs: Number.POSITIVE_INFINITY,

@@ -2,7 +2,7 @@
 
 import type { VaultClusters } from '#vault';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
-import type { Fitness } from '../cluster/leadership/fitness.ts';
+import type { SelfCheck } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
@@ -27,7 +27,7 @@ export interface LeaderContext extends CoreContext {
   readonly sessions: SessionTimers;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: Fitness;
+  readonly fitness: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

@@ -23,23 +23,23 @@ import {
   TestState,
 } from '#testing';
 import {
-  type Cutoffs,
+  type GcCutoffs,
   findGarbage,
   type Garbage,
   gatherGarbage,
   maxCollected,
-  mayBeCollected,
-  timesOf,
+  isJobCollectable,
+  indexTimesOf,
 } from './garbage.ts';
 
-const everything: Cutoffs = {
+const everything: GcCutoffs = {
   evals: Number.POSITIVE_INFINITY,
   batchEvals: Number.POSITIVE_INFINITY,
   jobs: Number.POSITIVE_INFINITY,
   deployments: Number.POSITIVE_INFINITY,
   nodes: Number.POSITIVE_INFINITY,
 };
-const nothing: Cutoffs = { evals: 0, batchEvals: 0, jobs: 0, deployments: 0, nodes: 0 };
+const nothing: GcCutoffs = { evals: 0, batchEvals: 0, jobs: 0, deployments: 0, nodes: 0 };
 
 class World {
   readonly state = new TestState();
@@ -68,7 +68,7 @@ class World {
     );
     return this;
   }
-  find(cutoffs: Partial<Cutoffs> = everything): Garbage {
+  find(cutoffs: Partial<GcCutoffs> = everything): Garbage {
     return findGarbage(this.state.snapshot, { ...nothing, ...cutoffs });
   }
 }
@@ -95,11 +95,11 @@ describe('jobs', () => {
       ProhibitOverlap: false,
       TimeZone: '',
     };
-    assert.ok(mayBeCollected(mockBatchJob()));
-    assert.ok(mayBeCollected(mockSysbatchJob()));
+    assert.ok(isJobCollectable(mockBatchJob()));
+    assert.ok(isJobCollectable(mockSysbatchJob()));
     for (const job of [mockJob(), mockSystemJob(), mockBatchJob({ Periodic })]) {
-      assert.ok(!mayBeCollected(job), job.Type);
-      assert.ok(mayBeCollected({ ...job, Stop: true }), job.Type);
+      assert.ok(!isJobCollectable(job), job.Type);
+      assert.ok(isJobCollectable({ ...job, Stop: true }), job.Type);
     }
   });
 
@@ -332,7 +332,7 @@ test('times come from what never changes again', () => {
   world.evals(mockEvalOf(job, { ID: 'e1', CreateTime: 7e6, ModifyTime: 9e6 }));
   world.allocs(mockAlloc({ ID: 'a1', Job: job, CreateTime: 8e6 }));
   assert.deepEqual(
-    [...timesOf(world.state.snapshot)],
+    [...indexTimesOf(world.state.snapshot)],
     [
       { index: 2, timeMs: 7 },
       { index: 3, timeMs: 8 },

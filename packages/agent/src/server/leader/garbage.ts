@@ -12,11 +12,11 @@ import {
   isTerminalEval,
 } from '#model';
 import { isTerminalDeployment, type StateReader } from '#state';
-import { strayAllocs } from '../nodes/node-status.ts';
+import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
 /** Garbage collection thresholds: objects last modified at or before these indexes are old enough. */
-export interface Cutoffs {
+export interface GcCutoffs {
   readonly evals: number;
   readonly batchEvals: number;
   readonly jobs: number;
@@ -52,12 +52,12 @@ export const maxCollected = 5_000;
 const rowsPerSlice = 5_000;
 
 /** Finds the collectable objects without yielding. */
-export function findGarbage(state: StateReader, cutoffs: Cutoffs): Garbage {
+export function findGarbage(state: StateReader, cutoffs: GcCutoffs): Garbage {
   return runToCompletion(gatherGarbage(state, cutoffs));
 }
 
 /** Finds the collectable objects, yielding regularly to the event loop. */
-export function* gatherGarbage(state: StateReader, cutoffs: Cutoffs): SlicedWork<Garbage> {
+export function* gatherGarbage(state: StateReader, cutoffs: GcCutoffs): SlicedWork<Garbage> {
   const found = new Found();
   const jobs = yield* deadJobs(state, cutoffs.jobs, found);
   yield* collectEvals(state, cutoffs, found);
@@ -99,7 +99,7 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
   for (const job of state.jobs()) {
     if (found.isFull) break;
     if (found.look()) yield;
-    if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !mayBeCollected(job)) continue;
+    if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !isJobCollectable(job)) continue;
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
@@ -127,13 +127,13 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
 }
 
 /** Whether a dead job may be collected. A failed service job stays visible until its user stops it. */
-export function mayBeCollected(job: Job): boolean {
+export function isJobCollectable(job: Job): boolean {
   if (job.Periodic !== null || isParameterized(job)) return job.Stop;
   return job.Stop || job.Type === 'batch' || job.Type === 'sysbatch';
 }
 
 /** An evaluation goes with all its allocations, or not at all. */
-function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): SlicedWork<void> {
+function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
   for (const evaluation of state.evalsByCreation()) {
     if (found.isFull) return;
     if (found.look()) yield;
@@ -142,7 +142,7 @@ function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): Slic
     if (!isTerminalEval(evaluation) || evaluation.ModifyIndex > cutoff) continue;
     const allocs = state.allocsByEval(evaluation.ID);
     if (found.look(allocs.length)) yield;
-    if (!allocs.every((alloc) => isGarbage(state, alloc, cutoff))) continue;
+    if (!allocs.every((alloc) => isAllocCollectable(state, alloc, cutoff))) continue;
     found.take(1 + allocs.length);
     found.evals.add(evaluation.ID);
     for (const { ID } of allocs) {
@@ -153,24 +153,24 @@ function* collectEvals(state: StateReader, cutoffs: Cutoffs, found: Found): Slic
 }
 
 /** Allocations whose evaluation is gone: an operator deleted it, or a round was cut short. */
-function* collectOrphans(state: StateReader, cutoffs: Cutoffs, found: Found): SlicedWork<void> {
+function* collectOrphans(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
   for (const alloc of state.allocs()) {
     if (found.isFull) return;
     if (found.look()) yield;
     if (found.gone.has(alloc.ID) || state.evaluation(alloc.EvalID)) continue;
-    if (!isGarbage(state, alloc, cutoffFor(alloc.Job?.Type ?? '', cutoffs))) continue;
+    if (!isAllocCollectable(state, alloc, cutoffFor(alloc.Job?.Type ?? '', cutoffs))) continue;
     found.take(1);
     found.allocs.add(alloc.ID);
     found.gone.add(alloc.ID);
   }
 }
 
-function cutoffFor(type: string, cutoffs: Cutoffs): number {
+function cutoffFor(type: string, cutoffs: GcCutoffs): number {
   return type === 'batch' || type === 'sysbatch' ? cutoffs.batchEvals : cutoffs.evals;
 }
 
 /** Whether an allocation is terminal, old enough, and no longer relevant to the scheduler. */
-export function isGarbage(state: StateReader, alloc: Allocation, cutoff: number): boolean {
+export function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.job(alloc.Namespace, alloc.JobID);
   if (!job || job.Stop || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
@@ -227,13 +227,13 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
     if (checked.has(alloc.NodeID)) continue;
     checked.add(alloc.NodeID);
     const status = state.node(alloc.NodeID)?.Status;
-    if (status === undefined || status === 'down') found.push(...strayAllocs(state, alloc.NodeID));
+    if (status === undefined || status === 'down') found.push(...unconfirmedStoppedAllocs(state, alloc.NodeID));
   }
   return found;
 }
 
 /** Yields the creation index and time of evaluations and allocations, to rebuild the time table after a restart. */
-export function* timesOf(state: StateReader): Generator<IndexAtTime> {
+export function* indexTimesOf(state: StateReader): Generator<IndexAtTime> {
   // Of rows with one index the last one is enough, and there may be a million.
   const times = new Map<number, number>();
   for (const rows of [state.evalsByCreation(), state.allocs()])

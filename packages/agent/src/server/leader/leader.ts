@@ -15,10 +15,10 @@ import {
   type StateSnapshot,
   silentNodes,
 } from '#state';
-import { followGlobalAcl } from '../acl/regions/authority-region.ts';
-import { cleanUpServers } from '../cluster/dead-servers.ts';
-import { KeyRotation } from '../cluster/gossip/key-rotation.ts';
-import { HandOver } from '../cluster/leadership/hand-over.ts';
+import { replicateFromAuthoritativeRegion } from '../acl/regions/authority-region.ts';
+import { cleanUpDeadServers } from '../cluster/dead-servers.ts';
+import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
+import { LeadershipTransfer } from '../cluster/leadership/hand-over.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -26,16 +26,16 @@ import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
 import { Drainer } from '../nodes/drain/drainer.ts';
 import type { LiveNode } from '../nodes/heartbeats.ts';
-import { acceptsAllocs, offersOther, silentStatus } from '../nodes/node-evaluations.ts';
+import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
-import { loseLock } from '../variables/variable-endpoints.ts';
+import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultRevoker } from '../vault/revoker.ts';
 import { CsiClaimWatcher } from '../volumes/csi/claim-watcher.ts';
-import { Collector } from './collector.ts';
+import { GarbageCollector } from './collector.ts';
 import type { LeaderContext } from './context.ts';
 import { Housekeeping } from './housekeeping.ts';
-import { Workers } from './workers.ts';
+import { WorkerPool } from './workers.ts';
 
 /** How often canceled and duplicate evaluations are written back and the gauges are set. Milliseconds. */
 const housekeepingMs = 1_000;
@@ -48,7 +48,7 @@ const silenceMs = 15_000;
 const serversMs = 10_000;
 
 /** Interval of the leader's self-check, in milliseconds. */
-const fitnessMs = 500;
+const selfCheckIntervalMs = 500;
 
 /** The services and timers of one leadership term. */
 interface Term {
@@ -66,16 +66,16 @@ interface Term {
 /** Starts and stops the leader-only services: scheduling, heartbeats, deployments, drains and garbage collection. */
 export class Leader {
   readonly #context: LeaderContext;
-  readonly #collector: Collector;
+  readonly #collector: GarbageCollector;
   /** This server's scheduler workers. */
-  readonly workers: Workers;
+  readonly workers: WorkerPool;
   #term: Term | undefined;
   #leading = false;
 
   constructor(context: LeaderContext) {
     this.#context = context;
-    this.#collector = new Collector(context);
-    this.workers = new Workers(context);
+    this.#collector = new GarbageCollector(context);
+    this.workers = new WorkerPool(context);
   }
 
   get leading(): boolean {
@@ -113,7 +113,7 @@ export class Leader {
     this.#restore(term, store.snapshot());
     this.workers.start(tasks);
     this.#startTimers(term);
-    tasks.run('global ACLs', (signal) => followGlobalAcl(this.#context, signal));
+    tasks.run('global ACLs', (signal) => replicateFromAuthoritativeRegion(this.#context, signal));
     this.#leading = true;
     log.info('cluster leadership acquired', { index: store.index });
   }
@@ -165,7 +165,7 @@ export class Leader {
 
   /** Handles a variable lock whose TTL expired. */
   readonly onLockLost = (lock: LostLock): void => {
-    this.#term?.tasks.run('variable lock lost', () => loseLock(this.#context, lock));
+    this.#term?.tasks.run('variable lock lost', () => expireVariableLock(this.#context, lock));
   };
 
   /** A session of the catalog was not renewed. */
@@ -180,7 +180,7 @@ export class Leader {
   /** Evaluations that waited for capacity are tried again. */
   readonly onUnblock = (evaluations: readonly Evaluation[]): void => {
     const { broker } = this.#context;
-    broker.together(() => {
+    broker.batch(() => {
       for (const evaluation of evaluations) broker.enqueue(evaluation);
     });
   };
@@ -200,19 +200,19 @@ export class Leader {
       term.timers.push(clock.every(intervalMs, callback, { unref: true }));
     };
     every(housekeepingMs, () => term.tasks.run('housekeeping', tidy));
-    const handOver = new HandOver(this.#context);
-    every(fitnessMs, () => term.tasks.run('hand over', (signal) => handOver.check(signal)));
+    const handOver = new LeadershipTransfer(this.#context);
+    every(selfCheckIntervalMs, () => term.tasks.run('hand over', (signal) => handOver.check(signal)));
     every(silenceMs, () => term.tasks.run('silent nodes', () => this.#recordSilence()));
-    every(serversMs, () => term.tasks.run('dead servers', () => cleanUpServers(this.#context)));
+    every(serversMs, () => term.tasks.run('dead servers', () => cleanUpDeadServers(this.#context)));
     every(serversMs, () => term.tasks.run('catalog', () => term.catalog.tick()));
     every(minuteMs, () => {
       this.#collector.tick();
       blocked.unblockConflicts();
     });
-    const rotation = new KeyRotation(this.#context);
+    const rotation = new GossipKeyRotator(this.#context);
     every(minuteMs, () => term.tasks.run('gossip key', (signal) => rotation.run(signal)));
     const { keyring } = this.#context;
-    every(keyring.options.gcIntervalMs, () => term.tasks.run('root keys', () => keyring.tidy()));
+    every(keyring.options.gcIntervalMs, () => term.tasks.run('root keys', () => keyring.maintain()));
     every(options.gc.intervalMs, () => term.tasks.run('collect', () => this.#collector.collect()));
     every(options.gc.csiClaimIntervalMs, () =>
       term.tasks.run('collect CSI claims', (signal) => term.csiClaims.collect(signal)),
@@ -251,10 +251,10 @@ export class Leader {
       heartbeats.disable();
       broker.setEnabled(true);
       blocked.setEnabled(true);
-      broker.together(() => this.#restore(term, snapshot));
+      broker.batch(() => this.#restore(term, snapshot));
       return;
     }
-    this.#context.broker.together(() => {
+    this.#context.broker.batch(() => {
       for (const change of changes) this.#onChange(change, { index, snapshot });
     });
     this.#context.locks.onCommit(changes);
@@ -326,7 +326,7 @@ export class Leader {
     const { blocked, heartbeats } = this.#context;
     if (!after || after.Status === 'down') heartbeats.clear((after ?? before)?.ID ?? '');
     if (!after || !acceptsAllocs(after)) return;
-    if (before && acceptsAllocs(before) && !offersOther(before, after)) return;
+    if (before && acceptsAllocs(before) && !changesPlacement(before, after)) return;
     blocked.unblock(after.ComputedClass, index);
     blocked.unblockNode(after.ID);
   }
@@ -377,9 +377,9 @@ export class Leader {
     const { result } = await writes.write('mark node silent', (tx) => {
       const node = tx.node(nodeId);
       // It may have been heard again while this write was queued.
-      if (!node || node.Status === 'down' || heartbeats.awaits(nodeId)) return undefined;
+      if (!node || node.Status === 'down' || heartbeats.isTracking(nodeId)) return undefined;
       const at = stamp();
-      const next = silentStatus(tx, node, at.nowMs);
+      const next = statusAfterMissedHeartbeat(tx, node, at.nowMs);
       if (next === node.Status) return next;
       const event = { message: 'Node heartbeat missed', subsystem: 'Cluster', timestamp: at.nowIso };
       changeNodeStatus(tx, { nodeId, status: next, event }, at);

@@ -7,9 +7,9 @@ import { AppError, type TaskSet } from '#base';
 import { isTerminalEval } from '#model';
 import { type EvalOutcome, type Fleet, newFleet, processEval } from '#scheduler';
 import { upsertEvals } from '#state';
-import { type Delivery, failedQueue } from '../evals/eval-broker.ts';
+import { type EvalDelivery, failedQueue } from '../evals/eval-broker.ts';
 import { isQuickEval } from '../evals/lanes/eval-size.ts';
-import type { PlanningOrder } from '../evals/lanes/planning-order.ts';
+import type { PlanSerializer } from '../evals/lanes/planning-order.ts';
 import type { LeaderContext } from './context.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 
@@ -22,17 +22,17 @@ export const failedFollowUpMs = 60_000;
 export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 
 /** A scheduler worker: dequeues evaluations, runs the scheduler and submits its plans. */
-export class Worker {
+export class SchedulerWorker {
   readonly #context: LeaderContext;
   readonly #schedulers: readonly string[];
-  readonly #order: PlanningOrder;
+  readonly #order: PlanSerializer;
   readonly #fleet: Fleet = newFleet();
   readonly #retired = new AbortController();
   readonly #id: string;
   readonly #started: string;
   #workload = 'WaitingToDequeue';
 
-  constructor(context: LeaderContext, schedulers: readonly string[], order: PlanningOrder) {
+  constructor(context: LeaderContext, schedulers: readonly string[], order: PlanSerializer) {
     this.#order = order;
     this.#context = context;
     this.#schedulers = schedulers;
@@ -74,7 +74,7 @@ export class Worker {
     this.#retired.abort(new AppError('canceled', 'this worker retires'));
   }
 
-  async #process(delivery: Delivery, signal: AbortSignal): Promise<void> {
+  async #process(delivery: EvalDelivery, signal: AbortSignal): Promise<void> {
     const { broker, blocked, log, clock, metrics } = this.#context;
     const { evaluation, token } = delivery;
     const startMs = clock.monotonicMs();
@@ -109,7 +109,7 @@ export class Worker {
   }
 
   /** Returns the evaluation when it goes on waiting for capacity. */
-  async #work(delivery: Delivery, signal: AbortSignal): Promise<Evaluation | undefined> {
+  async #work(delivery: EvalDelivery, signal: AbortSignal): Promise<Evaluation | undefined> {
     const { evaluation, queue } = delivery;
     this.#workload = 'WaitingForRaft';
     const { store } = this.#context;
@@ -146,7 +146,7 @@ export class Worker {
       submit: async (plan) => {
         this.#workload = 'Submitting';
         const result = await submitPlan(this.#context, plan);
-        if (result.rejectedNodes.length > 0) this.#order.planWasRefused();
+        if (result.rejectedNodes.length > 0) this.#order.recordConflict();
         const state = await store.snapshotAt(result.refreshIndex, { signal });
         this.#workload = 'Scheduling';
         return { result, state };

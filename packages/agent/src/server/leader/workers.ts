@@ -3,9 +3,9 @@
 
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
-import { PlanningOrder } from '../evals/lanes/planning-order.ts';
+import { PlanSerializer } from '../evals/lanes/planning-order.ts';
 import type { LeaderContext } from './context.ts';
-import { Worker } from './worker.ts';
+import { SchedulerWorker } from './worker.ts';
 
 /** Maximum number of scheduler workers. Each holds a snapshot and all share one thread, so more don't help. */
 export const maxWorkerCount = 128;
@@ -13,20 +13,20 @@ export const maxWorkerCount = 128;
 const knownSchedulers: readonly string[] = ['service', 'batch', 'system', 'sysbatch', '_core'];
 
 /** This server's pool of scheduler workers, which an operator can resize at run time. */
-export class Workers {
+export class WorkerPool {
   readonly #context: LeaderContext;
-  readonly #order: PlanningOrder;
+  readonly #order: PlanSerializer;
   #count: number;
   #schedulers: readonly string[];
-  #workers: readonly Worker[] = [];
+  #workers: readonly SchedulerWorker[] = [];
   /** An extra worker for small evaluations, so that they never wait for large ones. */
-  #quick: Worker | undefined;
+  #quick: SchedulerWorker | undefined;
   /** The tasks of the current leadership term. */
   #tasks: TaskSet | undefined;
 
   constructor(context: LeaderContext) {
     this.#context = context;
-    this.#order = new PlanningOrder(context.clock);
+    this.#order = new PlanSerializer(context.clock);
     this.#count = context.options.numSchedulers;
     this.#schedulers = withCore(context.options.enabledSchedulers);
   }
@@ -35,11 +35,11 @@ export class Workers {
   start(tasks: TaskSet): void {
     this.#tasks = tasks;
     this.#workers = Array.from({ length: this.#count }, (_, number) => {
-      const worker = new Worker(this.#context, this.#schedulers, this.#order);
+      const worker = new SchedulerWorker(this.#context, this.#schedulers, this.#order);
       worker.start(tasks, `${number}`);
       return worker;
     });
-    this.#quick = this.#count > 0 ? new Worker(this.#context, this.#schedulers, this.#order) : undefined;
+    this.#quick = this.#count > 0 ? new SchedulerWorker(this.#context, this.#schedulers, this.#order) : undefined;
     this.#quick?.start(tasks, 'quick', 'quick');
   }
 

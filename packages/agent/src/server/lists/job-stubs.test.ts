@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobSummary, make } from '@serai/api';
 import { mockJob } from '#testing';
-import { lastingJobStub } from './job-stubs.ts';
+import { cachedJobStub } from './job-stubs.ts';
 
 test('the line of a job stays until the job or its summary changes', () => {
   const [job, summary] = [mockJob(), make(JobSummary, { ModifyIndex: 1 })];
-  assert.equal(lastingJobStub(job, summary), lastingJobStub(job, summary));
-  assert.equal(lastingJobStub(job, { ...summary, ModifyIndex: 2 }).JobSummary?.ModifyIndex, 2);
-  assert.equal(lastingJobStub(job, null).JobSummary, null);
-  assert.equal(lastingJobStub({ ...job, Stop: true }, null).Stop, true);
+  assert.equal(cachedJobStub(job, summary), cachedJobStub(job, summary));
+  assert.equal(cachedJobStub(job, { ...summary, ModifyIndex: 2 }).JobSummary?.ModifyIndex, 2);
+  assert.equal(cachedJobStub(job, null).JobSummary, null);
+  assert.equal(cachedJobStub({ ...job, Stop: true }, null).Stop, true);
 });

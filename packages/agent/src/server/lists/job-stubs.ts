@@ -7,7 +7,7 @@ import { jobListStub } from '#model';
 const known = new WeakMap<Job, { readonly summary: JobSummary | null; readonly stub: JobListStub }>();
 
 /** Returns a job's list stub, cached per job and summary. It is frozen, which lets encoders cache it too. */
-export function lastingJobStub(job: Job, summary: JobSummary | null): JobListStub {
+export function cachedJobStub(job: Job, summary: JobSummary | null): JobListStub {
   const kept = known.get(job);
   if (kept?.summary === summary) return kept.stub;
   const stub = Object.freeze(jobListStub(job, summary));

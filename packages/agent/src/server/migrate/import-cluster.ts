@@ -7,8 +7,8 @@ import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { encodeRowStream } from '#engine';
 import { type StateSnapshot, storedRows, Tx, type VariableRow } from '#state';
-import { tokenRow } from '../acl/regions/nomad-authority.ts';
-import { withSealedSecrets } from '../acl/regions/replicated-secrets.ts';
+import { tokenRowFromNomad } from '../acl/regions/nomad-authority.ts';
+import { withEncryptedSecrets } from '../acl/regions/replicated-secrets.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
 import type { ImportContext } from './context.ts';
 import { importedJob } from './imported-jobs.ts';
@@ -88,11 +88,11 @@ async function prepare(context: ImportContext, objects: ImportedObjects): Promis
       return { ...row, Sealed, Lock: null, LockDelayUntil: 0 };
     }),
     tokens: objects.token.map((token) => {
-      if (!options.acl.readableSecrets) return tokenRow(token);
+      if (!options.acl.readableSecrets) return tokenRowFromNomad(token);
       const purpose = tokenSecretPurpose(token.AccessorID);
-      return { ...tokenRow(token), SealedSecret: keyring.seal(token.SecretID, purpose) };
+      return { ...tokenRowFromNomad(token), SealedSecret: keyring.seal(token.SecretID, purpose) };
     }),
-    authMethods: [...(withSealedSecrets({ authMethods: objects.authMethod }, sealing).authMethods ?? [])],
+    authMethods: [...(withEncryptedSecrets({ authMethods: objects.authMethod }, sealing).authMethods ?? [])],
     nowNs: clock.nowNs(),
     nowIso: clock.nowIso(),
   };

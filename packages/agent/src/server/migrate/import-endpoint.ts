@@ -3,7 +3,7 @@
 
 import { type ImportReport, make, Operator_Import } from '@serai/api';
 import { type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
-import { sentBytes } from '../operator/snapshot-stream.ts';
+import { receiveUpload } from '../operator/snapshot-stream.ts';
 import type { ImportContext } from './context.ts';
 import { importCluster } from './import-cluster.ts';
 import { readImportStream } from './read-bundle.ts';
@@ -16,7 +16,7 @@ export function importEndpoints(context: ImportContext): readonly StreamEndpoint
   return [
     streamEndpoint(Operator_Import, async (args, stream, rpc) => {
       const what = { name: 'import', maxBytes: maxImportBytes };
-      const objects = await readImportStream(sentBytes(stream, what, rpc.signal));
+      const objects = await readImportStream(receiveUpload(stream, what, rpc.signal));
       const report = await importCluster(context, objects, { trial: args.Trial });
       await stream.send(make(Operator_Import.receive as typeof ImportReport, report));
     }),

@@ -4,7 +4,7 @@
 
 import type { Constraint, Input, Job, JobSpec } from '@serai/api';
 import { AppError, snappyDecode } from '#base';
-import { completed } from '../admission/admission.ts';
+import { withJobDefaults } from '../admission/admission.ts';
 import type { ImportContext } from './context.ts';
 
 /** Maximum decompressed size in bytes of an imported job's dispatch payload. Larger ones are rejected. */
@@ -32,7 +32,7 @@ export async function importedJob(
   sent: Input<JobSpec>,
   { isPacked }: { readonly isPacked: boolean },
 ): Promise<Job> {
-  const job = await completed(context, withoutAdded(sent) as Job);
+  const job = await withJobDefaults(context, withoutAdded(sent) as Job);
   const kept = Object.fromEntries(
     serverFields.flatMap((name) => {
       const value = (sent as Partial<Job>)[name];

@@ -19,7 +19,7 @@ import {
   NodePool_UpsertNodePools,
 } from '@serai/api';
 import { mockJob, mockTaskGroup, TestCluster } from '#testing';
-import { maxDivisionsAtOnce } from './namespace-endpoints.ts';
+import { maxObjectsPerRequest } from './namespace-endpoints.ts';
 
 const dev = (fields: Partial<Namespace> = {}): Namespace => make(Namespace, { Name: 'dev', ...fields });
 const gpu = (fields: Partial<NodePool> = {}): NodePool => make(NodePool, { Name: 'gpu', ...fields });
@@ -56,7 +56,7 @@ describe('namespaces', () => {
       null,
       'all or none',
     );
-    const many = Array.from({ length: maxDivisionsAtOnce + 1 }, (_, i) => dev({ Name: `n${i}` }));
+    const many = Array.from({ length: maxObjectsPerRequest + 1 }, (_, i) => dev({ Name: `n${i}` }));
     await assert.rejects(put(many), { code: 'limit' });
   });
 

@@ -17,7 +17,7 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint
 import { query } from '../core/query.ts';
 
 /** Maximum number of namespaces, node pools or quotas in one request. */
-export const maxDivisionsAtOnce = 100;
+export const maxObjectsPerRequest = 100;
 
 /** Returns the RPC endpoints that read and write namespaces. */
 export function namespaceEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -54,7 +54,7 @@ async function upsert(
   context: CoreContext,
   args: Args<typeof Namespace_UpsertNamespaces>,
 ): Promise<Reply<typeof Namespace_UpsertNamespaces>> {
-  const namespaces = atMost(args.Namespaces ?? [], 'namespace', 'upsert').map(admitted);
+  const namespaces = requireBatch(args.Namespaces ?? [], 'namespace', 'upsert').map(admitted);
   const { index } = await context.writes.write('upsert namespaces', (tx) => upsertNamespaces(tx, namespaces));
   return { Index: index };
 }
@@ -71,7 +71,7 @@ async function remove(
   context: CoreContext,
   args: Args<typeof Namespace_DeleteNamespaces>,
 ): Promise<Reply<typeof Namespace_DeleteNamespaces>> {
-  const names = atMost(args.Namespaces ?? [], 'namespace', 'delete');
+  const names = requireBatch(args.Namespaces ?? [], 'namespace', 'delete');
   const { index } = await context.writes.write('delete namespaces', (tx) =>
     deleteNamespaces(tx, names, context.options.region),
   );
@@ -79,11 +79,11 @@ async function remove(
 }
 
 /** Returns the namespaces, node pools or quotas of a request. Throws if there are none or too many. */
-export function atMost<T>(items: readonly T[], what: string, verb: string): readonly T[] {
+export function requireBatch<T>(items: readonly T[], what: string, verb: string): readonly T[] {
   if (items.length === 0) throw refused(`must specify at least one ${what} to ${verb}`);
-  if (items.length <= maxDivisionsAtOnce) return items;
+  if (items.length <= maxObjectsPerRequest) return items;
   throw new AppError(
     'limit',
-    `too many ${what}s in one request: ${items.length} (the limit is ${maxDivisionsAtOnce})`,
+    `too many ${what}s in one request: ${items.length} (the limit is ${maxObjectsPerRequest})`,
   );
 }

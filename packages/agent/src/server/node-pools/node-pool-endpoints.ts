@@ -14,13 +14,13 @@ import type { Action } from '#acl';
 import { AppError } from '#base';
 import { allNodesPool, formatErrors, nameToken, paginate, validateNodePool } from '#model';
 import { deleteNodePools, upsertNodePools } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { listJobs } from '../jobs/job-reads.ts';
-import { atMost } from '../namespaces/namespace-endpoints.ts';
+import { requireBatch } from '../namespaces/namespace-endpoints.ts';
 import { listNodes } from '../nodes/node-reads.ts';
 
 const toRead = (name: string): Action => ({ on: 'node-pool', name, capability: 'read' });
@@ -72,7 +72,7 @@ function memberEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         rpc.guard.demand(toRead(args.Name));
         watch.table('jobs', 'jobSummaries').row('nodePools', args.Name);
-        const visible = rpc.guard.listed();
+        const visible = rpc.guard.listFilter();
         const value = listJobs(snapshot, args, (job) => job.NodePool === args.Name && visible(job));
         return { index: snapshot.tableIndex('jobs', 'jobSummaries'), value };
       }),
@@ -92,11 +92,11 @@ function memberEndpoints(context: CoreContext): readonly Endpoint[] {
 async function upsert(
   context: CoreContext,
   args: Args<typeof NodePool_UpsertNodePools>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Promise<Reply<typeof NodePool_UpsertNodePools>> {
   for (const { Name: name } of args.NodePools ?? [])
     guard.demand({ on: 'node-pool', name, capability: 'write' });
-  const pools = atMost(args.NodePools ?? [], 'node pool', 'upsert').map(admitted);
+  const pools = requireBatch(args.NodePools ?? [], 'node pool', 'upsert').map(admitted);
   const { index } = await context.writes.write('upsert node pools', (tx) => upsertNodePools(tx, pools));
   return { Index: index };
 }
@@ -110,10 +110,10 @@ function admitted(pool: NodePool): NodePool {
 async function remove(
   context: CoreContext,
   args: Args<typeof NodePool_DeleteNodePools>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Promise<Reply<typeof NodePool_DeleteNodePools>> {
   for (const name of args.Names ?? []) guard.demand({ on: 'node-pool', name, capability: 'delete' });
-  const names = atMost(args.Names ?? [], 'node pool', 'delete');
+  const names = requireBatch(args.Names ?? [], 'node pool', 'delete');
   if (names.includes('')) throw new AppError('invalid', 'node pool name is empty');
   const { index } = await context.writes.write('delete node pools', (tx) =>
     deleteNodePools(tx, names, context.options.region),

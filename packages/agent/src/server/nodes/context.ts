@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { Authority } from '../authz/authorizer.ts';
+import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -12,7 +12,7 @@ import type { IntroductionOptions } from './options.ts';
 /** Dependencies of the node endpoints. */
 export interface NodeContext extends CoreContext {
   readonly options: CoreOptions & { readonly introduction?: IntroductionOptions };
-  readonly authority: Authority;
+  readonly authority: RegionAuthorizer;
   readonly heartbeats: Heartbeats;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

@@ -20,7 +20,7 @@ interface Awaited {
   /** on the monotonic clock */
   readonly dueMs: number;
   /** Time of the last heartbeat, including the silence under earlier leaders. */
-  readonly heardMs: number;
+  readonly lastHeartbeatMs: number;
 }
 
 /** A node whose heartbeat a new leader must start tracking. */
@@ -54,7 +54,7 @@ export class Heartbeats {
   }
 
   /** Whether the node's heartbeat timer is still running. */
-  awaits(nodeId: string): boolean {
+  isTracking(nodeId: string): boolean {
     return this.#timers.has(nodeId);
   }
 
@@ -76,8 +76,8 @@ export class Heartbeats {
     const nowMs = this.#clock.monotonicMs();
     const ttlMs = this.#longestTtlMs(this.#timers.size);
     const silent: Record<string, number> = {};
-    for (const [id, { heardMs }] of this.#timers)
-      if (nowMs - heardMs > ttlMs) silent[id] = Math.round(nowMs - heardMs);
+    for (const [id, { lastHeartbeatMs }] of this.#timers)
+      if (nowMs - lastHeartbeatMs > ttlMs) silent[id] = Math.round(nowMs - lastHeartbeatMs);
     return silent;
   }
 
@@ -96,8 +96,8 @@ export class Heartbeats {
     this.#options = options;
     if (moreMs <= 0) return;
     const nowMs = this.#clock.monotonicMs();
-    for (const [id, { dueMs, heardMs }] of [...this.#timers])
-      this.#arm(id, Math.max(0, dueMs - nowMs) + moreMs, nowMs - heardMs);
+    for (const [id, { dueMs, lastHeartbeatMs }] of [...this.#timers])
+      this.#arm(id, Math.max(0, dueMs - nowMs) + moreMs, nowMs - lastHeartbeatMs);
   }
 
   disable(): void {
@@ -126,6 +126,6 @@ export class Heartbeats {
       this.#onExpired(nodeId);
     });
     const nowMs = this.#clock.monotonicMs();
-    this.#timers.set(nodeId, { timer, dueMs: nowMs + delayMs, heardMs: nowMs - silentMs });
+    this.#timers.set(nodeId, { timer, dueMs: nowMs + delayMs, lastHeartbeatMs: nowMs - silentMs });
   }
 }

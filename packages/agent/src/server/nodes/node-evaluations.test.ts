@@ -18,10 +18,10 @@ import {
 import { type Stamp, stampNow } from '../core/stamp.ts';
 import {
   acceptsAllocs,
-  needsEvaluation,
+  transitionNeedsEvaluation,
   nodeEvaluations,
-  offersOther,
-  silentStatus,
+  changesPlacement,
+  statusAfterMissedHeartbeat,
 } from './node-evaluations.ts';
 
 const minuteNs = 60e9;
@@ -112,17 +112,17 @@ test('which transitions need an evaluation', () => {
     ['ready', 'initializing'],
     ['down', 'down'],
   ] as const;
-  for (const [before, after] of yes) assert.ok(needsEvaluation(before, after), `${before} → ${after}`);
-  for (const [before, after] of no) assert.ok(!needsEvaluation(before, after), `${before} → ${after}`);
+  for (const [before, after] of yes) assert.ok(transitionNeedsEvaluation(before, after), `${before} → ${after}`);
+  for (const [before, after] of no) assert.ok(!transitionNeedsEvaluation(before, after), `${before} → ${after}`);
 });
 
 test('a node offers something else when class or resources differ, not when an equal copy registers', () => {
   const node = mockNode();
-  assert.ok(!offersOther(node, structuredClone(node)));
-  assert.ok(offersOther(node, { ...node, ComputedClass: 'v1:1' }));
+  assert.ok(!changesPlacement(node, structuredClone(node)));
+  assert.ok(changesPlacement(node, { ...node, ComputedClass: 'v1:1' }));
   const { NodeResources: resources } = node;
   assert.ok(resources);
-  assert.ok(offersOther(node, { ...node, NodeResources: { ...resources, Memory: { MemoryMB: 1 } } }));
+  assert.ok(changesPlacement(node, { ...node, NodeResources: { ...resources, Memory: { MemoryMB: 1 } } }));
 });
 
 test('only a ready, eligible node that does not drain takes allocations', () => {
@@ -146,7 +146,7 @@ test('a silent node is disconnected only while one of its allocations may wait f
   ];
   const statusWith = (alloc: Partial<Allocation>): string => {
     const state = stateWith({ node, allocs: [mockAlloc({ Job: patient, NodeID: node.ID, ...alloc })] });
-    return silentStatus(state.snapshot, node, clock.nowMs());
+    return statusAfterMissedHeartbeat(state.snapshot, node, clock.nowMs());
   };
   assert.equal(statusWith({ ClientStatus: 'running' }), 'disconnected');
   assert.equal(statusWith({ ClientStatus: 'unknown', AllocStates: at(60_000) }), 'disconnected');

@@ -38,7 +38,7 @@ export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): E
 }
 
 /** Whether a node's status transition changes its capacity or reachability, so that jobs must be evaluated. */
-export function needsEvaluation(before: string | undefined, after: string): boolean {
+export function transitionNeedsEvaluation(before: string | undefined, after: string): boolean {
   if (before === after) return false;
   if (after === 'down' || after === 'disconnected' || after === 'ready') return true;
   // Back from silence: allocations that were lost or unknown may run there still.
@@ -46,7 +46,7 @@ export function needsEvaluation(before: string | undefined, after: string): bool
 }
 
 /** Whether a node update changes its class, resources or CSI plugin health, and so which jobs fit on it. */
-export function offersOther(before: Node, after: Node): boolean {
+export function changesPlacement(before: Node, after: Node): boolean {
   return (
     before.ComputedClass !== after.ComputedClass ||
     pluginHealth(before) !== pluginHealth(after) ||
@@ -68,7 +68,7 @@ export function acceptsAllocs(node: Node): boolean {
 }
 
 /** Returns the status for a node that missed its heartbeat: `disconnected` if an allocation may still reconnect. */
-export function silentStatus(state: StateReader, node: Node, nowMs: number): 'down' | 'disconnected' {
+export function statusAfterMissedHeartbeat(state: StateReader, node: Node, nowMs: number): 'down' | 'disconnected' {
   const waits = state.allocsByNode(node.ID).some((alloc) => mayReturn(alloc, nowMs));
   return waits ? 'disconnected' : 'down';
 }

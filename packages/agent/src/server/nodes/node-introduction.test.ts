@@ -9,7 +9,7 @@ import type { PeerIdentity } from '#pki';
 import { signToken } from '#secrets';
 import { type AclCluster, aclCluster, mockNode, TestCluster } from '#testing';
 import type { ServerContext } from '../context.ts';
-import { checkIntroduction, introduce, introductionDefaults } from './node-introduction.ts';
+import { checkIntroduction, signIntroductionToken, introductionDefaults } from './node-introduction.ts';
 import type { IntroductionOptions } from './options.ts';
 
 const stranger = { origin: 'network', remoteAddress: '192.0.2.1' } as const;
@@ -79,7 +79,7 @@ test('nothing else introduces a node', async (t: TestContext) => {
   const { cluster, token, value, root, ask } = await aclCluster(t);
   const { context } = cluster.server;
   const node = { Name: 'a', NodePool: 'default' };
-  const good = introduce(context, { name: '', pool: 'default' }, 60_000);
+  const good = signIntroductionToken(context, { name: '', pool: 'default' }, 60_000);
   const elsewhere = { ...context, options: { ...context.options, region: 'other' } };
   const nowSeconds = Math.floor(cluster.clock.nowMs() / 1_000);
   // A task whose job adds the claims to its identity.
@@ -96,7 +96,7 @@ test('nothing else introduces a node', async (t: TestContext) => {
   );
   for (const [what, text] of Object.entries({
     changed: `${good.slice(0, -4)}AAAA`,
-    'other region': introduce(elsewhere, { name: '', pool: 'default' }, 60_000),
+    'other region': signIntroductionToken(elsewhere, { name: '', pool: 'default' }, 60_000),
     'identity of a task': task,
   }))
     assert.match(refusal(context, { ...node, token: text }), /not accepted/, what);

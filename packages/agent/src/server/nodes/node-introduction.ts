@@ -12,7 +12,7 @@ import {
   verifyIntroduction,
 } from '#secrets';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
-import { publicKey } from '../keyring/workload-identities.ts';
+import { findPublicKey } from '../keyring/workload-identities.ts';
 import type { NodeContext } from './context.ts';
 import type { IntroductionOptions } from './options.ts';
 
@@ -39,13 +39,13 @@ export function introductionEndpoints(context: NodeContext): readonly Endpoint[]
         );
       }
       const introduction = { name: args.NodeName, pool: args.NodePool || 'default' };
-      return { JWT: introduce(context, introduction, ttlMs), Index: context.store.index };
+      return { JWT: signIntroductionToken(context, introduction, ttlMs), Index: context.store.index };
     }),
   ];
 }
 
 /** Signs an introduction token for a new node. */
-export function introduce(context: Signing, introduction: NodeIntroduction, ttlMs: number): string {
+export function signIntroductionToken(context: Signing, introduction: NodeIntroduction, ttlMs: number): string {
   const { keyring, clock, random, options } = context;
   const nowSeconds = Math.floor(clock.nowMs() / 1_000);
   const claims = {
@@ -97,7 +97,7 @@ function problemOf(context: NodeContext, node: Node, token: string): string | un
   const { store, clock, options } = context;
   const state = store.snapshot();
   const introduction = verifyIntroduction(token, {
-    key: (id) => publicKey(state, id),
+    key: (id) => findPublicKey(state, id),
     nowMs: clock.nowMs(),
     region: options.region,
   });

@@ -28,7 +28,7 @@ import type { NodeContext } from './context.ts';
 import { nodeEvaluations } from './node-evaluations.ts';
 import { clusterSubsystem } from './node-registration.ts';
 import { evalFields, nodeResponse } from './node-response.ts';
-import { loseStopped, strayAllocs } from './node-status.ts';
+import { markAllocsLost, unconfirmedStoppedAllocs } from './node-status.ts';
 
 /** The `Subsystem` of node events about drains. */
 export const drainSubsystem = 'Drain';
@@ -175,7 +175,7 @@ async function deregister(
   const { index, result: evals } = await context.writes.write('deregister nodes', (tx) => {
     const at = stamp();
     const made = ids.flatMap((id) => nodeEvaluations(tx, knownNode(tx, id), at));
-    for (const id of ids) loseStopped(tx, strayAllocs(tx, id), at);
+    for (const id of ids) markAllocsLost(tx, unconfirmedStoppedAllocs(tx, id), at);
     deleteNodes(tx, ids, made);
     return made;
   });

@@ -18,9 +18,9 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
-import { AssignedIndex } from './clients/assigned-index.ts';
-import { claimNode, refuseStrayIndex } from './clients/foreign-node.ts';
-import { Gathering } from './clients/gathering.ts';
+import { ClientAllocIndex } from './clients/assigned-index.ts';
+import { claimMigratedNode, rejectForeignIndex } from './clients/foreign-node.ts';
+import { AllocUpdateBatcher } from './clients/gathering.ts';
 
 /** Returns the RPC endpoints that read nodes and their allocations. */
 export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -38,7 +38,7 @@ export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
     endpoint(Node_GetAllocs, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.index('allocs', 'node', args.NodeID);
-        const allocs = rpc.guard.only(snapshot.allocsByNode(args.NodeID), 'read-job');
+        const allocs = rpc.guard.filterByCapability(snapshot.allocsByNode(args.NodeID), 'read-job');
         return { index: snapshot.tableIndex('allocs'), value: { Allocs: allocs } };
       }),
     ),
@@ -156,13 +156,13 @@ function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): 
 
 /** What a client should run: ids and the index at which each was last changed by a server. */
 function clientAllocsEndpoint(context: CoreContext): Endpoint {
-  const assigned = new AssignedIndex(context);
-  const gathering = new Gathering(context);
+  const assigned = new ClientAllocIndex(context);
+  const gathering = new AllocUpdateBatcher(context);
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {
     if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
-    await claimNode(context, args.NodeID, args.SecretID);
-    refuseStrayIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
-    await gathering.pause(args.NodeID, args.MinQueryIndex);
+    await claimMigratedNode(context, args.NodeID, args.SecretID);
+    rejectForeignIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
+    await gathering.delay(args.NodeID, args.MinQueryIndex);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.assigned(args.NodeID).row('nodes', args.NodeID);
       const node = snapshot.node(args.NodeID);
@@ -177,7 +177,7 @@ function clientAllocsEndpoint(context: CoreContext): Endpoint {
         get value() {
           return {
             Allocs: recordFor(rpc, assigned.listOf(node.ID)),
-            MigrateTokens: migrateTokens(snapshot, node, assigned.heirsOf(node.ID)),
+            MigrateTokens: migrateTokens(snapshot, node, assigned.diskMigrationsOf(node.ID)),
             ...(assigned.isRestoredSince(args.MinQueryIndex) && { Restored: true }),
           };
         },

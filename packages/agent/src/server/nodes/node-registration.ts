@@ -8,10 +8,10 @@ import type { RpcContext } from '#rpc';
 import { type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
-import { claimNode, refuseStrayNode } from './clients/foreign-node.ts';
-import { isOther, refuseSecond } from './clients/second-agent.ts';
+import { claimMigratedNode, rejectForeignNode } from './clients/foreign-node.ts';
+import { isDifferentAgent, rejectDuplicateAgent } from './clients/second-agent.ts';
 import type { NodeContext } from './context.ts';
-import { needsEvaluation, nodeEvaluations, offersOther } from './node-evaluations.ts';
+import { transitionNeedsEvaluation, nodeEvaluations, changesPlacement } from './node-evaluations.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
 import { changeNodeStatus } from './node-status.ts';
@@ -60,10 +60,10 @@ async function register(
   const given = withDefaults(checkRegistration(args.Node));
   const state = context.store.snapshot();
   if (!state.node(given.ID)) {
-    refuseStrayNode(state, given, args.AuthToken);
+    rejectForeignNode(state, given, args.AuthToken);
     checkIntroduction(context, { node: given, token: args.AuthToken }, rpc);
   }
-  await refuseSecond(context, given, rpc);
+  await rejectDuplicateAgent(context, given, rpc);
   const stamp = stampFor(context);
   const { index, result: evals } = await context.writes.write('register node', (tx) =>
     registerNode(tx, given, stamp()),
@@ -94,9 +94,9 @@ export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
     StatusDescription: existing?.StatusDescription ?? given.StatusDescription,
     StatusUpdatedAt: existing?.StatusUpdatedAt ?? Math.floor(stamp.nowMs / 1000),
   };
-  const changesOffer = existing !== undefined && node.Status === 'ready' && offersOther(existing, node);
+  const changesOffer = existing !== undefined && node.Status === 'ready' && changesPlacement(existing, node);
   const evals =
-    changesOffer || needsEvaluation(existing?.Status, node.Status) ? nodeEvaluations(tx, node, stamp) : [];
+    changesOffer || transitionNeedsEvaluation(existing?.Status, node.Status) ? nodeEvaluations(tx, node, stamp) : [];
   upsertNode(tx, { node, evals, nowIso: stamp.nowIso });
   return evals;
 }
@@ -112,12 +112,12 @@ async function updateStatus(
   const snapshot = context.store.snapshot();
   const node = snapshot.node(nodeId);
   if (!node) throw new AppError('not-found', 'node not found', { status: 500 });
-  if (isOther(node, args.Instance)) throw new AppError('conflict', heldByOther, { status: 500 });
-  await claimNode(context, nodeId, args.AuthToken);
+  if (isDifferentAgent(node, args.Instance)) throw new AppError('conflict', heldByOther, { status: 500 });
+  await claimMigratedNode(context, nodeId, args.AuthToken);
   if (!args.Forwarded) rpc.bindNode(nodeId);
   // Most heartbeats change nothing and must cost no write.
   const changed =
-    nextStatus(snapshot, node, wanted) === node.Status
+    nextNodeStatus(snapshot, node, wanted) === node.Status
       ? { index: 0, evals: [] }
       : await changeStatus(context, nodeId, wanted);
   const stored = context.store.snapshot().node(nodeId);
@@ -137,7 +137,7 @@ async function changeStatus(
   const { index, result: evals } = await context.writes.write('update node status', (tx) => {
     const node = tx.node(nodeId);
     if (!node) throw new AppError('not-found', 'node not found', { status: 500 });
-    const status = nextStatus(tx, node, wanted);
+    const status = nextNodeStatus(tx, node, wanted);
     if (status === node.Status) return [];
     const at = stamp();
     return changeNodeStatus(tx, { nodeId, status, ...eventOf(node, status, at) }, at);
@@ -146,7 +146,7 @@ async function changeStatus(
 }
 
 /** Returns a node's status after a heartbeat. A returning node is ready only once it has reported its allocations. */
-export function nextStatus(state: StateReader, node: Node, wanted: string): string {
+export function nextNodeStatus(state: StateReader, node: Node, wanted: string): string {
   if (wanted !== 'ready' || node.Status === 'ready') return wanted;
   if (node.LastAllocUpdateIndex >= node.LastMissedHeartbeatIndex) return 'ready';
   const mustReport = state.allocsByNode(node.ID).some((alloc) => !isClientTerminal(alloc));

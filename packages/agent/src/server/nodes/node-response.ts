@@ -5,7 +5,7 @@ import { type Evaluation, make, type NodeServerInfo, NodeUpdateResponse } from '
 import type { NodeContext } from './context.ts';
 
 /** The outcome of a node update, from which its response is built. */
-export interface NodeResponse {
+export interface NodeUpdateOutcome {
   /** 0: nothing changed */
   readonly index: number;
   /** 0: no heartbeat is expected */
@@ -14,7 +14,7 @@ export interface NodeResponse {
 }
 
 /** Builds the response to a node update, with the heartbeat TTL and the current server list. */
-export function nodeResponse(context: NodeContext, of: NodeResponse): NodeUpdateResponse {
+export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeUpdateResponse {
   const { options, store } = context;
   return make(NodeUpdateResponse, {
     HeartbeatTTL: Math.round(of.ttlMs * 1e6),
@@ -25,7 +25,7 @@ export function nodeResponse(context: NodeContext, of: NodeResponse): NodeUpdate
     NumNodes: store.snapshot().count('nodes'),
     Servers: [
       server(context.rpcAddress(), options.datacenter),
-      ...context.servers.neighbours.map(({ address, datacenter }) => server(address, datacenter)),
+      ...context.servers.livePeers.map(({ address, datacenter }) => server(address, datacenter)),
     ],
     Index: of.index,
   });
@@ -39,7 +39,7 @@ const server = (address: string, datacenter: string): NodeServerInfo => ({
 });
 
 /** Returns the `EvalIDs` and `EvalCreateIndex` fields of a node update response. */
-export function evalFields(of: Pick<NodeResponse, 'index' | 'evals'>): {
+export function evalFields(of: Pick<NodeUpdateOutcome, 'index' | 'evals'>): {
   EvalIDs: string[] | null;
   EvalCreateIndex: number;
 } {

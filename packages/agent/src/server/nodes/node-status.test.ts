@@ -7,7 +7,7 @@ import { seededRandom } from '#base';
 import { upsertJob, upsertNode, upsertPlanResults } from '#state';
 import { mockAlloc, mockJob, mockNode, TestState, VirtualClock } from '#testing';
 import { type Stamp, stampNow } from '../core/stamp.ts';
-import { changeNodeStatus, loseStopped, strayAllocs } from './node-status.ts';
+import { changeNodeStatus, markAllocsLost, unconfirmedStoppedAllocs } from './node-status.ts';
 
 const clock = new VirtualClock();
 const stamp = (): Stamp => stampNow({ clock, random: seededRandom(1) });
@@ -45,10 +45,10 @@ test('stray are those that should stop and have not; nobody but the node could t
     on('ended', { DesiredStatus: 'stop', ClientStatus: 'complete' }),
   );
   assert.deepEqual(
-    strayAllocs(state.snapshot, node.ID).map((a) => a.ID),
+    unconfirmedStoppedAllocs(state.snapshot, node.ID).map((a) => a.ID),
     ['evicted', 'stops'],
   );
-  assert.deepEqual(strayAllocs(state.snapshot, 'another'), []);
+  assert.deepEqual(unconfirmedStoppedAllocs(state.snapshot, 'another'), []);
 });
 
 test('a node that is down takes what it was told to stop with it; the rest is for the scheduler', () => {
@@ -92,5 +92,5 @@ test('other transitions lose nothing', () => {
 
 test('losing nothing writes nothing', () => {
   const state = stateWith();
-  assert.equal(state.dryRun((tx) => loseStopped(tx, [], stamp())).size, 0);
+  assert.equal(state.dryRun((tx) => markAllocsLost(tx, [], stamp())).size, 0);
 });

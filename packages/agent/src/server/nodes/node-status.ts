@@ -5,7 +5,7 @@ import { type Allocation, allocStateField, type Evaluation } from '@serai/api';
 import { isClientTerminal, isServerTerminal } from '#model';
 import { type NodeEventInput, type StateReader, type Tx, updateNodeStatus, upsertPlanResults } from '#state';
 import type { Stamp } from '../core/stamp.ts';
-import { needsEvaluation, nodeEvaluations } from './node-evaluations.ts';
+import { transitionNeedsEvaluation, nodeEvaluations } from './node-evaluations.ts';
 
 /** State operation that changes a node's status and returns the evaluations that it created. */
 export function changeNodeStatus(
@@ -16,7 +16,7 @@ export function changeNodeStatus(
   const { nodeId, status, event } = change;
   const node = tx.node(nodeId);
   const evals =
-    node && needsEvaluation(node.Status, status)
+    node && transitionNeedsEvaluation(node.Status, status)
       ? nodeEvaluations(tx, { ...node, Status: status }, stamp)
       : [];
   updateNodeStatus(tx, {
@@ -26,17 +26,17 @@ export function changeNodeStatus(
     evals,
     ...(event ? { event } : {}),
   });
-  if (status === 'down') loseStopped(tx, strayAllocs(tx, nodeId), stamp);
+  if (status === 'down') markAllocsLost(tx, unconfirmedStoppedAllocs(tx, nodeId), stamp);
   return evals;
 }
 
 /** Returns a node's allocations that the server has stopped but the client has not confirmed. */
-export function strayAllocs(state: StateReader, nodeId: string): Allocation[] {
+export function unconfirmedStoppedAllocs(state: StateReader, nodeId: string): Allocation[] {
   return state.allocsByNode(nodeId).filter((alloc) => isServerTerminal(alloc) && !isClientTerminal(alloc));
 }
 
 /** State operation that marks stopped allocations as lost, which no scheduler would do. */
-export function loseStopped(tx: Tx, allocs: readonly Allocation[], stamp: Stamp): void {
+export function markAllocsLost(tx: Tx, allocs: readonly Allocation[], stamp: Stamp): void {
   if (allocs.length === 0) return;
   const lost = allocs.map((alloc) => ({
     ...alloc,

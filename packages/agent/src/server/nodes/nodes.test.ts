@@ -39,7 +39,7 @@ import {
   VirtualClock,
 } from '#testing';
 import { stampNow } from '../core/stamp.ts';
-import { checkRegistration, nextStatus, registerNode } from './node-registration.ts';
+import { checkRegistration, nextNodeStatus, registerNode } from './node-registration.ts';
 
 const second = 1_000;
 const minute = 60 * second;
@@ -169,9 +169,9 @@ describe('heartbeats', () => {
   test('a node that was silent is ready only after it has reported', () => {
     const state = new TestState();
     const node = mockNode({ Status: 'down', LastMissedHeartbeatIndex: 9, LastAllocUpdateIndex: 4 });
-    assert.equal(nextStatus(state.snapshot, node, 'ready'), 'ready', 'there is nothing to report');
-    assert.equal(nextStatus(state.snapshot, { ...node, Status: 'ready' }, 'ready'), 'ready');
-    assert.equal(nextStatus(state.snapshot, node, 'down'), 'down');
+    assert.equal(nextNodeStatus(state.snapshot, node, 'ready'), 'ready', 'there is nothing to report');
+    assert.equal(nextNodeStatus(state.snapshot, { ...node, Status: 'ready' }, 'ready'), 'ready');
+    assert.equal(nextNodeStatus(state.snapshot, node, 'down'), 'down');
   });
 });
 

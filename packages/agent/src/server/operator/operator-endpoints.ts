@@ -19,7 +19,7 @@ import {
   type StreamEndpoint,
   streamEndpoint,
 } from '../core/endpoint.ts';
-import { metaAt } from '../core/query.ts';
+import { queryMetaAt } from '../core/query.ts';
 import type { OperatorContext } from './context.ts';
 import { restoreSnapshot, saveSnapshot } from './snapshot-stream.ts';
 
@@ -30,7 +30,7 @@ export function operatorEndpoints(context: OperatorContext): readonly Endpoint[]
       const snapshot = context.store.snapshot();
       return {
         SchedulerConfig: snapshot.schedulerConfig(),
-        ...metaAt(snapshot.tableIndex('schedulerConfig')),
+        ...queryMetaAt(snapshot.tableIndex('schedulerConfig')),
       };
     }),
     endpoint(Operator_SchedulerSetConfiguration, (args) => setConfiguration(context, args)),

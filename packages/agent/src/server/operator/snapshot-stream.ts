@@ -44,7 +44,7 @@ export async function restoreSnapshot(
   };
   await readArchive(
     { ...context, accept },
-    Readable.from(sentBytes(stream, { name: 'archive', maxBytes: maxArchiveBytes }, signal)),
+    Readable.from(receiveUpload(stream, { name: 'archive', maxBytes: maxArchiveBytes }, signal)),
   );
   await context.keyring.settled();
   const reply: Restored = make(SnapshotRestoreResponse, { Index: context.store.index, KnownLeader: true });
@@ -52,7 +52,7 @@ export async function restoreSnapshot(
 }
 
 /** Yields the chunks that a caller uploads over a stream. @throws AppError if it is truncated or too large */
-export async function* sentBytes(
+export async function* receiveUpload(
   stream: RpcStream,
   { name, maxBytes }: { readonly name: string; readonly maxBytes: number },
   signal: AbortSignal,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { LoggedCall } from '#audit';
-import type { Fitness } from '../cluster/leadership/fitness.ts';
+import type { SelfCheck } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -10,7 +10,7 @@ import type { CoreContext } from '../core/context.ts';
 export interface OverviewContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: Fitness;
+  readonly fitness: SelfCheck;
   /** Returns the calls that the agent remembers, newest first. */
   readonly recentCalls: (() => readonly LoggedCall[]) | undefined;
 }

@@ -24,20 +24,20 @@ interface OfJob {
 }
 
 /** Computes the value to cache for a job, or undefined if there is nothing to cache. */
-export type LookAtJob<T> = (state: StateSnapshot, job: Job) => T | undefined;
+export type ComputeJobValue<T> = (state: StateSnapshot, job: Job) => T | undefined;
 
 /** Caches one computed value per job and recomputes it only after a commit touches that job. */
-export class JobBoard<T> {
+export class PerJobCache<T> {
   readonly #store: StateStore;
   readonly #clock: Clock;
-  readonly #lookAt: LookAtJob<T>;
-  readonly #kept = new Map<string, T>();
+  readonly #compute: ComputeJobValue<T>;
+  readonly #values = new Map<string, T>();
   readonly #dirty = new Set<string>();
   #unsubscribe: (() => void) | undefined;
-  #askedMs = 0;
+  #lastReadMs = 0;
 
-  constructor(lookAt: LookAtJob<T>, of: { readonly store: StateStore; readonly clock: Clock }) {
-    this.#lookAt = lookAt;
+  constructor(lookAt: ComputeJobValue<T>, of: { readonly store: StateStore; readonly clock: Clock }) {
+    this.#compute = lookAt;
     this.#store = of.store;
     this.#clock = of.clock;
   }
@@ -45,25 +45,25 @@ export class JobBoard<T> {
   /** Returns the values of all jobs as of the newest snapshot. */
   all(): Iterable<T> {
     const state = this.#store.snapshot();
-    this.#askedMs = this.#clock.monotonicMs();
-    if (this.#unsubscribe) for (const key of this.#dirty) this.#look(state, key);
+    this.#lastReadMs = this.#clock.monotonicMs();
+    if (this.#unsubscribe) for (const key of this.#dirty) this.#refresh(state, key);
     else this.#begin(state);
     this.#dirty.clear();
-    return this.#kept.values();
+    return this.#values.values();
   }
 
   stop(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    this.#kept.clear();
+    this.#values.clear();
     this.#dirty.clear();
   }
 
   #begin(state: StateSnapshot): void {
-    this.#kept.clear();
-    for (const { Namespace, ID } of state.jobs()) this.#look(state, jobKey(Namespace, ID));
+    this.#values.clear();
+    for (const { Namespace, ID } of state.jobs()) this.#refresh(state, jobKey(Namespace, ID));
     this.#unsubscribe = this.#store.onCommit(({ changes, reset }) => {
-      if (reset || this.#clock.monotonicMs() - this.#askedMs > idleMs) this.stop();
+      if (reset || this.#clock.monotonicMs() - this.#lastReadMs > idleMs) this.stop();
       else for (const change of changes) this.#mark(change);
     });
   }
@@ -73,10 +73,10 @@ export class JobBoard<T> {
     if (row) this.#dirty.add(jobKey(row.Namespace, table === 'jobs' ? row.ID : (row.JobID ?? '')));
   }
 
-  #look(state: StateSnapshot, key: string): void {
+  #refresh(state: StateSnapshot, key: string): void {
     const job = state.get('jobs', key);
-    const found = job && this.#lookAt(state, job);
-    if (found !== undefined) this.#kept.set(key, found);
-    else this.#kept.delete(key);
+    const found = job && this.#compute(state, job);
+    if (found !== undefined) this.#values.set(key, found);
+    else this.#values.delete(key);
   }
 }

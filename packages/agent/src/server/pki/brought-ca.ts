@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { formatDistinguishedName, permittedDnsNames, readCertificates, roleName } from '#pki';
 
 /** A validated CA certificate chain supplied by an operator. */
-export interface BroughtCa {
+export interface ImportedCa {
   /** The signing certificate and the intermediates between it and the root. */
   readonly signing: readonly X509Certificate[];
   /** The last certificate of the chain, which is the signing one if there is no other. */
@@ -18,10 +18,10 @@ export interface BroughtCa {
 const what = 'the CA certificate';
 
 /** Parses and validates an operator-supplied CA chain. @throws AppError `invalid` with the reason */
-export function readBroughtCa(
+export function parseImportedCa(
   pem: string,
   options: { readonly region: string; readonly nowMs: number },
-): BroughtCa {
+): ImportedCa {
   const certificates = readCertificates(pem, what);
   const [first] = certificates;
   if (!first) throw bad('contains no certificate');

@@ -2,7 +2,7 @@
 
 import type { JoinLimiter } from '#rpc';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
-import type { Fitness } from '../cluster/leadership/fitness.ts';
+import type { SelfCheck } from '../cluster/leadership/fitness.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -12,7 +12,7 @@ import type { Pki } from './pki.ts';
 /** Dependencies of the certificate and join endpoints. */
 export interface PkiContext extends CoreContext {
   readonly servers: RegionServers;
-  readonly fitness: Fitness;
+  readonly fitness: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

@@ -3,28 +3,28 @@
 
 import { isIP } from 'node:net';
 import { AppError } from '#base';
-import { liveHolders, type StateReader } from '#state';
+import { liveCertSubjects, type StateReader } from '#state';
 
 /** Maximum number of DNS names, and of IP addresses, in one certificate. */
-export const maxHolderNames = 32;
+export const maxSubjectAltNames = 32;
 /** A DNS name without wildcards, at most 253 characters. */
 const dnsName =
   /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*$/;
 
 /** The subject alternative names of a certificate, in addition to its role name. */
-export interface HolderNames {
+export interface SubjectAltNames {
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
 }
 
 /** An empty set of subject alternative names. */
-export const noNames: HolderNames = { dnsNames: [], ipAddresses: [] };
+export const noAltNames: SubjectAltNames = { dnsNames: [], ipAddresses: [] };
 
 /** Validates requested subject alternative names. @throws AppError if the CA must not sign them */
-export function checkNames(wanted: HolderNames): void {
+export function validateAltNames(wanted: SubjectAltNames): void {
   const { dnsNames, ipAddresses } = wanted;
-  if (dnsNames.length > maxHolderNames || ipAddresses.length > maxHolderNames) {
-    throw new AppError('invalid', `a certificate can have at most ${maxHolderNames} names and addresses`);
+  if (dnsNames.length > maxSubjectAltNames || ipAddresses.length > maxSubjectAltNames) {
+    throw new AppError('invalid', `a certificate can have at most ${maxSubjectAltNames} names and addresses`);
   }
   for (const name of dnsNames) {
     if (!dnsName.test(name)) throw new AppError('invalid', `${JSON.stringify(name)} is not a valid DNS name`);
@@ -43,11 +43,11 @@ export function checkNames(wanted: HolderNames): void {
 }
 
 /** An agent's request for subject alternative names. */
-export interface NamesRequest {
+export interface AltNamesRequest {
   /** `<role>/<holder>` */
   readonly holderId: string;
   readonly nowMs: number;
-  readonly wanted: HolderNames;
+  readonly wanted: SubjectAltNames;
   /** The request's source address, which the requester may always use. */
   readonly remoteAddress: string;
 }
@@ -57,12 +57,12 @@ export interface NamesRequest {
  * source address is always allowed, since agents can share a machine. A server gets every name: it holds the CA keys anyway,
  * and may replace a lost server whose names are still in a restored state.
  */
-export function ownNames(state: StateReader, request: NamesRequest): HolderNames {
+export function grantedAltNames(state: StateReader, request: AltNamesRequest): SubjectAltNames {
   const { holderId, wanted, remoteAddress, nowMs } = request;
-  checkNames(wanted);
+  validateAltNames(wanted);
   const dns = new Set(wanted.dnsNames.map((name) => name.toLowerCase()));
   const ips = new Set(wanted.ipAddresses);
-  const others = holderId.startsWith('server/') ? [] : liveHolders(state, nowMs);
+  const others = holderId.startsWith('server/') ? [] : liveCertSubjects(state, nowMs);
   for (const other of others) {
     if (other.ID === holderId) continue;
     for (const name of other.DNSNames) dns.delete(name.toLowerCase());

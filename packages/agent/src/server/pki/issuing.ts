@@ -6,29 +6,29 @@ import type { IssuedCertificate, Static } from '@serai/api';
 import { AppError } from '#base';
 import { type Issuer, issueLeaf, keyIdOf, type Role, readCertificates, roleName } from '#pki';
 import {
-  activeAuthority,
-  checkHolder,
-  clusterOf,
-  type PkiAuthorityRow,
+  activeCa,
+  checkCertSubject,
+  clusterMetadata,
+  type CaRow,
   recordCertificate,
   type StateSnapshot,
   type Tx,
   trustedRoots,
 } from '#state';
-import { type HolderNames, ownNames } from './holder-names.ts';
-import type { KeyVault } from './key-vault.ts';
-import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
-import { crossSigned, trustBundle } from './trust-bundle.ts';
+import { type SubjectAltNames, grantedAltNames } from './holder-names.ts';
+import type { CaKeyStore } from './key-vault.ts';
+import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
+import { crossSignedPems, trustBundle } from './trust-bundle.ts';
 
 /** A newly issued certificate with its serial number and the trust bundle. */
 export type Issued = Static<typeof IssuedCertificate>;
 
 /** A request to issue a leaf certificate to an agent or the CLI. */
-export interface LeafOrder {
+export interface LeafCertificateRequest {
   readonly role: Role;
   readonly holder: string;
   readonly publicKey: KeyObject;
-  readonly names: HolderNames;
+  readonly names: SubjectAltNames;
   readonly remoteAddress: string;
   /** Defaults to the configured lifetime. */
   readonly lifetimeMs?: number;
@@ -38,46 +38,46 @@ export interface LeafOrder {
 }
 
 /** A request for a certificate that this server issues to itself without recording it. */
-export interface OwnOrder {
+export interface SelfIssueRequest {
   readonly publicKey: KeyObject;
-  readonly names: HolderNames;
+  readonly names: SubjectAltNames;
   readonly lifetimeMs: number;
   readonly forStateOnly?: boolean;
 }
 
 /** Signs leaf certificates with the active signing CA and records them in the state. */
-export class Issuing {
+export class CertificateIssuer {
   readonly #options: PkiOptions;
-  readonly #place: PkiPlace;
+  readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #vault: KeyVault;
+  readonly #vault: CaKeyStore;
 
   constructor(
     options: PkiOptions,
-    place: PkiPlace,
-    parts: { vault: KeyVault; dependencies: PkiDependencies },
+    place: PkiServerIdentity,
+    parts: { vault: CaKeyStore; dependencies: PkiDependencies },
   ) {
     this.#options = options;
-    this.#place = place;
+    this.#server = place;
     this.#dependencies = parts.dependencies;
     this.#vault = parts.vault;
   }
 
   /** Issues and records a certificate. @throws AppError `denied` if its subject is revoked */
-  async issue(order: LeafOrder): Promise<{ readonly issued: Issued; readonly index: number }> {
+  async issue(order: LeafCertificateRequest): Promise<{ readonly issued: Issued; readonly index: number }> {
     const { store, writes, clock, random, metrics } = this.#dependencies;
     const startMs = clock.monotonicMs();
     const snapshot = store.snapshot();
-    checkHolder(snapshot, order.role, order.holder);
-    const { region } = this.#place;
-    const names = ownNames(snapshot, {
+    checkCertSubject(snapshot, order.role, order.holder);
+    const { region } = this.#server;
+    const names = grantedAltNames(snapshot, {
       holderId: `${order.role}/${order.holder}`,
       nowMs: clock.nowMs(),
       wanted: order.names,
       remoteAddress: order.remoteAddress,
     });
     const signing = signingOf(snapshot);
-    const clusterId = clusterOf(snapshot)?.ClusterID ?? '';
+    const clusterId = clusterMetadata(snapshot)?.ClusterID ?? '';
     const leaf = await issueLeaf(
       this.#vault.open(signing),
       {
@@ -102,11 +102,11 @@ export class Issuing {
     const { index, result } = await writes.write('issue certificate', (tx) => {
       order.before?.(tx);
       // The root changed meanwhile, so the certificate would not match the returned bundle.
-      if (activeAuthority(tx, 'root')?.ID !== signing.RootID) throw unavailable();
+      if (activeCa(tx, 'root')?.ID !== signing.RootID) throw unavailable();
       recordCertificate(tx, { certificate, node: order.node, ...names });
       const { leafLifetimeMs } = this.#options;
       return {
-        crossSignedPem: crossSigned(trustedRoots(tx)),
+        crossSignedPem: crossSignedPems(trustedRoots(tx)),
         bundle: trustBundle(tx, { leafLifetimeMs, nowMs: clock.nowMs() }),
       };
     });
@@ -126,30 +126,30 @@ export class Issuing {
    * Issues an unrecorded certificate to this server, for use before it can write or reach the leader.
    * @throws AppError `denied` if this server is revoked
    */
-  async issueOwn(order: OwnOrder): Promise<string> {
+  async issueOwn(order: SelfIssueRequest): Promise<string> {
     const { store, clock, random } = this.#dependencies;
-    const { region, serverId } = this.#place;
+    const { region, serverId } = this.#server;
     const snapshot = store.snapshot();
-    checkHolder(snapshot, 'server', serverId);
-    const clusterId = clusterOf(snapshot)?.ClusterID ?? '';
+    checkCertSubject(snapshot, 'server', serverId);
+    const clusterId = clusterMetadata(snapshot)?.ClusterID ?? '';
     const { names, ...request } = order;
     const leaf = await issueLeaf(
       this.#longestLived(snapshot),
       { identity: { clusterId, region, role: 'server', holder: serverId }, ...request, ...names },
       { clock, random },
     );
-    return leaf.certificatePem + crossSigned(trustedRoots(snapshot));
+    return leaf.certificatePem + crossSignedPems(trustedRoots(snapshot));
   }
 
   /** No leaf outlives its issuer, and a signing CA may have expired while all servers were off. */
   #longestLived(snapshot: StateSnapshot): Issuer {
-    const root = activeAuthority(snapshot, 'root');
+    const root = activeCa(snapshot, 'root');
     return this.#vault.open(root && root.SealedKey !== '' ? root : signingOf(snapshot));
   }
 }
 
-function signingOf(snapshot: StateSnapshot): PkiAuthorityRow {
-  const signing = activeAuthority(snapshot, 'signing');
+function signingOf(snapshot: StateSnapshot): CaRow {
+  const signing = activeCa(snapshot, 'signing');
   if (!signing) throw unavailable();
   return signing;
 }

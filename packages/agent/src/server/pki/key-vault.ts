@@ -6,21 +6,21 @@ import { zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import { type Issuer, keyIdOf, readCertificates, spkiId } from '#pki';
 import type { Sealer } from '#secrets';
-import type { NewAuthority, PkiAuthorityRow } from '#state';
-import { authorityPurpose } from '../keyring/sealed-fields.ts';
+import type { NewCaRow, CaRow } from '#state';
+import { caKeyPurpose } from '../keyring/sealed-fields.ts';
 
 /** Length of a CA's ID in hex digits. */
 const idDigits = 32;
 
 /** Returns a CA's ID: the first digits of its public key's SHA-256. */
-export function authorityId(certificatePem: string): string {
+export function caId(certificatePem: string): string {
   const [certificate] = readCertificates(certificatePem, 'the CA certificate');
   if (!certificate) throw new AppError('invalid', 'there is no certificate');
   return keyIdOf(certificate).slice(0, idDigits);
 }
 
 /** The metadata needed to build a stored CA row. */
-export interface AuthorityParts {
+export interface CaRowMetadata {
   readonly kind: 'root' | 'signing';
   /** The ID of its root. Undefined for a root. */
   readonly rootId?: string;
@@ -29,7 +29,7 @@ export interface AuthorityParts {
 }
 
 /** Encrypts CA private keys into state rows, and decrypts and caches them for signing. */
-export class KeyVault {
+export class CaKeyStore {
   readonly #sealer: Sealer;
   readonly #opened = new Map<string, { readonly sealed: string; readonly key: KeyObject }>();
 
@@ -39,17 +39,17 @@ export class KeyVault {
 
   seal(id: string, key: KeyObject): string {
     const der = key.export({ type: 'pkcs8', format: 'der' });
-    return this.#sealer.seal(der.toString('base64'), authorityPurpose(id));
+    return this.#sealer.seal(der.toString('base64'), caKeyPurpose(id));
   }
 
   /** Builds the row of an active CA. `key` is undefined if the cluster doesn't have it. */
   row(
     authority: { readonly certificatePem: string; readonly key: KeyObject | undefined },
-    parts: AuthorityParts,
-  ): NewAuthority {
+    parts: CaRowMetadata,
+  ): NewCaRow {
     const { certificatePem, key } = authority;
     const [certificate] = readCertificates(certificatePem, 'the CA certificate');
-    const own = authorityId(certificatePem);
+    const own = caId(certificatePem);
     // A root that signs leaves itself is there twice.
     const ID = parts.kind === 'signing' && own === parts.rootId ? `${own}-signing` : own;
     return {
@@ -66,7 +66,7 @@ export class KeyVault {
   }
 
   /** Builds the row of a key that waits for an externally signed certificate. */
-  pending(key: KeyObject, nowIso: string): NewAuthority {
+  pending(key: KeyObject, nowIso: string): NewCaRow {
     const ID = spkiId(createPublicKey(key)).slice(0, idDigits);
     return {
       ID,
@@ -82,7 +82,7 @@ export class KeyVault {
   }
 
   /** Decrypts a CA's key. @throws AppError `invalid` if it is not stored or can't be decrypted */
-  open(row: PkiAuthorityRow): Issuer {
+  open(row: CaRow): Issuer {
     const known = this.#opened.get(row.ID);
     if (known && known.sealed === row.SealedKey) {
       return { certificatePem: row.CertificatePEM, key: known.key };
@@ -90,7 +90,7 @@ export class KeyVault {
     if (row.SealedKey === '') {
       throw new AppError('invalid', `the key of the ${row.Kind} CA ${row.ID} is not stored in this cluster`);
     }
-    const der = Buffer.from(this.#sealer.open(row.SealedKey, authorityPurpose(row.ID)), 'base64');
+    const der = Buffer.from(this.#sealer.open(row.SealedKey, caKeyPurpose(row.ID)), 'base64');
     const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
     if (this.#opened.size >= maxOpenKeys) this.#opened.clear();
     this.#opened.set(row.ID, { sealed: row.SealedKey, key });

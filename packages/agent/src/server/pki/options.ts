@@ -24,7 +24,7 @@ export interface PkiOptions {
 }
 
 /** Identifies the server on which the built-in CA runs. */
-export interface PkiPlace {
+export interface PkiServerIdentity {
   readonly region: string;
   readonly serverId: string;
   /** The agent's name. */
@@ -32,7 +32,7 @@ export interface PkiPlace {
 }
 
 /** A server's request to the leader to renew its own certificate. */
-export interface OwnRequest {
+export interface ServerRenewalRequest {
   readonly RequestPEM: string;
   readonly DNSNames: string[];
   readonly IPAddresses: string[];
@@ -57,6 +57,6 @@ export interface PkiDependencies {
     /** Whether the servers run a managed etcd, for which each needs a peer certificate. */
     readonly statePeers: boolean;
     /** Renews this server's certificate on the leader, authenticating with the current one. */
-    readonly renew: (request: OwnRequest) => Promise<Static<typeof IssuedCertificate>>;
+    readonly renew: (request: ServerRenewalRequest) => Promise<Static<typeof IssuedCertificate>>;
   };
 }

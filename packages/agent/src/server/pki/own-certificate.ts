@@ -21,13 +21,13 @@ import {
   tlsMaterial,
 } from '#pki';
 import { readPrivateFile } from '#secrets';
-import { activeAuthority, clusterOf, holderOf, trustedRoots } from '#state';
-import type { Issuing } from './issuing.ts';
-import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
-import { crossSigned } from './trust-bundle.ts';
+import { activeCa, clusterMetadata, findCertSubject, trustedRoots } from '#state';
+import type { CertificateIssuer } from './issuing.ts';
+import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
+import { crossSignedPems } from './trust-bundle.ts';
 
 /** File names of a server's own certificate, key and CA bundle. Clients use the same names. */
-export const ownFiles = { ca: 'ca.pem', certificate: 'certificate.pem', key: 'key.pem' } as const;
+export const serverCertificateFiles = { ca: 'ca.pem', certificate: 'certificate.pem', key: 'key.pem' } as const;
 
 /** Time that agents get to learn of a new root that is not cross-signed, in milliseconds. */
 const unknownRootMs = 5_000;
@@ -35,11 +35,11 @@ const unknownRootMs = 5_000;
 const interimMs = 300_000;
 
 /** Obtains this server's certificate from the built-in CA, and renews it before expiry and when the root changes. */
-export class OwnCertificate {
+export class ServerCertificate {
   readonly #options: PkiOptions & { readonly rules: TlsRules };
-  readonly #place: PkiPlace;
+  readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #issuing: Issuing;
+  readonly #issuing: CertificateIssuer;
   readonly #tasks: TaskSet;
   #key: KeyObject | undefined;
   #timer: Timer | undefined;
@@ -50,15 +50,15 @@ export class OwnCertificate {
 
   constructor(
     options: PkiOptions & { readonly rules: TlsRules },
-    place: PkiPlace,
+    place: PkiServerIdentity,
     parts: {
-      readonly issuing: Issuing;
+      readonly issuing: CertificateIssuer;
       readonly tasks: TaskSet;
       readonly dependencies: PkiDependencies;
     },
   ) {
     this.#options = options;
-    this.#place = place;
+    this.#server = place;
     this.#issuing = parts.issuing;
     this.#tasks = parts.tasks;
     this.#dependencies = parts.dependencies;
@@ -77,7 +77,7 @@ export class OwnCertificate {
   }
 
   /** Renews the certificate if a clock change made it invalid. Call it periodically. */
-  look(): void {
+  renewIfInvalid(): void {
     if (this.#dependencies.tls?.current && !this.#isValid()) this.#inOrder(() => this.#tryRenew());
   }
 
@@ -118,8 +118,8 @@ export class OwnCertificate {
     const snapshot = this.#dependencies.store.snapshot();
     const roots = trustedRoots(snapshot);
     return {
-      rootId: activeAuthority(snapshot, 'root')?.ID ?? '',
-      caPem: roots.map(({ CertificatePEM }) => CertificatePEM).join('') + crossSigned(roots),
+      rootId: activeCa(snapshot, 'root')?.ID ?? '',
+      caPem: roots.map(({ CertificatePEM }) => CertificatePEM).join('') + crossSignedPems(roots),
       crossed: roots[0]?.CrossSignedPEM !== '',
     };
   }
@@ -158,7 +158,7 @@ export class OwnCertificate {
   }
 
   async #renew(): Promise<void> {
-    const { serverId, name, region } = this.#place;
+    const { serverId, name, region } = this.#server;
     const { dnsNames, ipAddresses } = this.#options;
     const { leader, tls } = this.#dependencies;
     if (!this.#key) throw new AppError('internal', 'the key is not loaded');
@@ -216,8 +216,8 @@ export class OwnCertificate {
     const { directory, rules } = this.#options;
     const { rootId, caPem } = this.#trust();
     const material = this.#material(certificatePem, caPem);
-    await writeFileAtomic(join(directory, ownFiles.ca), caPem);
-    await writeFileAtomic(join(directory, ownFiles.certificate), certificatePem);
+    await writeFileAtomic(join(directory, serverCertificateFiles.ca), caPem);
+    await writeFileAtomic(join(directory, serverCertificateFiles.certificate), certificatePem);
     tls?.replace({ material, rules });
     this.#inUse = { rootId, caPem };
     const notAfterMs = material.leaf.validToDate.getTime();
@@ -234,19 +234,19 @@ export class OwnCertificate {
     if (!this.#key) throw new AppError('internal', 'the key is not loaded');
     return tlsMaterial(
       {
-        ca: { file: join(directory, ownFiles.ca), text: caPem },
-        certificate: { file: join(directory, ownFiles.certificate), text: certificatePem },
-        key: { file: join(directory, ownFiles.key), text: keyPem(this.#key).reveal() },
+        ca: { file: join(directory, serverCertificateFiles.ca), text: caPem },
+        certificate: { file: join(directory, serverCertificateFiles.certificate), text: certificatePem },
+        key: { file: join(directory, serverCertificateFiles.key), text: keyPem(this.#key).reveal() },
       },
       {
         nowMs: this.#dependencies.clock.nowMs(),
-        expect: { roles: ['server'], region: this.#place.region },
+        expect: { roles: ['server'], region: this.#server.region },
       },
     );
   }
 
   async #loadKey(): Promise<KeyObject> {
-    const path = join(this.#options.directory, ownFiles.key);
+    const path = join(this.#options.directory, serverCertificateFiles.key);
     const stored = await readPrivateFile(path);
     if (stored !== undefined) {
       try {
@@ -266,17 +266,17 @@ export class OwnCertificate {
   /** Returns the stored certificate if it has half its lifetime left and matches the current settings. */
   async #stored(): Promise<{ readonly certificatePem: string } | undefined> {
     const { store, clock } = this.#dependencies;
-    const certificatePem = await readPrivateFile(join(this.#options.directory, ownFiles.certificate));
+    const certificatePem = await readPrivateFile(join(this.#options.directory, serverCertificateFiles.certificate));
     if (certificatePem === undefined) return undefined;
     const snapshot = store.snapshot();
     const { rootId, caPem } = this.#trust();
-    const { serverId } = this.#place;
+    const { serverId } = this.#server;
     try {
       const { identity, leaf } = this.#material(certificatePem, caPem);
       const leftMs = leaf.validToDate.getTime() - clock.nowMs();
-      const known = holderOf(snapshot, 'server', serverId);
+      const known = findCertSubject(snapshot, 'server', serverId);
       const same =
-        identity.certified?.clusterId === clusterOf(snapshot)?.ClusterID &&
+        identity.certified?.clusterId === clusterMetadata(snapshot)?.ClusterID &&
         identity.certified?.holder === serverId &&
         known?.Serial === identity.serial &&
         known.RootID === rootId &&

@@ -6,21 +6,21 @@ import { ClockJumpDetector, TaskSet, type Timer } from '#base';
 import { createIntermediate, createRoot, revocationCheck } from '#pki';
 import { makePrivateDirectory } from '#secrets';
 import {
-  activeAuthority,
-  bootstrapAuthorities,
-  clusterOf,
+  activeCa,
+  bootstrapCas,
+  clusterMetadata,
   ensureCluster,
   expirePki,
-  holderKeptMs,
+  rejoinWindowMs,
   maxExpiredRows,
-  type PkiAuthorityRow,
+  type CaRow,
   type RowChange,
 } from '#state';
-import { Issuing } from './issuing.ts';
-import { KeyVault } from './key-vault.ts';
-import type { PkiDependencies, PkiOptions, PkiPlace } from './options.ts';
-import { OwnCertificate } from './own-certificate.ts';
-import { Rotation } from './rotation.ts';
+import { CertificateIssuer } from './issuing.ts';
+import { CaKeyStore } from './key-vault.ts';
+import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
+import { ServerCertificate } from './own-certificate.ts';
+import { CaRotation } from './rotation.ts';
 import { trustBundle } from './trust-bundle.ts';
 
 /** Interval for removing expired certificates and join tokens, in milliseconds. */
@@ -29,15 +29,15 @@ const tidyMs = 60_000;
 const pkiTables: ReadonlySet<string> = new Set(['pkiAuthorities', 'pkiCertificates', 'pkiHolders']);
 
 interface Running {
-  readonly issuing: Issuing;
-  readonly rotation: Rotation;
-  readonly own: OwnCertificate | undefined;
+  readonly issuer: CertificateIssuer;
+  readonly rotation: CaRotation;
+  readonly own: ServerCertificate | undefined;
 }
 
 /** The built-in CA on this server: creates or loads it, issues and rotates certificates, and enforces revocations. */
 export class Pki {
   readonly options: PkiOptions;
-  readonly place: PkiPlace;
+  readonly server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
   readonly #tasks: TaskSet;
   readonly #clockJumps: ClockJumpDetector;
@@ -45,9 +45,9 @@ export class Pki {
   #timer: Timer | undefined;
   #unsubscribe = (): void => {};
 
-  constructor(options: PkiOptions, place: PkiPlace, dependencies: PkiDependencies) {
+  constructor(options: PkiOptions, place: PkiServerIdentity, dependencies: PkiDependencies) {
     this.options = options;
-    this.place = place;
+    this.server = place;
     this.#dependencies = dependencies;
     this.#clockJumps = new ClockJumpDetector(dependencies.clock);
     this.#tasks = new TaskSet(dependencies.log);
@@ -57,12 +57,12 @@ export class Pki {
   async start(): Promise<void> {
     const { store, clock, sealer } = this.#dependencies;
     await makePrivateDirectory(this.options.directory);
-    const vault = new KeyVault(sealer);
+    const vault = new CaKeyStore(sealer);
     await this.#openAuthorities(vault);
     const parts = { vault, dependencies: this.#dependencies };
-    const issuing = new Issuing(this.options, this.place, parts);
-    const rotation = new Rotation(this.place, parts);
-    this.#running = { issuing, rotation, own: this.#makeOwn(issuing) };
+    const issuing = new CertificateIssuer(this.options, this.server, parts);
+    const rotation = new CaRotation(this.server, parts);
+    this.#running = { issuer, rotation, own: this.#makeOwn(issuing) };
     this.#refuseRevoked();
     const { leader } = this.#dependencies;
     // It may have expired while the servers were off.
@@ -82,11 +82,11 @@ export class Pki {
     await this.#tasks.stop();
   }
 
-  get issuing(): Issuing {
-    return this.#parts().issuing;
+  get issuer(): CertificateIssuer {
+    return this.#parts().issuer;
   }
 
-  get rotation(): Rotation {
+  get rotation(): CaRotation {
     return this.#parts().rotation;
   }
 
@@ -94,12 +94,12 @@ export class Pki {
    * The root of the certificate that this server currently serves, which join tokens pin. During a rotation it is the old
    * root until this server has renewed.
    */
-  get servedRoot(): PkiAuthorityRow | undefined {
+  get servedRoot(): CaRow | undefined {
     const state = this.#dependencies.store.snapshot();
     const serial = this.#dependencies.tls?.current?.material.identity.serial ?? '';
     const rootId = state.get('pkiCertificates', serial)?.RootID;
     const served = rootId === undefined ? undefined : state.get('pkiAuthorities', rootId);
-    return served ?? activeAuthority(state, 'root');
+    return served ?? activeCa(state, 'root');
   }
 
   /** Removes expired rows and renews a signing CA that is past half of its lifetime. */
@@ -107,7 +107,7 @@ export class Pki {
     const { leader } = this.#dependencies;
     // The leader does it for all.
     if (!leader || leader.isSelf()) await this.#tidyState();
-    this.#running?.own?.look();
+    this.#running?.own?.renewIfInvalid();
   }
 
   async #tidyState(): Promise<void> {
@@ -120,7 +120,7 @@ export class Pki {
       if (gone > 0) log.debug('expired certificates and tokens removed', { rows: gone });
       if (gone < maxExpiredRows) break;
     }
-    if (activeAuthority(store.snapshot(), 'signing')) await this.rotation.renewSigning();
+    if (activeCa(store.snapshot(), 'signing')) await this.rotation.renewSigning();
     await this.#signElsewhere();
     this.#gauges();
   }
@@ -140,11 +140,11 @@ export class Pki {
     return this.#running;
   }
 
-  #makeOwn(issuing: Issuing): OwnCertificate | undefined {
+  #makeOwn(issuing: CertificateIssuer): ServerCertificate | undefined {
     const { rules } = this.options;
     if (!rules) return undefined;
     const options = { ...this.options, rules };
-    return new OwnCertificate(options, this.place, {
+    return new ServerCertificate(options, this.server, {
       issuing,
       tasks: this.#tasks,
       dependencies: this.#dependencies,
@@ -152,23 +152,23 @@ export class Pki {
   }
 
   /** Creates the cluster ID, root and signing CA on first start. Otherwise checks that the key can be decrypted. */
-  async #openAuthorities(vault: KeyVault): Promise<void> {
+  async #openAuthorities(vault: CaKeyStore): Promise<void> {
     const { store, writes, clock, random, log } = this.#dependencies;
-    const known = activeAuthority(store.snapshot(), 'signing');
+    const known = activeCa(store.snapshot(), 'signing');
     if (known) {
       vault.open(known);
       return;
     }
     const made = { id: random.uuid(), nowNs: clock.nowNs() };
     const { result: cluster } = await writes.write('name cluster', (tx) => ensureCluster(tx, made));
-    const names = { clusterId: cluster.ClusterID, region: this.place.region };
+    const names = { clusterId: cluster.ClusterID, region: this.server.region };
     const sources = { clock, random };
     const root = await createRoot(names, sources);
     const signing = await createIntermediate(root, names, sources);
     const nowIso = clock.nowIso();
     const rootRow = vault.row(root, { kind: 'root', nowIso });
     const rows = [rootRow, vault.row(signing, { kind: 'signing', rootId: rootRow.ID, nowIso })];
-    await writes.write('create CA', (tx) => bootstrapAuthorities(tx, rows));
+    await writes.write('create CA', (tx) => bootstrapCas(tx, rows));
     log.info('CA created', { cluster_id: cluster.ClusterID, root_id: rootRow.ID, expires: rootRow.NotAfter });
   }
 
@@ -197,7 +197,7 @@ export class Pki {
     for (const { NotAfter } of state.list('pkiCertificates')) if (Date.parse(NotAfter) <= nowMs) return true;
     for (const { Expires } of state.list('joinTokens')) if (Date.parse(Expires) <= nowMs) return true;
     for (const { NotAfter } of state.list('pkiHolders')) {
-      if (Date.parse(NotAfter) + holderKeptMs <= nowMs) return true;
+      if (Date.parse(NotAfter) + rejoinWindowMs <= nowMs) return true;
     }
     return false;
   }
@@ -208,13 +208,13 @@ export class Pki {
     metrics.gauge('nomad.pki.certificates', state.count('pkiCertificates'));
     metrics.gauge('nomad.pki.join_tokens', state.count('joinTokens'));
     const secondsLeft = (kind: 'root' | 'signing'): number =>
-      Math.round((Date.parse(activeAuthority(state, kind)?.NotAfter ?? '') - clock.nowMs()) / 1000) || 0;
+      Math.round((Date.parse(activeCa(state, kind)?.NotAfter ?? '') - clock.nowMs()) / 1000) || 0;
     metrics.gauge('nomad.pki.root.expiration_seconds', secondsLeft('root'));
     metrics.gauge('nomad.pki.signing.expiration_seconds', secondsLeft('signing'));
   }
 
   get clusterId(): string {
-    return clusterOf(this.#dependencies.store.snapshot())?.ClusterID ?? '';
+    return clusterMetadata(this.#dependencies.store.snapshot())?.ClusterID ?? '';
   }
 }
 

@@ -15,54 +15,54 @@ import {
   newKey,
 } from '#pki';
 import {
-  activateAuthorities,
-  activeAuthority,
-  authorities,
-  clusterOf,
-  liveHolders,
-  type NewAuthority,
-  type PkiAuthorityRow,
-  replaceSigning,
-  retireTrusted,
+  activateCas,
+  activeCa,
+  listCas,
+  clusterMetadata,
+  liveCertSubjects,
+  type NewCaRow,
+  type CaRow,
+  replaceSigningCa,
+  retireOldRoots,
   type StateReader,
   trustedRoots,
 } from '#state';
 import type { CaSigner } from '#vault';
-import { type BroughtCa, pemOf, readBroughtCa } from './brought-ca.ts';
-import type { KeyVault } from './key-vault.ts';
-import type { PkiDependencies, PkiPlace } from './options.ts';
+import { type ImportedCa, pemOf, parseImportedCa } from './brought-ca.ts';
+import type { CaKeyStore } from './key-vault.ts';
+import type { PkiDependencies, PkiServerIdentity } from './options.ts';
 
 /** Maximum number of agents listed in the CA status as still using an old root. */
 export const maxWaitingShown = 100;
 
 /** Returns the IDs of the certificate subjects that still chain to an old root during a rotation. */
-export function waitingHolders(state: StateReader, nowMs: number): string[] {
+export function subjectsOnOldRoots(state: StateReader, nowMs: number): string[] {
   const old = trustedRoots(state).flatMap(({ ID, State }) => (State === 'trusted' ? [ID] : []));
-  return [...liveHolders(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);
+  return [...liveCertSubjects(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);
 }
 
 /** The result of a CA rotation step: the active root's ID and the commit index. */
-export interface Rotated {
+export interface CaRotationResult {
   readonly rootId: string;
   readonly index: number;
 }
 
 /** Rotates the root and signing CAs, with generated, imported or externally signed certificates. */
-export class Rotation {
-  readonly #place: PkiPlace;
+export class CaRotation {
+  readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #vault: KeyVault;
+  readonly #vault: CaKeyStore;
   /** Serializes steps, since each first reads the active CA. */
   #running: Promise<unknown> = Promise.resolve();
 
-  constructor(place: PkiPlace, parts: { vault: KeyVault; dependencies: PkiDependencies }) {
-    this.#place = place;
+  constructor(place: PkiServerIdentity, parts: { vault: CaKeyStore; dependencies: PkiDependencies }) {
+    this.#server = place;
     this.#dependencies = parts.dependencies;
     this.#vault = parts.vault;
   }
 
   /** Starts a rotation to a newly generated root. */
-  begin(): Promise<Rotated> {
+  begin(): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
       const root = await createRoot(this.#names(), this.#sources());
       return await this.#activate(await this.#withSigning(root));
@@ -70,10 +70,10 @@ export class Rotation {
   }
 
   /** Starts a rotation to an imported root or intermediate with its key. */
-  bring(certificatePem: string, keyPem: Secret): Promise<Rotated> {
+  importCa(certificatePem: string, keyPem: Secret): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
       const brought = this.#read(certificatePem);
-      return await this.#bring(brought, readKey(keyPem));
+      return await this.#importCa(brought, readKey(keyPem));
     });
   }
 
@@ -81,7 +81,7 @@ export class Rotation {
   request(): Promise<string> {
     return this.#inOrder(async () => {
       const { store, writes, clock } = this.#dependencies;
-      const waiting = authorities(store.snapshot()).find(({ State }) => State === 'pending');
+      const waiting = listCas(store.snapshot()).find(({ State }) => State === 'pending');
       const key = waiting ? this.#vault.open(waiting).key : newKey();
       const request = await certificateRequest(key, signingName(this.#names()));
       if (!waiting) {
@@ -95,16 +95,16 @@ export class Rotation {
   }
 
   /** Activates the externally signed certificate for the pending CSR. */
-  complete(certificatePem: string): Promise<Rotated> {
+  complete(certificatePem: string): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
       const brought = this.#read(certificatePem);
       const [signing] = brought.signing;
-      const pending = authorities(this.#dependencies.store.snapshot()).filter(
+      const pending = listCas(this.#dependencies.store.snapshot()).filter(
         ({ State }) => State === 'pending',
       );
       const keys = pending.map((row) => this.#vault.open(row).key);
       const key = keys.find((each) => signing?.checkPrivateKey(each));
-      if (key) return await this.#bring(brought, key);
+      if (key) return await this.#importCa(brought, key);
       throw new AppError(
         'invalid',
         pending.length === 0
@@ -118,31 +118,31 @@ export class Rotation {
   signedBy(signer: CaSigner): Promise<void> {
     return this.#inOrder(async () => {
       const { store, clock } = this.#dependencies;
-      const signing = activeAuthority(store.snapshot(), 'signing');
+      const signing = activeCa(store.snapshot(), 'signing');
       const halfMs = signing ? (Date.parse(signing.Created) + Date.parse(signing.NotAfter)) / 2 : 0;
       if (signing?.SignedBy === signer.name && clock.nowMs() < halfMs) return;
       const key = newKey();
       const name = signingName(this.#names());
       const brought = this.#read(await signer.sign(await certificateRequest(key, name), name));
-      await this.#bring(brought, key, signer.name);
+      await this.#importCa(brought, key, signer.name);
     });
   }
 
   /** Retires the old roots. @throws AppError `conflict` while certificates need them, unless forced */
-  finish(force: boolean): Promise<Rotated> {
+  finish(force: boolean): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
       const { store, writes, clock, log } = this.#dependencies;
       const nowMs = clock.nowMs();
       const { index, result: retired } = await writes.write('end CA rotation', (tx) => {
-        const waiting = waitingHolders(tx, nowMs);
+        const waiting = subjectsOnOldRoots(tx, nowMs);
         if (waiting.length > 0 && !force) throw stillWaiting(waiting.map((id) => nameOf(tx, id)));
-        const ids = retireTrusted(tx);
+        const ids = retireOldRoots(tx);
         if (ids.length === 0)
           throw new AppError('conflict', 'no rotation is in progress: there is one trusted root CA');
         return ids;
       });
       log.warn('old root CA dropped', { root_ids: retired.join(','), forced: force });
-      return { rootId: activeAuthority(store.snapshot(), 'root')?.ID ?? '', index };
+      return { rootId: activeCa(store.snapshot(), 'root')?.ID ?? '', index };
     });
   }
 
@@ -154,8 +154,8 @@ export class Rotation {
     return this.#inOrder(async () => {
       const { store, writes, clock, log } = this.#dependencies;
       const state = store.snapshot();
-      const signing = activeAuthority(state, 'signing');
-      const root = activeAuthority(state, 'root');
+      const signing = activeCa(state, 'signing');
+      const root = activeCa(state, 'root');
       if (!signing || !root || root.SealedKey === '') return;
       const [from, to] = [Date.parse(signing.Created), Date.parse(signing.NotAfter)];
       const nowMs = clock.nowMs();
@@ -168,7 +168,7 @@ export class Rotation {
       const made = await createIntermediate(issuer, this.#names(), this.#sources());
       const row = this.#vault.row(made, { kind: 'signing', rootId: root.ID, nowIso: clock.nowIso() });
       const { result } = await writes.write('replace signing CA', (tx) =>
-        replaceSigning(tx, row, signing.ID),
+        replaceSigningCa(tx, row, signing.ID),
       );
       if (result) log.info('signing CA replaced', { id: row.ID, expires: row.NotAfter });
     });
@@ -180,12 +180,12 @@ export class Rotation {
     return done;
   }
 
-  #read(certificatePem: string): BroughtCa {
+  #read(certificatePem: string): ImportedCa {
     const { clock } = this.#dependencies;
-    return readBroughtCa(certificatePem, { region: this.#place.region, nowMs: clock.nowMs() });
+    return parseImportedCa(certificatePem, { region: this.#server.region, nowMs: clock.nowMs() });
   }
 
-  async #bring(brought: BroughtCa, key: KeyObject, signedBy?: string): Promise<Rotated> {
+  async #importCa(brought: ImportedCa, key: KeyObject, signedBy?: string): Promise<CaRotationResult> {
     const signingPem = pemOf(brought.signing);
     const rootPem = pemOf([brought.root]);
     const [signing] = brought.signing;
@@ -210,16 +210,16 @@ export class Rotation {
   }
 
   /** Replaces only the signing CA if its root is already active. Returns undefined for a different root. */
-  async #renewBelow(row: NewAuthority): Promise<Rotated | undefined> {
+  async #renewBelow(row: NewCaRow): Promise<CaRotationResult | undefined> {
     const { writes, store, log } = this.#dependencies;
-    const signing = activeAuthority(store.snapshot(), 'signing');
+    const signing = activeCa(store.snapshot(), 'signing');
     if (!signing || this.#activeRoot()?.ID !== row.RootID || signing.ID === row.ID) return undefined;
-    const { index } = await writes.write('replace signing CA', (tx) => replaceSigning(tx, row, signing.ID));
+    const { index } = await writes.write('replace signing CA', (tx) => replaceSigningCa(tx, row, signing.ID));
     log.info('signing CA replaced', { id: row.ID, expires: row.NotAfter });
     return { rootId: row.RootID, index };
   }
 
-  async #withSigning(root: Issuer): Promise<NewAuthority[]> {
+  async #withSigning(root: Issuer): Promise<NewCaRow[]> {
     const { clock } = this.#dependencies;
     const signing = await createIntermediate(root, this.#names(), this.#sources());
     const nowIso = clock.nowIso();
@@ -237,28 +237,28 @@ export class Rotation {
     return await crossSign({ certificatePem: rootPem }, issuer, this.#sources());
   }
 
-  async #activate(rows: readonly NewAuthority[]): Promise<Rotated> {
+  async #activate(rows: readonly NewCaRow[]): Promise<CaRotationResult> {
     const { writes, log, metrics } = this.#dependencies;
     const [root] = rows;
     const old = this.#activeRoot();
     if (!root) throw new AppError('internal', 'there is no root');
-    const known = authorities(this.#dependencies.store.snapshot()).find(({ ID }) => ID === root.ID);
+    const known = listCas(this.#dependencies.store.snapshot()).find(({ ID }) => ID === root.ID);
     if (known && (known.State === 'active' || known.State === 'trusted')) {
       throw new AppError('conflict', `the root CA ${root.ID} is ${known.State} already`);
     }
-    const { index } = await writes.write('rotate CA', (tx) => activateAuthorities(tx, rows, old?.ID));
+    const { index } = await writes.write('rotate CA', (tx) => activateCas(tx, rows, old?.ID));
     metrics.incr('nomad.pki.rotated');
     log.warn('root CA changed', { root_id: root.ID, before: old?.ID ?? '', expires: root.NotAfter });
     return { rootId: root.ID, index };
   }
 
-  #activeRoot(): PkiAuthorityRow | undefined {
-    return activeAuthority(this.#dependencies.store.snapshot(), 'root');
+  #activeRoot(): CaRow | undefined {
+    return activeCa(this.#dependencies.store.snapshot(), 'root');
   }
 
   #names(): { readonly clusterId: string; readonly region: string } {
-    const clusterId = clusterOf(this.#dependencies.store.snapshot())?.ClusterID ?? '';
-    return { clusterId, region: this.#place.region };
+    const clusterId = clusterMetadata(this.#dependencies.store.snapshot())?.ClusterID ?? '';
+    return { clusterId, region: this.#server.region };
   }
 
   #sources(): Pick<PkiDependencies, 'clock' | 'random'> {

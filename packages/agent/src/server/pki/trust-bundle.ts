@@ -3,16 +3,16 @@
 
 import type { TrustBundle } from '@serai/api';
 import {
-  clusterOf,
-  type PkiAuthorityRow,
-  revokedNow,
+  clusterMetadata,
+  type CaRow,
+  currentRevocations,
   type StateReader,
   trustedRoots,
   type WatchSet,
 } from '#state';
 
 /** Concatenates the roots' cross-signed certificates, which link older roots to the active one. */
-export function crossSigned(roots: readonly PkiAuthorityRow[]): string {
+export function crossSignedPems(roots: readonly CaRow[]): string {
   return roots.map(({ CrossSignedPEM }) => CrossSignedPEM).join('');
 }
 
@@ -22,10 +22,10 @@ export function trustBundle(
   options: { readonly leafLifetimeMs: number; readonly nowMs: number },
 ): TrustBundle {
   const roots = trustedRoots(state);
-  const revoked = revokedNow(state, options.nowMs);
+  const revoked = currentRevocations(state, options.nowMs);
   return {
-    ClusterID: clusterOf(state)?.ClusterID ?? '',
-    CAPEM: roots.map(({ CertificatePEM }) => CertificatePEM).join('') + crossSigned(roots),
+    ClusterID: clusterMetadata(state)?.ClusterID ?? '',
+    CAPEM: roots.map(({ CertificatePEM }) => CertificatePEM).join('') + crossSignedPems(roots),
     ActiveRootID: roots.find(({ State }) => State === 'active')?.ID ?? '',
     RevokedSerials: [...revoked.serials],
     RevokedHolders: [...revoked.holders],

@@ -3,13 +3,13 @@
 
 import { parsePolicy } from '#acl';
 import type { ClusterFacts } from '#posture';
-import { clusterOf, type StateReader } from '#state';
+import { clusterMetadata, type StateReader } from '#state';
 
 type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 
 /** Collects the tokens, policies, jobs, nodes and key ages that the security audit inspects. */
-export function factsOfState(state: StateReader): OfState {
-  const createdMs = (clusterOf(state)?.CreateTime ?? 0) / 1e6;
+export function auditInputFromState(state: StateReader): OfState {
+  const createdMs = (clusterMetadata(state)?.CreateTime ?? 0) / 1e6;
   const [rotation] = [...state.list('gossipRotations')];
   const activeKey = [...state.list('rootKeys')].find(({ State }) => State === 'active');
   return {

@@ -2,7 +2,7 @@
 
 import type { AgentFacts } from '@serai/api';
 import type { VaultClusters } from '#vault';
-import type { Authority } from '../authz/authorizer.ts';
+import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
@@ -10,7 +10,7 @@ import type { CoreContext } from '../core/context.ts';
 
 /** Dependencies of the posture endpoints. */
 export interface PostureContext extends CoreContext {
-  readonly authority: Authority;
+  readonly authority: RegionAuthorizer;
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

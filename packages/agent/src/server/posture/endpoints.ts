@@ -7,31 +7,31 @@ import { type ClusterFacts, postureReport } from '#posture';
 import type { RpcContext } from '#rpc';
 import type { StateReader } from '#state';
 import { rawExecExposures } from '../acl/raw-exec.ts';
-import { callTarget } from '../cluster/agent-endpoints.ts';
+import { callTargetAgent } from '../cluster/agent-endpoints.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { catalogFacts } from './catalog-facts.ts';
-import { factsOfState } from './cluster-facts.ts';
+import { auditInputFromState } from './cluster-facts.ts';
 import type { PostureContext } from './context.ts';
 
 /** Maximum number of agents that the security audit queries concurrently. */
-const maxAsked = 32;
+const maxConcurrentAgents = 32;
 /** Timeout for one agent's part of the security audit, which includes probing its own ports, in milliseconds. */
-const answerTimeoutMs = 4_000;
+const agentTimeoutMs = 4_000;
 
 /** Returns the RPC endpoints of the security audit. */
 export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
   return [
     endpoint(Posture_Agent, async (args, rpc) => {
-      const elsewhere = await callTarget(context, { method: Posture_Agent, args, rpc });
+      const elsewhere = await callTargetAgent(context, { method: Posture_Agent, args, rpc });
       if (elsewhere) return elsewhere.reply as { readonly Facts: AgentFacts | null };
       return { Facts: (await context.agentFacts?.(rpc.signal)) ?? null };
     }),
     endpoint(Posture_Report, async (args, rpc) => {
       const state = context.store.snapshot();
-      const agents = await askAgents(context, { args, rpc });
+      const agents = await queryAgents(context, { args, rpc });
       const { region } = context.options;
       const Report = postureReport({
-        ...factsOfState(state),
+        ...auditInputFromState(state),
         ...tenantFacts(context, state),
         ...agents,
         region,
@@ -57,7 +57,7 @@ function tenantFacts(
   return { identityVaults, catalog, rawExecExposures: rawExecExposures(state, nowMs) };
 }
 
-type Asked = Pick<ClusterFacts, 'agents' | 'silent'>;
+type AgentResults = Pick<ClusterFacts, 'agents' | 'silent'>;
 
 /** The report request, whose token is used to query the agents. */
 interface Call {
@@ -66,19 +66,19 @@ interface Call {
 }
 
 /** Queries servers first, since a node may also be a server. */
-async function askAgents(context: PostureContext, call: Call): Promise<Asked> {
+async function queryAgents(context: PostureContext, call: Call): Promise<AgentResults> {
   const { region, name, serverId } = context.options;
-  const others = context.servers.neighbours.filter((peer) => peer.region === region);
+  const others = context.servers.livePeers.filter((peer) => peer.region === region);
   const servers = [
     { name, ServerID: serverId },
     ...others.map((peer) => ({ name: peer.name, ServerID: peer.id })),
   ];
-  const first = await askAll(context, call, servers);
+  const first = await queryAll(context, call, servers);
   const known = new Set(first.agents.map(({ NodeID }) => NodeID));
   const nodes = [...context.store.snapshot().list('nodes')]
     .filter(({ ID, Status }) => Status === 'ready' && !known.has(ID))
     .map(({ ID, Name }) => ({ name: Name, NodeID: ID }));
-  const second = await askAll(context, call, nodes);
+  const second = await queryAll(context, call, nodes);
   return { agents: [...first.agents, ...second.agents], silent: [...first.silent, ...second.silent] };
 }
 
@@ -88,35 +88,35 @@ interface Target {
   readonly NodeID?: string;
 }
 
-async function askAll(context: PostureContext, call: Call, targets: readonly Target[]): Promise<Asked> {
+async function queryAll(context: PostureContext, call: Call, targets: readonly Target[]): Promise<AgentResults> {
   const agents: AgentFacts[] = [];
   const silent: { name: string; error: string }[] = [];
   const waiting = [...targets];
   const work = async (): Promise<void> => {
     for (let target = waiting.shift(); target; target = waiting.shift()) {
       const { name } = target;
-      await ask(context, call, target).then(
+      await queryAgent(context, call, target).then(
         (facts) =>
           facts ? agents.push(facts) : silent.push({ name, error: 'it did not report its configuration' }),
         (error: unknown) => silent.push({ name, error: AppError.from(error).message }),
       );
     }
   };
-  await Promise.all(Array.from({ length: Math.min(maxAsked, targets.length) }, work));
+  await Promise.all(Array.from({ length: Math.min(maxConcurrentAgents, targets.length) }, work));
   return { agents, silent };
 }
 
-async function ask(context: PostureContext, { args, rpc }: Call, target: Target): Promise<AgentFacts | null> {
+async function queryAgent(context: PostureContext, { args, rpc }: Call, target: Target): Promise<AgentFacts | null> {
   const { ServerID = '', NodeID = '' } = target;
   if (ServerID === context.options.serverId) return (await context.agentFacts?.(rpc.signal)) ?? null;
   const timeout = new AbortController();
-  const timer = context.clock.after(answerTimeoutMs, () =>
-    timeout.abort(new AppError('timeout', `it did not respond within ${answerTimeoutMs / 1000} s`)),
+  const timer = context.clock.after(agentTimeoutMs, () =>
+    timeout.abort(new AppError('timeout', `it did not respond within ${agentTimeoutMs / 1000} s`)),
   );
   try {
     const signal = AbortSignal.any([rpc.signal, timeout.signal]);
     const asked = { ...args, ServerID, NodeID, SecretID: '' };
-    const found = await callTarget(context, { method: Posture_Agent, args: asked, rpc: { ...rpc, signal } });
+    const found = await callTargetAgent(context, { method: Posture_Agent, args: asked, rpc: { ...rpc, signal } });
     return (found?.reply as { readonly Facts: AgentFacts | null } | undefined)?.Facts ?? null;
   } finally {
     timer.cancel();

@@ -17,11 +17,11 @@ import {
 import { AppError } from '#base';
 import { formatErrors, noQuotaUsage, quotaLimitOf, validateQuota } from '#model';
 import { deleteQuotas, type StateReader, upsertQuotas } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { contentHash } from '../core/content-hash.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { atMost } from '../namespaces/namespace-endpoints.ts';
+import { requireBatch } from '../namespaces/namespace-endpoints.ts';
 import type { QuotaContext } from './context.ts';
 
 /** Returns the RPC endpoints that read and write quotas and report their usage. */
@@ -61,14 +61,14 @@ export function quotaEndpoints(context: QuotaContext): readonly Endpoint[] {
     ),
     endpoint(Quota_UpsertQuotaSpecs, (args) => upsert(context, args)),
     endpoint(Quota_DeleteQuotaSpecs, async (args) => {
-      const names = atMost(args.Names ?? [], 'quota', 'delete');
+      const names = requireBatch(args.Names ?? [], 'quota', 'delete');
       const { index } = await context.writes.write('delete quotas', (tx) => deleteQuotas(tx, names));
       return { Index: index };
     }),
   ];
 }
 
-function visible(state: StateReader, guard: Guard, prefix: string): QuotaSpec[] {
+function visible(state: StateReader, guard: AccessGuard, prefix: string): QuotaSpec[] {
   const all = [...state.list('quotaSpecs', { prefix })];
   if (guard.allows({ on: 'quota', access: 'read' })) return all;
   const own = new Set<string>();
@@ -77,7 +77,7 @@ function visible(state: StateReader, guard: Guard, prefix: string): QuotaSpec[] 
   return all.filter(({ Name }) => own.has(Name));
 }
 
-function one(state: StateReader, guard: Guard, name: string): QuotaSpec | null {
+function one(state: StateReader, guard: AccessGuard, name: string): QuotaSpec | null {
   const found = visible(state, guard, name).find(({ Name }) => Name === name);
   // Don't reveal whether the quota exists.
   if (!found) guard.demand({ on: 'quota', access: 'read' });
@@ -111,7 +111,7 @@ async function upsert(
   context: QuotaContext,
   args: Args<typeof Quota_UpsertQuotaSpecs>,
 ): Promise<Reply<typeof Quota_UpsertQuotaSpecs>> {
-  const quotas = atMost(args.Quotas ?? [], 'quota', 'upsert').map(admitted);
+  const quotas = requireBatch(args.Quotas ?? [], 'quota', 'upsert').map(admitted);
   for (const quota of quotas) checkRegions(quota, context);
   const { index } = await context.writes.write('upsert quotas', (tx) => upsertQuotas(tx, quotas));
   return { Index: index };

@@ -5,7 +5,7 @@ import type { FuzzyMatch, Job, Task } from '@serai/api';
 import type { StateReader } from '#state';
 import { prefixMatches } from './prefix-search.ts';
 import type { SearchContext } from './search-contexts.ts';
-import type { Visible } from './visibility.ts';
+import type { SearchFilter } from './visibility.ts';
 
 /** Maximum number of rows per context that a fuzzy search scans. Beyond it the result is marked as truncated. */
 export const maxFuzzyRows = 20_000;
@@ -30,7 +30,7 @@ export interface FuzzyQuery {
   readonly text: string;
   /** `*` for all */
   readonly namespace: string;
-  readonly visible: Visible;
+  readonly visible: SearchFilter;
 }
 
 /** Finds the objects whose names contain the query text, ordered by relevance. */

@@ -3,7 +3,7 @@
 
 import type { StateReader } from '#state';
 import type { SearchContext } from './search-contexts.ts';
-import type { SearchObject, Visible } from './visibility.ts';
+import type { SearchObject, SearchFilter } from './visibility.ts';
 
 /** Maximum number of IDs per context in a prefix search. Beyond it the result is marked as truncated. */
 export const maxPrefixMatches = 20;
@@ -21,7 +21,7 @@ export interface PrefixQuery {
   readonly prefix: string;
   /** `*` for all */
   readonly namespace: string;
-  readonly visible: Visible;
+  readonly visible: SearchFilter;
 }
 
 /** Finds the visible objects of one context whose IDs start with the prefix. */

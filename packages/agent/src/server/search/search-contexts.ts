@@ -27,7 +27,7 @@ export type SearchContext = (typeof searchContexts)[number];
 const emptyContexts: readonly string[] = ['plugins', 'volumes', 'recommendations'];
 
 /** Parses a request's search context. '' and `all` select every context. */
-export function wantedContexts(named: string): readonly SearchContext[] {
+export function parseSearchContexts(named: string): readonly SearchContext[] {
   if (named === '' || named === allContexts) return searchContexts;
   const known = searchContexts.find((context) => context === named);
   if (known) return [known];

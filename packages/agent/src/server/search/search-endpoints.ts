@@ -4,14 +4,14 @@
 import { Search_FuzzySearch, Search_PrefixSearch } from '@serai/api';
 import { AppError } from '#base';
 import type { TableName } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../core/query.ts';
 import type { SearchEndpointContext } from './context.ts';
 import { fuzzySearch } from './fuzzy-search.ts';
 import { prefixMatches } from './prefix-search.ts';
-import { type SearchContext, wantedContexts } from './search-contexts.ts';
-import { searchable, visibleTo } from './visibility.ts';
+import { type SearchContext, parseSearchContexts } from './search-contexts.ts';
+import { searchableContexts, searchFilterFor } from './visibility.ts';
 
 /** Maximum length of a search term, in characters. Longer ones get a 400. */
 export const maxSearchText = 512;
@@ -40,31 +40,31 @@ const tableOf: Readonly<Record<SearchContext, TableName>> = {
 function byPrefix(
   context: SearchEndpointContext,
   args: Args<typeof Search_PrefixSearch>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Reply<typeof Search_PrefixSearch> {
   const state = context.store.snapshot();
-  const contexts = searchable(guard, wantedContexts(args.Context), state);
+  const contexts = searchableContexts(guard, parseSearchContexts(args.Context), state);
   checkLength(args.Prefix);
   const matches: Record<string, readonly string[] | null> = {};
   const truncations: Record<string, boolean> = {};
   const namespace = namespaceOf(args);
-  const wanted = { prefix: args.Prefix, namespace, visible: visibleTo(guard, namespace) };
+  const wanted = { prefix: args.Prefix, namespace, visible: searchFilterFor(guard, namespace) };
   for (const each of contexts) {
     const { ids, truncated } = prefixMatches(state, each, wanted);
     matches[each] = ids.length > 0 ? ids : null;
     truncations[each] = truncated;
   }
   const index = state.tableIndex(...contexts.map((each) => tableOf[each]));
-  return { Matches: matches, Truncations: truncations, ...metaAt(index) };
+  return { Matches: matches, Truncations: truncations, ...queryMetaAt(index) };
 }
 
 function byText(
   context: SearchEndpointContext,
   args: Args<typeof Search_FuzzySearch>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Reply<typeof Search_FuzzySearch> {
   const state = context.store.snapshot();
-  const contexts = searchable(guard, wantedContexts(args.Context), state);
+  const contexts = searchableContexts(guard, parseSearchContexts(args.Context), state);
   const { search } = context.options;
   if (!search.fuzzyEnabled) throw new AppError('internal', 'fuzzy search is not enabled');
   checkLength(args.Text);
@@ -78,11 +78,11 @@ function byText(
   const namespace = namespaceOf(args);
   const { matches, truncations } = fuzzySearch(
     state,
-    { contexts, text: args.Text, namespace, visible: visibleTo(guard, namespace) },
+    { contexts, text: args.Text, namespace, visible: searchFilterFor(guard, namespace) },
     search,
   );
   const index = state.tableIndex(...contexts.map((each) => tableOf[each]));
-  return { Matches: matches, Truncations: truncations, ...metaAt(index) };
+  return { Matches: matches, Truncations: truncations, ...queryMetaAt(index) };
 }
 
 function checkLength(text: string): void {

@@ -26,7 +26,7 @@ import {
 } from '#testing';
 import { type FuzzyResults, fuzzySearch } from './fuzzy-search.ts';
 import { maxPrefixMatches, prefixMatches } from './prefix-search.ts';
-import { searchContexts, wantedContexts } from './search-contexts.ts';
+import { searchContexts, parseSearchContexts } from './search-contexts.ts';
 import { inNamespace } from './visibility.ts';
 
 const limits = { limitQuery: 20, limitResults: 100 };
@@ -123,14 +123,14 @@ describe('prefix search', () => {
 
 describe('contexts', () => {
   test('one, all, and those that are empty here', () => {
-    assert.deepEqual(wantedContexts('jobs'), ['jobs']);
-    assert.deepEqual(wantedContexts('all'), searchContexts);
-    assert.deepEqual(wantedContexts(''), searchContexts);
-    assert.deepEqual(wantedContexts('volumes'), []);
+    assert.deepEqual(parseSearchContexts('jobs'), ['jobs']);
+    assert.deepEqual(parseSearchContexts('all'), searchContexts);
+    assert.deepEqual(parseSearchContexts(''), searchContexts);
+    assert.deepEqual(parseSearchContexts('volumes'), []);
   });
 
   test('another one is refused with the list', () => {
-    assert.throws(() => wantedContexts('planets'), {
+    assert.throws(() => parseSearchContexts('planets'), {
       status: 400,
       message: /^context must be one of \[allocs .*\] or 'all' for all contexts; got "planets"$/,
     });

@@ -3,7 +3,7 @@
 
 import { allOf, anyOf, type Requirement } from '@serai/api';
 import type { StateReader } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import type { SearchContext } from './search-contexts.ts';
 
 /** A search candidate, with the fields that decide whether the caller may see it. */
@@ -14,7 +14,7 @@ export interface SearchObject {
 }
 
 /** Returns whether a search may include an object. */
-export type Visible = (context: SearchContext, object: SearchObject) => boolean;
+export type SearchFilter = (context: SearchContext, object: SearchObject) => boolean;
 
 const readJobs = allOf('list-jobs', 'read-job');
 
@@ -33,12 +33,12 @@ const needs: Readonly<Record<SearchContext, Requirement>> = {
 };
 
 /** Returns the contexts that the caller may search. @throws AppError `denied` if there are none */
-export function searchable(
-  guard: Guard,
+export function searchableContexts(
+  guard: AccessGuard,
   contexts: readonly SearchContext[],
   state: StateReader,
 ): readonly SearchContext[] {
-  const sees = visibleTo(guard, '*');
+  const sees = searchFilterFor(guard, '*');
   const allowed = contexts.filter((context) => {
     if (context === 'node_pools') return some(state.nodePools(), ({ Name: id }) => sees(context, { id }));
     if (context === 'namespaces') return some(state.namespaces(), ({ Name: id }) => sees(context, { id }));
@@ -63,12 +63,12 @@ function some<T>(items: Iterable<T>, is: (item: T) => boolean): boolean {
 
 /** Creates a search filter by namespace only, ignoring permissions. `*` matches all. */
 export const inNamespace =
-  (wanted: string): Visible =>
+  (wanted: string): SearchFilter =>
   (_context, { namespace }) =>
     namespace === undefined || wanted === '*' || namespace === wanted;
 
 /** Creates a search filter for what the caller may see in a namespace, or in all of them with `*`. */
-export function visibleTo(guard: Guard, wanted: string): Visible {
+export function searchFilterFor(guard: AccessGuard, wanted: string): SearchFilter {
   const ofNamespace = inNamespace(wanted);
   const known = new Map<string, boolean>();
   return (context, object) => {

@@ -11,12 +11,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { deleteSentinelPolicies, upsertSentinelPolicies } from '#state';
-import { readPolicy } from '../admission/sentinel-judge.ts';
+import { parseSentinelPolicy } from '../admission/sentinel-judge.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { atMost } from '../namespaces/namespace-endpoints.ts';
+import { requireBatch } from '../namespaces/namespace-endpoints.ts';
 
 /** Returns the RPC endpoints that read and write Sentinel policies. */
 export function sentinelEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -37,14 +37,14 @@ export function sentinelEndpoints(context: CoreContext): readonly Endpoint[] {
       }),
     ),
     endpoint(Sentinel_UpsertPolicies, async (args) => {
-      const policies = atMost(args.Policies ?? [], 'Sentinel policy', 'upsert').map(admitted);
+      const policies = requireBatch(args.Policies ?? [], 'Sentinel policy', 'upsert').map(admitted);
       const { index } = await context.writes.write('upsert sentinel policies', (tx) =>
         upsertSentinelPolicies(tx, policies),
       );
       return { Index: index };
     }),
     endpoint(Sentinel_DeletePolicies, async (args) => {
-      const names = atMost(args.Names ?? [], 'Sentinel policy', 'delete');
+      const names = requireBatch(args.Names ?? [], 'Sentinel policy', 'delete');
       const { index } = await context.writes.write('delete sentinel policies', (tx) =>
         deleteSentinelPolicies(tx, names),
       );
@@ -79,6 +79,6 @@ function admitted(given: SentinelPolicy): SentinelPolicy {
       'invalid',
       `invalid enforcement level ${JSON.stringify(policy.EnforcementLevel)}: ${levels.join(', ')}`,
     );
-  readPolicy(policy);
+  parseSentinelPolicy(policy);
   return { ...policy, Hash: contentHash(policy) };
 }

@@ -7,7 +7,7 @@ import type { ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
 
 /** A parsed `choose` parameter: how many service instances to select, and the hash key. */
-export interface Choice {
+export interface InstanceChoice {
   readonly count: number;
   readonly key: string;
 }
@@ -16,7 +16,7 @@ export interface Choice {
 const maxChoiceLength = 1_024;
 
 /** Parses a `choose` parameter. Returns undefined if it is empty. @throws AppError unless it is `<number>|<key>` */
-export function parseChoice(text: string): Choice | undefined {
+export function parseChoice(text: string): InstanceChoice | undefined {
   if (text === '') return undefined;
   const match = text.length > maxChoiceLength ? null : /^(\d{1,9})\|(.+)$/s.exec(text);
   const count = Number(match?.[1] ?? 0);
@@ -28,7 +28,7 @@ export function parseChoice(text: string): Choice | undefined {
 /** Selects `count` service instances by rendezvous hashing with `key`. */
 export function chooseInstances(
   services: readonly ServiceRegistration[],
-  { count, key }: Choice,
+  { count, key }: InstanceChoice,
 ): ServiceRegistration[] {
   const ranked = services.map((service) => ({ service, rank: rankOf(service.ID, key) }));
   ranked.sort((a, b) => (a.rank < b.rank ? -1 : 1));

@@ -39,7 +39,7 @@ function serviceWrites(context: CoreContext): readonly Endpoint[] {
     endpoint(ServiceRegistration_DeleteByID, async (args, { guard }) => {
       if (args.ID === '') throw new AppError('invalid', 'missing service registration ID');
       const { index } = await context.writes.write('deregister service', (tx) => {
-        if (!guard.own(tx.serviceRegistration(args.ID)))
+        if (!guard.ifVisible(tx.serviceRegistration(args.ID)))
           throw new AppError('not-found', 'service registration not found');
         deleteServiceRegistration(tx, { namespace: namespaceOf(args), id: args.ID });
       });
@@ -110,8 +110,8 @@ function serviceReads(context: CoreContext): readonly Endpoint[] {
         if (args.Namespace === '*') watch.table('services');
         else watch.index('services', 'namespace', namespaceOf(args));
         const { guard } = rpc;
-        const include = guard.listed();
-        const value = cache.get(snapshot, guard.view, () => ({
+        const include = guard.listFilter();
+        const value = cache.get(snapshot, guard.cacheKey, () => ({
           Services: listStubs(snapshot, args, include),
         }));
         return { index: snapshot.tableIndex('services'), value };
@@ -171,7 +171,7 @@ function servicesOfObjects(context: CoreContext): readonly Endpoint[] {
     endpoint(Alloc_GetServiceRegistrations, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.index('services', 'alloc', args.AllocID).row('allocs', args.AllocID);
-        const known = rpc.guard.own(snapshot.alloc(args.AllocID)) !== undefined;
+        const known = rpc.guard.ifVisible(snapshot.alloc(args.AllocID)) !== undefined;
         return {
           index: snapshot.tableIndex('services'),
           value: { Services: known ? snapshot.servicesByAlloc(args.AllocID).filter(inNomad) : null },

@@ -7,14 +7,14 @@ import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { VariableContext } from './context.ts';
 
 /** Returns a variable's metadata without the lock ID, which only the lock's owner may know. */
-export function metadataOf(row: VariableRow): VariableMetadata {
+export function variableMetadata(row: VariableRow): VariableMetadata {
   const { Namespace, Path, CreateIndex, CreateTime, ModifyIndex, ModifyTime, Lock } = row;
   const metadata = { Namespace, Path, CreateIndex, CreateTime, ModifyIndex, ModifyTime };
   return make(VariableMetadata, Lock ? { ...metadata, Lock: { ...Lock, ID: '' } } : metadata);
 }
 
 /** Decrypts a stored variable into its API form. */
-export function openedVariable(context: VariableContext, row: VariableRow): Variable {
+export function decryptVariable(context: VariableContext, row: VariableRow): Variable {
   const items = context.keyring.open(row.Sealed, variablePurpose(row));
-  return make(Variable, { ...metadataOf(row), Items: JSON.parse(items) as Record<string, string> });
+  return make(Variable, { ...variableMetadata(row), Items: JSON.parse(items) as Record<string, string> });
 }

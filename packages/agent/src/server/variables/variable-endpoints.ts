@@ -10,12 +10,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { namespaceIdToken, paginate, type Tokenizer } from '#model';
-import { type StateSnapshot, unlockVariable, type VariableRow, variableKey, variableOf } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import { type StateSnapshot, unlockVariable, type VariableRow, variableKey, findVariable } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
 import type { VariableContext } from './context.ts';
-import { metadataOf, openedVariable } from './opened-variable.ts';
+import { variableMetadata, decryptVariable } from './opened-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 
 /** Returns the RPC endpoints that list, read and write variables and renew their locks. */
@@ -33,10 +33,10 @@ export function variableEndpoints(context: VariableContext): readonly Endpoint[]
         const namespace = namespaceOf(args);
         rpc.guard.demand({ on: 'variable', namespace, path: args.Path, capability: 'read' });
         watch.row('variables', variableKey(namespace, args.Path));
-        const row = variableOf(snapshot, { namespace, path: args.Path });
+        const row = findVariable(snapshot, { namespace, path: args.Path });
         return {
           index: row?.ModifyIndex ?? snapshot.tableIndex('variables'),
-          value: { Data: row ? openedVariable(context, row) : null },
+          value: { Data: row ? decryptVariable(context, row) : null },
         };
       }),
     ),
@@ -53,7 +53,7 @@ const pathToken: Tokenizer<VariableRow> = {
 function listVariables(
   snapshot: StateSnapshot,
   args: Args<typeof Variables_List>,
-  guard: Guard,
+  guard: AccessGuard,
 ): { readonly Data: VariableMetadata[]; readonly NextToken: string } {
   const all = args.Namespace === '*';
   const prefix = all ? '' : variableKey(namespaceOf(args), args.Prefix);
@@ -70,17 +70,17 @@ function listVariables(
     tokenizer: pathToken,
     include: (row) => row.Path.startsWith(args.Prefix) && visible(row),
   });
-  return { Data: page.items.map(metadataOf), NextToken: page.nextToken };
+  return { Data: page.items.map(variableMetadata), NextToken: page.nextToken };
 }
 
 function renewLock(
   context: VariableContext,
   args: Args<typeof Variables_RenewLock>,
-  guard: Guard,
+  guard: AccessGuard,
 ): Reply<typeof Variables_RenewLock> {
   const place = { namespace: namespaceOf(args), path: args.Path };
   guard.demand({ on: 'variable', ...place, capability: 'write' });
-  const row = variableOf(context.store.snapshot(), place);
+  const row = findVariable(context.store.snapshot(), place);
   if (!row) throw new AppError('not-found', 'variable not found');
   if (args.LockID === '' || row.Lock?.ID !== args.LockID) {
     throw new AppError(
@@ -89,11 +89,11 @@ function renewLock(
     );
   }
   context.locks.renew(row);
-  return { VarMeta: { ...metadataOf(row), Lock: row.Lock }, Index: row.ModifyIndex };
+  return { VarMeta: { ...variableMetadata(row), Lock: row.Lock }, Index: row.ModifyIndex };
 }
 
 /** Releases a variable's lock after its TTL expired. */
-export async function loseLock(
+export async function expireVariableLock(
   context: Pick<VariableContext, 'writes' | 'clock' | 'log'>,
   lost: { readonly namespace: string; readonly path: string; readonly lockId: string },
 ): Promise<void> {

@@ -2,10 +2,10 @@
 // TTL timers for variable locks. They run on the leader only, and a new leader restarts each with its full TTL.
 
 import type { Clock, Timer } from '#base';
-import type { RowChange, StateReader, VariablePlace, VariableRow } from '#state';
+import type { RowChange, StateReader, VariableRef, VariableRow } from '#state';
 
 /** A variable lock whose TTL has expired. */
-export interface LostLock extends VariablePlace {
+export interface LostLock extends VariableRef {
   readonly lockId: string;
 }
 

@@ -11,14 +11,14 @@ import {
   type Tx,
   unlockVariable,
   type VariableOutcome,
-  type VariablePlace,
+  type VariableRef,
 } from '#state';
-import type { Guard } from '../authz/guard.ts';
+import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { VariableContext } from './context.ts';
-import { openedVariable } from './opened-variable.ts';
+import { decryptVariable } from './opened-variable.ts';
 
 type ApplyArgs = Args<typeof Variables_Apply>;
 
@@ -26,7 +26,7 @@ type ApplyArgs = Args<typeof Variables_Apply>;
 export async function applyVariable(
   context: VariableContext,
   args: ApplyArgs,
-  guard: Guard,
+  guard: AccessGuard,
 ): Promise<Reply<typeof Variables_Apply>> {
   if (!args.Var) throw new AppError('invalid', 'variable missing');
   const namespace = args.Var.Namespace || namespaceOf(args);
@@ -35,7 +35,7 @@ export async function applyVariable(
   guard.demand({ ...on, capability: args.Op.startsWith('delete') ? 'destroy' : 'write' });
   const operation = operationOf(context, args.Op, variable);
   const { index, result } = await context.writes.write(`variable ${args.Op}`, operation);
-  const found = result.row ? openedVariable(context, result.row) : null;
+  const found = result.row ? decryptVariable(context, result.row) : null;
   const reply = { Op: args.Op, Input: null, Error: null, Index: index };
   const mayRead = guard.allows({ ...on, capability: 'read' });
   if (result.kind === 'conflict') {
@@ -52,7 +52,7 @@ export async function applyVariable(
 
 /** Builds the state operation. @throws AppError `invalid` if the variable is invalid */
 function operationOf(context: VariableContext, op: string, variable: Variable): (tx: Tx) => VariableOutcome {
-  const place: VariablePlace = { namespace: variable.Namespace, path: variable.Path };
+  const place: VariableRef = { namespace: variable.Namespace, path: variable.Path };
   const nowNs = context.clock.nowNs();
   const lockId = variable.Lock?.ID ?? '';
   const sealed = (): string =>
@@ -60,7 +60,7 @@ function operationOf(context: VariableContext, op: string, variable: Variable): 
   switch (op) {
     case 'set':
     case 'cas': {
-      refuseWrong(validateVariable(variable));
+      throwIfInvalid(validateVariable(variable));
       const checkIndex = op === 'cas' ? variable.ModifyIndex : undefined;
       const write = { checkIndex, lockId, sealed: sealed(), nowNs };
       return (tx) => setVariable(tx, place, write);
@@ -68,13 +68,13 @@ function operationOf(context: VariableContext, op: string, variable: Variable): 
     case 'delete':
     case 'delete-cas': {
       const wrong = variablePathError(variable.Path);
-      refuseWrong(wrong === undefined ? [] : [wrong]);
+      throwIfInvalid(wrong === undefined ? [] : [wrong]);
       const checkIndex = op === 'delete-cas' ? variable.ModifyIndex : undefined;
       return (tx) => deleteVariable(tx, place, { checkIndex, lockId });
     }
     case 'lock-acquire': {
       const wanted = variable.Lock ?? { TTL: 0, LockDelay: 0 };
-      refuseWrong([...validateVariable(variable, { mayBeEmpty: true }), ...validateLock(wanted)]);
+      throwIfInvalid([...validateVariable(variable, { mayBeEmpty: true }), ...validateLock(wanted)]);
       const lock = { ID: context.random.uuid(), ...lockTimes(wanted) };
       const keep = Object.keys(variable.Items ?? {}).length === 0;
       const write = { lock, sealed: sealed(), keep, nowNs };
@@ -88,6 +88,6 @@ function operationOf(context: VariableContext, op: string, variable: Variable): 
   }
 }
 
-function refuseWrong(messages: readonly string[]): void {
+function throwIfInvalid(messages: readonly string[]): void {
   if (messages.length > 0) throw new AppError('invalid', formatErrors(messages));
 }

@@ -15,7 +15,7 @@ import { findTaskGroup, isClientTerminal } from '#model';
 import { addVaultAccessors, type NewVaultAccessor, type StateReader } from '#state';
 import { defaultVaultCluster } from '#vault';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
-import { metaAt } from '../core/query.ts';
+import { queryMetaAt } from '../core/query.ts';
 import type { VaultContext } from './context.ts';
 
 type Request = RequestOf<typeof Node_DeriveVaultToken>;
@@ -46,7 +46,7 @@ const reply = ({ store }: VaultContext, of: Partial<Reply>): Reply => ({
   Tasks: null,
   Error: null,
   ...of,
-  ...metaAt(store.index),
+  ...queryMetaAt(store.index),
 });
 
 interface Wanted {

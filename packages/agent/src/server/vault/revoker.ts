@@ -7,7 +7,7 @@ import { AppError, type TaskSet } from '#base';
 import { isClientTerminal } from '#model';
 import {
   deleteVaultAccessors,
-  isVaultTokenOver,
+  shouldRevokeVaultToken,
   type RowChange,
   type StateSnapshot,
   type VaultAccessorRow,
@@ -53,7 +53,7 @@ export class VaultRevoker {
 
   restore(snapshot: StateSnapshot): void {
     this.#waiting.clear();
-    for (const row of snapshot.list('vaultAccessors')) if (isVaultTokenOver(snapshot, row)) this.#add(row);
+    for (const row of snapshot.list('vaultAccessors')) if (shouldRevokeVaultToken(snapshot, row)) this.#add(row);
     this.#kick();
   }
 

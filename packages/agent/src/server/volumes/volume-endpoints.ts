@@ -31,7 +31,7 @@ export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
     endpoint(HostVolume_Get, (args, rpc) =>
       query<{ readonly Volume: HostVolume | null }>(context, { args, rpc }, (snapshot, watch) => {
         watch.row('hostVolumes', args.ID);
-        const row = rpc.guard.own(snapshot.get('hostVolumes', args.ID));
+        const row = rpc.guard.ifVisible(snapshot.get('hostVolumes', args.ID));
         if (!row) return { index: snapshot.tableIndex('hostVolumes'), value: { Volume: null } };
         watch.row('nodes', row.NodeID);
         const index = Math.max(row.ModifyIndex, snapshot.node(row.NodeID)?.ModifyIndex ?? 0);
@@ -47,7 +47,7 @@ function listEndpoint(context: VolumeContext): Endpoint {
   return endpoint(HostVolume_List, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('hostVolumes', 'nodes');
-      const visible = rpc.guard.listed();
+      const visible = rpc.guard.listFilter();
       const rows = [...snapshot.list('hostVolumes', { prefix: args.Prefix })]
         .filter((row) => visible(row) && row.NodeID.startsWith(args.NodeID))
         .filter((row) => args.NodePool === '' || row.NodePool === args.NodePool)
@@ -72,7 +72,7 @@ function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
     endpoint(TaskGroupHostVolumeClaim_List, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('volumeClaims');
-        const visible = rpc.guard.listed();
+        const visible = rpc.guard.listFilter();
         const fits = (asked: string, value: string): boolean => asked === '' || asked === value;
         const rows = [...snapshot.list('volumeClaims')]
           .filter((row) => visible(row) && fits(args.JobID, row.JobID))
@@ -91,7 +91,7 @@ function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
     ),
     endpoint(TaskGroupHostVolumeClaim_Delete, async ({ ClaimID }, rpc) => {
       // the claim's own namespace counts, not that of the request
-      const claim = rpc.guard.own(context.store.snapshot().get('volumeClaims', ClaimID));
+      const claim = rpc.guard.ifVisible(context.store.snapshot().get('volumeClaims', ClaimID));
       if (!claim) throw new AppError('not-found', 'claim not found');
       const { index } = await context.writes.write('delete volume claim', (tx) =>
         deleteVolumeClaim(tx, claim.ID),

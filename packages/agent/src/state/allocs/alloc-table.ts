@@ -9,14 +9,14 @@ import {
   type IndexDefinition,
   type IndexRange,
   noRows,
-  type RowMove,
+  type RowUpdate,
   type RowsByKey,
   type Table,
 } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
-import { Bucket, type RowAt } from './bucket.ts';
-import { type IdIndex, inIdOrder, noIds, noteGone, slotOf, withId } from './id-index.ts';
-import { Slots } from './slots.ts';
+import { IndexBucket, type RowAt } from './bucket.ts';
+import { type IdIndex, inIdOrder, noIds, markIdDeleted, slotOf, withId } from './id-index.ts';
+import { SparseArray } from './slots.ts';
 
 type Definition = IndexDefinition<Allocation>;
 
@@ -27,22 +27,22 @@ interface Family {
 }
 
 /** Summary of a node's allocations, available without iterating over them. */
-export interface OnNode {
+export interface NodeAllocSummary {
   /** Their total resource use. */
   readonly use: NodeUsage;
   /** Identical as long as none of them changes. It holds no rows. */
   readonly version: object;
 }
 
-const emptyNode: OnNode = { use: noNodeUsage, version: {} };
+const emptyNode: NodeAllocSummary = { use: noNodeUsage, version: {} };
 
 /** The persistent allocations table. Rows live in numbered slots, and the indexes hold slot numbers. */
 export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #size: number;
-  #slots: Slots<Allocation>;
+  #slots: SparseArray<Allocation>;
   #ids: IdIndex;
   /** in the order of the definitions */
-  readonly #indexes: Tree<Bucket>[];
+  readonly #indexes: Tree<IndexBucket>[];
   readonly #family: Family;
   /** The edit that may change this object in place. */
   readonly #edit: Edit | undefined;
@@ -53,7 +53,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   /** Creates an empty table or the next version of another. One index must be `node`. */
   constructor(definitions: readonly Definition[], next?: { of: AllocTable; edit: Edit | undefined }) {
     this.#size = next ? next.of.#size : 0;
-    this.#slots = next ? next.of.#slots : new Slots();
+    this.#slots = next ? next.of.#slots : new SparseArray();
     this.#ids = next ? next.of.#ids : noIds;
     this.#indexes = next ? next.of.#indexes.slice() : definitions.map(() => Tree.empty());
     this.#family = next ? next.of.#family : { definitions, lastSlot: 0 };
@@ -86,7 +86,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     return this.#slots.values();
   }
 
-  onNode(nodeId: string): OnNode {
+  onNode(nodeId: string): NodeAllocSummary {
     const bucket = this.#bucket('node', nodeId);
     return bucket ? { use: bucket.use, version: bucket } : emptyNode;
   }
@@ -114,7 +114,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     }
   }
 
-  changed(move: RowMove<Allocation>): AllocTable {
+  changed(move: RowUpdate<Allocation>): AllocTable {
     const { edit } = move;
     const next =
       edit && this.#edit === edit ? this : new AllocTable(this.#family.definitions, { of: this, edit });
@@ -128,12 +128,12 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     return this.#slotOfLast;
   }
 
-  #change(move: RowMove<Allocation>): void {
+  #change(move: RowUpdate<Allocation>): void {
     const { key: id, before, row, edit } = move;
     if (!before && !row) return;
     const slot = before ? this.#slotOf(id) : ++this.#family.lastSlot;
     if (!before) this.#ids = withId(this.#ids, this.#slots, id, slot);
-    if (!row) noteGone(this.#ids, id);
+    if (!row) markIdDeleted(this.#ids, id);
     this.#slots = this.#slots.set(slot, row, edit);
     this.#lastId = undefined;
     this.#size += (row ? 1 : 0) - (before ? 1 : 0);
@@ -154,7 +154,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #moveOnNodes(
     place: number,
     slot: number,
-    { from, to, move }: { from: string | undefined; to: string | undefined; move: RowMove<Allocation> },
+    { from, to, move }: { from: string | undefined; to: string | undefined; move: RowUpdate<Allocation> },
   ): void {
     const { before, row, edit } = move;
     const isSame = before && row && usesSameResources(before, row);
@@ -172,13 +172,13 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #leave(place: number, value: string, edit: Edit | undefined): void {
     const bucket = this.#own(place, value, edit);
     if (bucket.size > 1) bucket.leave(this.#rowAt(place, value));
-    else this.#indexes[place] = (this.#indexes[place] as Tree<Bucket>).delete(value, edit);
+    else this.#indexes[place] = (this.#indexes[place] as Tree<IndexBucket>).delete(value, edit);
   }
 
-  #own(place: number, value: string, edit: Edit | undefined): Bucket {
-    const index = this.#indexes[place] as Tree<Bucket>;
+  #own(place: number, value: string, edit: Edit | undefined): IndexBucket {
+    const index = this.#indexes[place] as Tree<IndexBucket>;
     const known = index.get(value);
-    const own = known?.own(edit) ?? new Bucket(edit);
+    const own = known?.own(edit) ?? new IndexBucket(edit);
     if (own !== known) this.#indexes[place] = index.set(value, own, edit);
     return own;
   }
@@ -187,7 +187,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
     return this.#family.definitions.findIndex(({ name }) => name === index);
   }
 
-  #bucket(index: string, value: string): Bucket | undefined {
+  #bucket(index: string, value: string): IndexBucket | undefined {
     return this.#indexes[this.#placeOf(index)]?.get(value);
   }
 

@@ -13,7 +13,7 @@ export type RowAt<R> = (slot: number) => R | undefined;
 const spareEntries = 8;
 
 /** The slots of the allocations that share one index value. */
-export class Bucket {
+export class IndexBucket {
   size = 0;
   /** For the node index: the allocations' total resource use. */
   use: NodeUsage = noNodeUsage;
@@ -30,9 +30,9 @@ export class Bucket {
   }
 
   /** The version that this edit may change. */
-  own(edit: Edit | undefined): Bucket {
+  own(edit: Edit | undefined): IndexBucket {
     if (edit && this.#edit === edit) return this;
-    const own = new Bucket(edit, this.#slots);
+    const own = new IndexBucket(edit, this.#slots);
     own.size = this.size;
     own.use = this.use;
     own.#length = this.#length;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hash32 } from '#base';
-import { noIds, noteGone, slotOf, withId } from './id-index.ts';
+import { noIds, markIdDeleted, slotOf, withId } from './id-index.ts';
 
 test('ids with the same hash are told apart', () => {
   const seen = new Map<number, string>();
@@ -27,7 +27,7 @@ test('ids that come and go leave nothing behind', () => {
     index = withId(index, rows, `ab${slot}`, slot);
     rows.set(slot, { ID: `ab${slot}` });
     rows.delete(slot - 10);
-    noteGone(index, `ab${slot - 10}`);
+    markIdDeleted(index, `ab${slot - 10}`);
   }
   assert.ok(index.every((shard) => !shard || shard.pairs.length <= 64));
   assert.equal(slotOf(index, rows, 'ab4995'), 4_995);

@@ -103,7 +103,7 @@ export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: num
 }
 
 /** Records that an ID was deleted. Its entry is dropped when the shard is next rebuilt. */
-export function noteGone(index: IdIndex, id: string): void {
+export function markIdDeleted(index: IdIndex, id: string): void {
   const shard = index[placeOf(id)];
   if (shard) shard.hasGaps = true;
 }

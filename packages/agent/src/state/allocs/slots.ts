@@ -13,7 +13,7 @@ type Node = unknown[];
 const emptyNode: Node = Array.from({ length: width + 1 }, () => undefined);
 
 /** A persistent sparse array, stored as a trie of width 16. */
-export class Slots<T> {
+export class SparseArray<T> {
   #root: Node | undefined;
   /** slots below one entry of the root */
   #span = 1;
@@ -29,7 +29,7 @@ export class Slots<T> {
   }
 
   /** Sets a slot, or clears it with undefined. Changes this object in place if it belongs to `edit`. */
-  set(slot: number, value: T | undefined, edit: Edit | undefined): Slots<T> {
+  set(slot: number, value: T | undefined, edit: Edit | undefined): SparseArray<T> {
     const next = edit && this.#edit === edit ? this : this.#copy(edit);
     for (; slot >= next.#span * width; next.#span *= width) next.#root &&= emptyNode.with(0, next.#root);
     next.#root = withValue(next.#root, next.#span, { slot, value, edit });
@@ -42,8 +42,8 @@ export class Slots<T> {
       for (let at = 0; at < width; at++) if (leaf[at] !== undefined) yield leaf[at] as T;
   }
 
-  #copy(edit: Edit | undefined): Slots<T> {
-    const copy = new Slots<T>();
+  #copy(edit: Edit | undefined): SparseArray<T> {
+    const copy = new SparseArray<T>();
     copy.#root = this.#root;
     copy.#span = this.#span;
     copy.#edit = edit;

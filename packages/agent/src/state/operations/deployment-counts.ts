@@ -3,7 +3,7 @@
 
 import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
 import type { Tx } from '../tx.ts';
-import { isAfter, isoOf, isoPlus } from './timestamp.ts';
+import { isAfter, nsToIso, addNsToIso } from './timestamp.ts';
 
 /** undefined: the client has not said yet */
 function healthOf(alloc: Allocation | undefined): boolean | undefined {
@@ -81,12 +81,12 @@ function progressDeadline(
   if (state.ProgressDeadline === 0) return state.RequireProgressBy;
   if (change.becameHealthy) {
     const stamp = change.after.DeploymentStatus?.Timestamp ?? zeroTime;
-    const since = stamp === zeroTime ? isoOf(change.nowNs) : stamp;
-    const by = isoPlus(since, state.ProgressDeadline);
+    const since = stamp === zeroTime ? nsToIso(change.nowNs) : stamp;
+    const by = addNsToIso(since, state.ProgressDeadline);
     return isAfter(by, state.RequireProgressBy) ? by : state.RequireProgressBy;
   }
   if (change.placed && state.RequireProgressBy === zeroTime) {
-    return isoPlus(isoOf(change.nowNs), state.ProgressDeadline);
+    return addNsToIso(nsToIso(change.nowNs), state.ProgressDeadline);
   }
   return state.RequireProgressBy;
 }

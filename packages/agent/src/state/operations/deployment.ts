@@ -16,7 +16,7 @@ import { AllocWriter } from './alloc/alloc-writer.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
-import { isoOf, isoPlus } from './timestamp.ts';
+import { nsToIso, addNsToIso } from './timestamp.ts';
 
 /** Whether a deployment is finished: failed, successful or canceled. */
 export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {
@@ -161,7 +161,7 @@ function promoted(state: DeploymentState, nowNs: number): DeploymentState {
   return {
     ...state,
     Promoted: true,
-    RequireProgressBy: restart ? isoPlus(isoOf(nowNs), state.ProgressDeadline) : state.RequireProgressBy,
+    RequireProgressBy: restart ? addNsToIso(nsToIso(nowNs), state.ProgressDeadline) : state.RequireProgressBy,
   };
 }
 

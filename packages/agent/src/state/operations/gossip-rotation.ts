@@ -11,7 +11,7 @@ export const gossipRotation = (state: StateReader): GossipRotationRow | undefine
   state.get('gossipRotations', gossipRotationKey);
 
 /** Stores the progress of the current gossip key rotation. */
-export function recordRotation(
+export function recordGossipRotation(
   tx: Tx,
   rotation: Omit<GossipRotationRow, 'CreateIndex' | 'ModifyIndex'>,
 ): void {

@@ -6,14 +6,14 @@ import { silentNodesKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
 
 /** Milliseconds since the last heartbeat, by node ID. */
-export type Silences = Readonly<Record<string, number>>;
+export type HeartbeatGaps = Readonly<Record<string, number>>;
 
 /** Returns how long each overdue node has been silent, in milliseconds by node ID. */
-export const silentNodes = (state: StateReader): Silences =>
+export const silentNodes = (state: StateReader): HeartbeatGaps =>
   state.get('silentNodes', silentNodesKey)?.Silent ?? {};
 
 /** Stores how long each overdue node has been silent. */
-export function recordSilentNodes(tx: Tx, silent: Silences): void {
+export function recordSilentNodes(tx: Tx, silent: HeartbeatGaps): void {
   const CreateIndex = tx.get('silentNodes', silentNodesKey)?.CreateIndex ?? tx.index;
   tx.put('silentNodes', { Silent: silent, CreateIndex, ModifyIndex: tx.index });
 }

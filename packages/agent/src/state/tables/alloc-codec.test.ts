@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { Allocation, make, type Schema, zeroTime } from '@serai/api';
 import fc from 'fast-check';
 import { mockAlloc } from '#testing';
-import { allocBytes, allocForm, unpackAlloc } from './alloc-codec.ts';
+import { encodeAlloc, allocFormatVersion, unpackAlloc } from './alloc-codec.ts';
 import { decodeAlloc, encodeRow } from './codec.ts';
-import { packed, unpacked } from './packing.ts';
+import { stripZeroFields, restoreZeroFields } from './packing.ts';
 
 /** Values of a schema, zero ones often. */
 function anyOf(schema: Schema, depth = 0): fc.Arbitrary<unknown> {
@@ -54,7 +54,7 @@ test('any allocation comes back as it was, with a reference in the place of its 
   fc.assert(
     fc.property(anyOf(Allocation), fc.boolean(), (value, hasJob) => {
       const alloc = { ...(value as Allocation), Job: hasJob ? job : null };
-      assert.deepEqual(unpackAlloc(JSON.parse(String(allocBytes(alloc)))), alloc);
+      assert.deepEqual(unpackAlloc(JSON.parse(String(encodeAlloc(alloc)))), alloc);
     }),
     { numRuns: 300 },
   );
@@ -63,7 +63,7 @@ test('any allocation comes back as it was, with a reference in the place of its 
 test('any object comes back from its packed form', () => {
   fc.assert(
     fc.property(anyOf(Allocation), (value) => {
-      assert.deepEqual(unpacked(Allocation, throughJson(packed(Allocation, value))), {
+      assert.deepEqual(restoreZeroFields(Allocation, throughJson(stripZeroFields(Allocation, value))), {
         Job: null,
         ...(value as object),
       });
@@ -74,7 +74,7 @@ test('any object comes back from its packed form', () => {
 
 test('the fields come back in their order, since answers are printed in it', () => {
   const row = unpackAlloc(
-    JSON.parse(String(allocBytes(make(Allocation, { ID: 'a', SignedIdentities: { t: 'x' } })))),
+    JSON.parse(String(encodeAlloc(make(Allocation, { ID: 'a', SignedIdentities: { t: 'x' } })))),
   );
   assert.deepEqual(Object.keys(row), Object.keys(Allocation.fields));
 });
@@ -108,9 +108,9 @@ test('scores of one kind are stored in columns, others as they are', () => {
   const mixed = metrics(score('n1', { binpack: 0.25 }), score('n2', { spread: 1, binpack: 0.5 }));
   for (const Metrics of [same, mixed, metrics()]) {
     const alloc = make(Allocation, { ID: 'a', Metrics });
-    assert.deepEqual(unpackAlloc(JSON.parse(String(allocBytes(alloc)))).Metrics, Metrics);
+    assert.deepEqual(unpackAlloc(JSON.parse(String(encodeAlloc(alloc)))).Metrics, Metrics);
   }
-  const names = String(allocBytes(make(Allocation, { Metrics: same }))).match(/binpack/g);
+  const names = String(encodeAlloc(make(Allocation, { Metrics: same }))).match(/binpack/g);
   assert.equal(names?.length, 1);
 });
 
@@ -130,7 +130,7 @@ test('rows of the form before are read as they are', () => {
 });
 
 test('a form of the future is refused with the reason', () => {
-  const future = Buffer.from(JSON.stringify([allocForm + 1, 'id']));
+  const future = Buffer.from(JSON.stringify([allocFormatVersion + 1, 'id']));
   assert.throws(() => decodeAlloc(future), {
     code: 'internal',
     message: /has format 3, but this version reads up to 2: it was written by a newer version/,
@@ -154,7 +154,7 @@ test('the places of the stored form stay as they are', () => {
     DeploymentStatus: { Healthy: true, Timestamp: zeroTime, Canary: false, ModifyIndex: 3 },
   });
   assert.equal(
-    String(allocBytes(alloc)),
+    String(encodeAlloc(alloc)),
     '[2,"id","default",0,"web.cache[0]",0,0,"web","cache",0,0,"running",0,0,0,0,0,0,0,[7,3],1,3,2,10,30,0,0,0,0,0,0,0,0,' +
       '{"Healthy":true,"Timestamp":"0001-01-01T00:00:00Z","Canary":false,"ModifyIndex":3},0,0,0,0]',
   );

@@ -11,15 +11,15 @@ import {
   TaskState,
 } from '@serai/api';
 import { AppError } from '#base';
-import { JsonBytes } from './json-bytes.ts';
-import { packed, unpacked } from './packing.ts';
-import { Recent } from './recent.ts';
+import { JsonByteWriter } from './json-bytes.ts';
+import { stripZeroFields, restoreZeroFields } from './packing.ts';
+import { ObjectMemo } from './recent.ts';
 
 /**
  * Format version of a stored allocation, and the first element of its array. A higher number comes from a newer
  * release.
  */
-export const allocForm = 2;
+export const allocFormatVersion = 2;
 
 /** The string fields, in stored order. Only append to this list, since stored rows depend on the positions. */
 const texts = [
@@ -48,17 +48,17 @@ type Packed = readonly unknown[];
 const taskStates = { kind: 'map', of: () => TaskState } as const;
 const none = 0;
 
-const out = new JsonBytes();
-const sharedResources = new Recent((resources: AllocatedResources) =>
-  JSON.stringify(packed(AllocatedResources, resources)),
+const out = new JsonByteWriter();
+const sharedResources = new ObjectMemo((resources: AllocatedResources) =>
+  JSON.stringify(stripZeroFields(AllocatedResources, resources)),
 );
 /** The previous row's score names, reused while they stay the same. */
 let lastNames: readonly string[] = [];
 
 /** Encodes an allocation as compact JSON. Its job is stored as a reference: (create index, version). */
-export function allocBytes(alloc: Allocation): Buffer {
+export function encodeAlloc(alloc: Allocation): Buffer {
   out.begin();
-  out.number(allocForm);
+  out.number(allocFormatVersion);
   writeTexts(alloc);
   if (alloc.Job) {
     out.open();
@@ -117,7 +117,7 @@ function writeTexts(alloc: Allocation): void {
 
 function writeTail(alloc: Allocation): void {
   writeValue(isUnset(alloc.DesiredTransition) ? null : alloc.DesiredTransition);
-  writeValue(alloc.TaskStates && packed(taskStates, alloc.TaskStates));
+  writeValue(alloc.TaskStates && stripZeroFields(taskStates, alloc.TaskStates));
   writeValue(alloc.Resources);
   writeValue(alloc.SharedResources);
   writeValue(alloc.TaskResources);
@@ -152,10 +152,10 @@ export function unpackAlloc(parsed: unknown): Allocation {
     return alloc.AllocStates ? { ...alloc, AllocStates: numbered(alloc.AllocStates) } : alloc;
   }
   const list = parsed as Packed;
-  if (list[0] !== allocForm) {
+  if (list[0] !== allocFormatVersion) {
     throw new AppError(
       'internal',
-      `a stored allocation has format ${JSON.stringify(list[0])}, but this version reads up to ${allocForm}: it was written by a newer version`,
+      `a stored allocation has format ${JSON.stringify(list[0])}, but this version reads up to ${allocFormatVersion}: it was written by a newer version`,
     );
   }
   let at = 1;
@@ -203,14 +203,14 @@ function rowOf(text: Record<(typeof texts)[number], string>, next: <T>(zero: T) 
     Job: (job && { CreateIndex: job[0], Version: job[1] }) as Allocation['Job'],
     TaskGroup: text.TaskGroup,
     ...old,
-    AllocatedResources: unpacked(AllocatedResources, resources) as Allocation['AllocatedResources'],
+    AllocatedResources: restoreZeroFields(AllocatedResources, resources) as Allocation['AllocatedResources'],
     Metrics: metrics && unpackMetrics(metrics),
     DesiredStatus: text.DesiredStatus,
     DesiredDescription: text.DesiredDescription,
     DesiredTransition: transition,
     ClientStatus: text.ClientStatus,
     ClientDescription: text.ClientDescription,
-    TaskStates: unpacked(taskStates, states) as Allocation['TaskStates'],
+    TaskStates: restoreZeroFields(taskStates, states) as Allocation['TaskStates'],
     AllocStates,
     PreviousAllocation: text.PreviousAllocation,
     NextAllocation: text.NextAllocation,

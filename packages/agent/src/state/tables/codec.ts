@@ -4,9 +4,9 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
-import { allocBytes, unpackAlloc } from './alloc-codec.ts';
+import { encodeAlloc, unpackAlloc } from './alloc-codec.ts';
 import { jobVersionKey } from './keys.ts';
-import { isTableName, type JobVersion, jobVersionOf, type Rows, type TableName } from './rows.ts';
+import { isTableName, type JobVersion, jobVersionOf, type TableRows, type TableName } from './rows.ts';
 
 const separator = '/';
 
@@ -35,10 +35,10 @@ export function encodeJson(value: unknown): Uint8Array {
  */
 export function encodeRow<N extends TableName>(
   table: N,
-  row: Rows[N],
+  row: TableRows[N],
   jobText: (job: Job) => string = JSON.stringify,
 ): Uint8Array {
-  if (table === 'allocs') return allocBytes(row as Allocation);
+  if (table === 'allocs') return encodeAlloc(row as Allocation);
   if (table === 'jobs') return Buffer.from(jobText(row as Job), 'utf8');
   if (table === 'jobVersions') {
     const { Job, Stable, Tag } = row as JobVersion;
@@ -49,7 +49,7 @@ export function encodeRow<N extends TableName>(
 }
 
 /** Returns a job serializer that caches the JSON of the most recent job. */
-export function lastJobText(): (job: Job) => string {
+export function cachingJobSerializer(): (job: Job) => string {
   let last: Job | undefined;
   let text = '';
   return (job) => {
@@ -63,14 +63,14 @@ export function lastJobText(): (job: Job) => string {
 export type FindJobVersion = (key: string) => JobVersion | undefined;
 
 /** Decodes a stored row. `find` resolves an allocation's job version. */
-export function decodeRow<N extends TableName>(table: N, value: Uint8Array, find: FindJobVersion): Rows[N] {
-  if (table === 'allocs') return linkAlloc(decodeAlloc(value), find) as Rows[N];
+export function decodeRow<N extends TableName>(table: N, value: Uint8Array, find: FindJobVersion): TableRows[N] {
+  if (table === 'allocs') return linkAlloc(decodeAlloc(value), find) as TableRows[N];
   const parsed = parseJson(table, value);
   if (table === 'jobVersions') {
     const { Job: job, Stable, Tag } = parsed as Pick<JobVersion, 'Job' | 'Stable'> & Partial<JobVersion>;
-    return jobVersionOf(job, { stable: Stable, tag: Tag ?? null }) as Rows[N];
+    return jobVersionOf(job, { stable: Stable, tag: Tag ?? null }) as TableRows[N];
   }
-  return parsed as Rows[N];
+  return parsed as TableRows[N];
 }
 
 /** Decodes a stored allocation. Its `Job` is only a reference until `linkAlloc` resolves it. */
@@ -90,7 +90,7 @@ export function parseJson(what: string, value: Uint8Array): unknown {
 }
 
 /** Key of the job version a stored allocation refers to. */
-export function allocNeeds(alloc: Allocation): string | undefined {
+export function allocJobVersionKey(alloc: Allocation): string | undefined {
   if (!alloc.Job) return undefined;
   const { CreateIndex, Version } = alloc.Job;
   return jobVersionKey({ Namespace: alloc.Namespace, ID: alloc.JobID, CreateIndex, Version });
@@ -98,7 +98,7 @@ export function allocNeeds(alloc: Allocation): string | undefined {
 
 /** Replaces a decoded allocation's job reference with the stored job version. */
 export function linkAlloc(alloc: Allocation, find: FindJobVersion): Allocation {
-  const key = allocNeeds(alloc);
+  const key = allocJobVersionKey(alloc);
   if (key === undefined) return alloc;
   const found = find(key);
   if (!found) {

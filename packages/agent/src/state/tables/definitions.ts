@@ -43,7 +43,7 @@ import {
   csiVolumeKey,
   dispatchKey,
   gossipRotationKey,
-  holderKey,
+  certSubjectKey,
   jobKey,
   jobVersionKey,
   leaderKey,
@@ -54,8 +54,8 @@ import {
   submissionKey,
   variableKey,
 } from './keys.ts';
-import type { JoinTokenRow, PkiAuthorityRow, PkiCertificateRow, PkiHolder } from './pki-rows.ts';
-import type { Rows, TableName } from './rows.ts';
+import type { JoinTokenRow, CaRow, PkiCertificateRow, CertSubjectRow } from './pki-rows.ts';
+import type { TableRows, TableName } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** How a table derives a row's primary key and secondary index values. */
@@ -80,7 +80,7 @@ function reachedByMesh({ Service: service }: CatalogServiceRow): string | undefi
 }
 
 /** The primary key and secondary indexes of every table. */
-export const definitions = {
+export const tableDefinitions = {
   namespaces: named,
   nodePools: named,
   quotaSpecs: named,
@@ -162,20 +162,20 @@ export const definitions = {
     },
   },
   clusterMetadata: { key: () => clusterKey, indexes: {} },
-  pkiAuthorities: { key: (authority: PkiAuthorityRow) => authority.ID, indexes: {} },
+  pkiAuthorities: { key: (authority: CaRow) => authority.ID, indexes: {} },
   pkiCertificates: {
     key: (certificate: PkiCertificateRow) => certificate.Serial,
     indexes: {
-      holder: (certificate: PkiCertificateRow) => holderKey(certificate.Role, certificate.Holder),
+      holder: (certificate: PkiCertificateRow) => certSubjectKey(certificate.Role, certificate.Holder),
       /** value `yes` for revoked ones */
       revoked: (certificate: PkiCertificateRow) => (certificate.Revoked === zeroTime ? undefined : 'yes'),
     },
   },
   pkiHolders: {
-    key: (holder: PkiHolder) => holder.ID,
+    key: (holder: CertSubjectRow) => holder.ID,
     indexes: {
       /** value `yes` for revoked ones */
-      revoked: (holder: PkiHolder) => (holder.Revoked === zeroTime ? undefined : 'yes'),
+      revoked: (holder: CertSubjectRow) => (holder.Revoked === zeroTime ? undefined : 'yes'),
     },
   },
   joinTokens: { key: (token: JoinTokenRow) => token.ID, indexes: {} },
@@ -319,14 +319,14 @@ export const definitions = {
       name: (row: CatalogGrantRow) => (row.Name === '' ? undefined : catalogGrantKey(row.Kind, row.Name)),
     },
   },
-} as const satisfies { readonly [N in TableName]: TableDefinition<Rows[N]> };
+} as const satisfies { readonly [N in TableName]: TableDefinition<TableRows[N]> };
 
 /** The name of one of a table's secondary indexes. */
-export type IndexName<N extends TableName> = keyof (typeof definitions)[N]['indexes'] & string;
+export type IndexName<N extends TableName> = keyof (typeof tableDefinitions)[N]['indexes'] & string;
 
 /** Returns a table's primary key and index functions. */
-export function definitionOf<N extends TableName>(table: N): TableDefinition<Rows[N]> {
-  return definitions[table] as unknown as TableDefinition<Rows[N]>;
+export function definitionOf<N extends TableName>(table: N): TableDefinition<TableRows[N]> {
+  return tableDefinitions[table] as unknown as TableDefinition<TableRows[N]>;
 }
 
 /** A secondary index with the name of its blocking query watch group. */
@@ -340,7 +340,7 @@ export function watchGroupOf(table: string, index: string): string {
 }
 
 const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = Object.fromEntries(
-  Object.entries(definitions).map(([table, { indexes }]) => [
+  Object.entries(tableDefinitions).map(([table, { indexes }]) => [
     table,
     Object.entries(indexes).map(([name, valueIn]) => ({
       name,
@@ -351,6 +351,6 @@ const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = O
 );
 
 /** Returns a table's secondary indexes as a precomputed list, since every write iterates over them. */
-export function indexesOf<N extends TableName>(table: N): readonly IndexEntry<Rows[N]>[] {
-  return indexLists[table] as unknown as readonly IndexEntry<Rows[N]>[];
+export function indexesOf<N extends TableName>(table: N): readonly IndexEntry<TableRows[N]>[] {
+  return indexLists[table] as unknown as readonly IndexEntry<TableRows[N]>[];
 }

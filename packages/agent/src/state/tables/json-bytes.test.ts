@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { repetitions } from '#testing';
-import { JsonBytes } from './json-bytes.ts';
+import { JsonByteWriter } from './json-bytes.ts';
 
 test('writes what is read as that of JSON.stringify, whatever came before', () => {
-  const out = new JsonBytes();
+  const out = new JsonByteWriter();
   const text = fc.oneof(
     fc.string(),
     fc.string({ unit: 'binary' }),
@@ -35,7 +35,7 @@ test('writes what is read as that of JSON.stringify, whatever came before', () =
 });
 
 test('rows stay as they were finished, and what is repeated is what was written of it', () => {
-  const out = new JsonBytes();
+  const out = new JsonByteWriter();
   const objects = Array.from({ length: 50 }, (_, i) => ({ text: 'ü'.repeat(i * i) }));
   const row = fc.record({ parts: fc.array(fc.constantFrom(...objects)), isFinished: fc.boolean() });
   fc.assert(
@@ -51,7 +51,7 @@ test('rows stay as they were finished, and what is repeated is what was written 
 });
 
 test('times in nanoseconds come back exactly', () => {
-  const out = new JsonBytes();
+  const out = new JsonByteWriter();
   const billions = fc.oneof(fc.nat(2 ** 31 - 1), fc.constantFrom(4, 5, 2 ** 32 - 1, 2 ** 32, 2 ** 33));
   const rest = fc.oneof(fc.nat(1e9), fc.integer({ min: -600, max: 600 }));
   fc.assert(

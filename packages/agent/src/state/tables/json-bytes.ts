@@ -20,7 +20,7 @@ const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
  * Incremental JSON writer into a byte buffer. It writes a comma after each value and removes the last one when a list
  * closes.
  */
-export class JsonBytes {
+export class JsonByteWriter {
   #buffer = Buffer.alloc(0);
   /** where the row begins */
   #start = 0;
@@ -48,7 +48,7 @@ export class JsonBytes {
   repeated<T extends object>(object: T, write: (object: T) => void): void {
     const bytes = this.#bytesOf(object);
     if (bytes) {
-      this.#room(bytes.length + 1);
+      this.#reserve(bytes.length + 1);
       this.#buffer.set(bytes, this.#at);
       this.#at += bytes.length;
       this.#buffer[this.#at++] = comma;
@@ -69,12 +69,12 @@ export class JsonBytes {
   }
 
   open(): void {
-    this.#room(1);
+    this.#reserve(1);
     this.#buffer[this.#at++] = 0x5b;
   }
 
   close(): void {
-    this.#room(2);
+    this.#reserve(2);
     if (this.#buffer[this.#at - 1] === comma) this.#at -= 1;
     this.#buffer[this.#at++] = 0x5d;
     this.#buffer[this.#at++] = comma;
@@ -82,7 +82,7 @@ export class JsonBytes {
 
   text(text: string): void {
     const { length } = text;
-    this.#room(length + 3);
+    this.#reserve(length + 3);
     const buffer = this.#buffer;
     let at = this.#at;
     buffer[at++] = quote;
@@ -132,7 +132,7 @@ export class JsonBytes {
   #digits(number: number, least: number): void {
     let digits = 1;
     for (let power = 10; number >= power || digits < least; power *= 10) digits += 1;
-    this.#room(digits + 1);
+    this.#reserve(digits + 1);
     const buffer = this.#buffer;
     let rest = number >>> 0;
     for (let at = this.#at + digits - 1; at >= this.#at; at--) {
@@ -150,7 +150,7 @@ export class JsonBytes {
   /** Writes a string that is already JSON. */
   encoded(json: string): void {
     const { length } = json;
-    this.#room(3 * length + 1);
+    this.#reserve(3 * length + 1);
     const buffer = this.#buffer;
     let at = this.#at;
     let done = 0;
@@ -161,7 +161,7 @@ export class JsonBytes {
     this.#at = at + 1;
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#buffer.length) return;
     const written = this.#at - this.#start;
     const next = Buffer.allocUnsafeSlow(Math.max(blockBytes, 2 * (written + bytes)));

@@ -100,7 +100,7 @@ export const silentNodesKey = 'silent';
 export const gossipRotationKey = 'gossip';
 
 /** Returns the primary key of a certificate subject of the built-in CA: `<role>/<name>`. */
-export function holderKey(role: string, holder: string): string {
+export function certSubjectKey(role: string, holder: string): string {
   return `${role}/${holder}`;
 }
 

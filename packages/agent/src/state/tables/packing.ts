@@ -5,46 +5,46 @@ import { type Schema, zeroTime } from '@serai/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns a value without its zero-valued fields. `unpacked` reverses it. */
-export function packed(schema: Schema, value: unknown): unknown {
+/** Returns a value without its zero-valued fields. `restoreZeroFields` reverses it. */
+export function stripZeroFields(schema: Schema, value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   switch (schema.kind) {
     case 'struct':
       return packedStruct(schema, value as Fields);
     case 'pointer':
-      return schema.of ? packed(schema.of(), value) : value;
+      return schema.of ? stripZeroFields(schema.of(), value) : value;
     case 'list':
       return schema.of && hasInside(schema.of())
         ? packedList(schema.of(), value as readonly unknown[])
         : value;
     case 'map':
-      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), packed) : value;
+      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), stripZeroFields) : value;
     default:
       return value;
   }
 }
 
-/** Restores the zero-valued fields that `packed` removed. */
-export function unpacked(schema: Schema, value: unknown): unknown {
+/** Restores the zero-valued fields that `stripZeroFields` removed. */
+export function restoreZeroFields(schema: Schema, value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   switch (schema.kind) {
     case 'struct':
       return unpackedStruct(schema, value as Fields);
     case 'pointer':
-      return schema.of ? unpacked(schema.of(), value) : value;
+      return schema.of ? restoreZeroFields(schema.of(), value) : value;
     case 'list': {
       const of = schema.of?.();
-      return of && hasInside(of) ? (value as readonly unknown[]).map((item) => unpacked(of, item)) : value;
+      return of && hasInside(of) ? (value as readonly unknown[]).map((item) => restoreZeroFields(of, item)) : value;
     }
     case 'map':
-      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), unpacked) : value;
+      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), restoreZeroFields) : value;
     default:
       return value;
   }
 }
 
 function packedList(of: Schema, list: readonly unknown[]): unknown[] {
-  return list.map((item) => packed(of, item));
+  return list.map((item) => stripZeroFields(of, item));
 }
 
 function eachValue(
@@ -71,7 +71,7 @@ function packedStruct(schema: Schema, value: Fields): Fields {
     if (field === undefined) {
       result[key] = item;
     } else if (!isZero(field, item)) {
-      const small = packed(field, item);
+      const small = stripZeroFields(field, item);
       if (field.kind !== 'struct' || Object.keys(small as Fields).length > 0) result[key] = small;
     }
   }
@@ -102,7 +102,7 @@ function isZero({ kind, optional }: Schema, value: unknown): boolean {
 function unpackedStruct(schema: Schema, value: Fields): Fields {
   const result: Record<string, unknown> = {};
   for (const [key, field] of Object.entries(schema.fields ?? {})) {
-    if (Object.hasOwn(value, key)) result[key] = unpacked(field, value[key]);
+    if (Object.hasOwn(value, key)) result[key] = restoreZeroFields(field, value[key]);
     else if (!field.optional) result[key] = zeroOf(field);
   }
   for (const key of Object.keys(value)) if (!Object.hasOwn(result, key)) result[key] = value[key];

@@ -16,7 +16,7 @@ export interface ClusterMetadata {
  * A CA of the region. State: `pending` (a key that waits for its certificate) → `active` → `trusted` → `retired`.
  * Retired and foreign ones have no key.
  */
-export interface PkiAuthorityRow extends PkiAuthority {
+export interface CaRow extends PkiAuthority {
   /** The ID of its root, or its own ID for a root. */
   readonly RootID: string;
   /** The encrypted private key, or '' if the cluster doesn't have it. */
@@ -33,7 +33,7 @@ export interface PkiCertificateRow extends PkiCertificate {}
  * An identity that holds certificates of the built-in CA. The row outlives them, so that a machine that was offline can
  * rejoin.
  */
-export interface PkiHolder {
+export interface CertSubjectRow {
   /** `<role>/<holder>` */
   readonly ID: string;
   readonly Role: string;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Recent } from './recent.ts';
+import { ObjectMemo } from './recent.ts';
 
 test('what is made of an object is made once, until many others came', () => {
   let made = 0;
-  const recent = new Recent(() => ++made);
+  const recent = new ObjectMemo(() => ++made);
   const first = {};
   assert.deepEqual([recent.of(first), recent.of({}), recent.of(first)], [1, 2, 1]);
   for (let i = 0; i < 2_000; i++) recent.of({});

@@ -5,7 +5,7 @@
 const rememberedObjects = 1024;
 
 /** Memoizes a function of immutable objects. The cache is cleared when it is full. */
-export class Recent<T extends object, Made> {
+export class ObjectMemo<T extends object, Made> {
   readonly #known = new Map<T, Made>();
   readonly #make: (of: T) => Made;
 

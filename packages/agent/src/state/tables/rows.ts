@@ -45,9 +45,9 @@ import type {
 import type {
   ClusterMetadata,
   JoinTokenRow,
-  PkiAuthorityRow,
+  CaRow,
   PkiCertificateRow,
-  PkiHolder,
+  CertSubjectRow,
 } from './pki-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
@@ -127,7 +127,7 @@ export interface QuotaUsageRow {
 }
 
 /** The row type of each state table, by table name. */
-export interface Rows {
+export interface TableRows {
   namespaces: Namespace;
   nodePools: NodePool;
   quotaSpecs: QuotaSpec;
@@ -147,9 +147,9 @@ export interface Rows {
   allocs: Allocation;
   services: ServiceRegistration;
   clusterMetadata: ClusterMetadata;
-  pkiAuthorities: PkiAuthorityRow;
+  pkiAuthorities: CaRow;
   pkiCertificates: PkiCertificateRow;
-  pkiHolders: PkiHolder;
+  pkiHolders: CertSubjectRow;
   joinTokens: JoinTokenRow;
   aclPolicies: ACLPolicy;
   aclRoles: ACLRole;
@@ -186,7 +186,7 @@ export interface Rows {
 }
 
 /** The name of a state table. */
-export type TableName = keyof Rows;
+export type TableName = keyof TableRows;
 
 /** All table names, in load order. Job versions come before the allocations that refer to them. */
 export const tableNames = [

@@ -2,12 +2,12 @@
 // The set of all tables at one index.
 
 import { AllocTable } from '../allocs/alloc-table.ts';
-import type { RowMove, Table } from '../tree/table.ts';
+import type { RowUpdate, Table } from '../tree/table.ts';
 import { TreeTable } from '../tree/tree-table.ts';
 import { indexesOf } from './definitions.ts';
-import { type Rows, type TableName, tableNames } from './rows.ts';
+import { type TableRows, type TableName, tableNames } from './rows.ts';
 
-type Tables = { readonly [N in TableName]: Table<Rows[N]> };
+type Tables = { readonly [N in TableName]: Table<TableRows[N]> };
 
 /** All state tables at one index. */
 export type TableSet = Tables & { readonly allocs: AllocTable };
@@ -22,7 +22,7 @@ export function emptyTables(): TableSet {
 }
 
 /** Returns one table of a table set, typed by its name. */
-export function tableOf<N extends TableName>(tables: Tables, name: N): Table<Rows[N]> {
+export function tableOf<N extends TableName>(tables: Tables, name: N): Table<TableRows[N]> {
   return tables[name];
 }
 
@@ -30,7 +30,7 @@ export function tableOf<N extends TableName>(tables: Tables, name: N): Table<Row
 export function changeRow<N extends TableName>(
   tables: MutableTableSet,
   name: N,
-  move: RowMove<Rows[N]>,
+  move: RowUpdate<TableRows[N]>,
 ): void {
   (tables as Record<TableName, unknown>)[name] = tableOf(tables, name).changed(move);
 }

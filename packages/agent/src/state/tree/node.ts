@@ -13,7 +13,7 @@ export function newEdit(): Edit {
 }
 
 /** A B+tree node's keys and their ranks. */
-export interface Keys {
+export interface NodeKeys {
   keys: string[];
   /** see `keyRank` */
   ranks: number[];
@@ -23,7 +23,7 @@ export interface Keys {
  * A B+tree leaf. Its arrays may be longer than `size`, and the rest belongs to later versions. Entries of `keys` and
  * `ranks` are never overwritten.
  */
-export interface Leaf<T> extends Keys {
+export interface Leaf<T> extends NodeKeys {
   /** owner of this object; undefined: shared */
   readonly edit: Edit | undefined;
   size: number;
@@ -40,7 +40,7 @@ export interface Leaf<T> extends Keys {
  * An inner B+tree node. Child i holds the keys from `keys[i - 1]` up to, but excluding, `keys[i]`. Key arrays are
  * shared, and only replaced whole.
  */
-export interface Inner<T> extends Keys {
+export interface Inner<T> extends NodeKeys {
   readonly edit: Edit | undefined;
   children: Node<T>[];
   /** all values below in order, made on first request */
@@ -51,7 +51,7 @@ export interface Inner<T> extends Keys {
 export type Node<T> = Leaf<T> | Inner<T>;
 
 /** Creates a leaf from sorted arrays that nothing else uses. */
-export function leaf<T>(edit: Edit | undefined, { keys, ranks }: Keys, values: T[]): Leaf<T> {
+export function newLeaf<T>(edit: Edit | undefined, { keys, ranks }: NodeKeys, values: T[]): Leaf<T> {
   const size = keys.length;
   return {
     edit,
@@ -67,7 +67,7 @@ export function leaf<T>(edit: Edit | undefined, { keys, ranks }: Keys, values: T
 }
 
 /** Creates an inner B+tree node. */
-export function inner<T>(edit: Edit | undefined, { keys, ranks }: Keys, children: Node<T>[]): Inner<T> {
+export function newInner<T>(edit: Edit | undefined, { keys, ranks }: NodeKeys, children: Node<T>[]): Inner<T> {
   return { edit, keys, ranks, children, flat: undefined };
 }
 
@@ -83,7 +83,7 @@ export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
 
 /** Returns a version of the inner node that this edit may mutate, copying it if necessary. */
 export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
-  if (!edit || node.edit !== edit) return inner(edit, node, node.children.slice());
+  if (!edit || node.edit !== edit) return newInner(edit, node, node.children.slice());
   node.flat = undefined;
   return node;
 }
@@ -92,7 +92,7 @@ export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
  * Binary-searches the first `count` keys, which must be sorted. Returns the position, or `~insertionPoint` if the key
  * is absent.
  */
-export function search({ keys, ranks }: Keys, count: number, key: string, rank: number): number {
+export function searchKeys({ keys, ranks }: NodeKeys, count: number, key: string, rank: number): number {
   let low = 0;
   let high = count;
   while (low < high) {
@@ -107,7 +107,7 @@ export function search({ keys, ranks }: Keys, count: number, key: string, rank: 
 
 /** Returns the position of the child whose range contains the key. */
 export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
-  const at = search(node, node.ranks.length, key, rank);
+  const at = searchKeys(node, node.ranks.length, key, rank);
   return at < 0 ? ~at : at + 1;
 }
 
@@ -115,7 +115,7 @@ export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
 export function positionIn<T>(node: Leaf<T>, key: string, rank: number): number {
   const { keys, ranks, size, sorted } = node;
   for (let at = sorted; at < size; at++) if (ranks[at] === rank && keys[at] === key) return at;
-  return search(node, sorted, key, rank);
+  return searchKeys(node, sorted, key, rank);
 }
 
 /** Replaces a value in a leaf that the caller owns, first copying shared values. */
@@ -126,7 +126,7 @@ export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
 }
 
 /** Appends an entry to a leaf that the caller owns. The key must not be in it already. */
-export function append<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
+export function appendToLeaf<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
   const { size } = own;
   // Another version has appended here: a rolled-back write, or one on an older tree.
   if (own.keys.length > size) {
@@ -141,13 +141,13 @@ export function append<T>(own: Leaf<T>, key: string, rank: number, value: T): vo
   own.size = size + 1;
 }
 
-function isBefore({ keys, ranks }: Keys, a: number, b: number): boolean {
+function isBefore({ keys, ranks }: NodeKeys, a: number, b: number): boolean {
   const [first, second] = [ranks[a] as number, ranks[b] as number];
   return first === second ? (keys[a] as string) < (keys[b] as string) : first < second;
 }
 
 /** Sorts a leaf in place and returns it. This is not observable, so it is safe for shared leaves too. */
-export function inOrder<T>(node: Leaf<T>): Leaf<T> {
+export function sortLeaf<T>(node: Leaf<T>): Leaf<T> {
   const { size, sorted } = node;
   if (sorted === size) return node;
   const keys = node.keys.slice(0, size);
@@ -177,6 +177,6 @@ export function inOrder<T>(node: Leaf<T>): Leaf<T> {
 }
 
 /** Copies a range of a B+tree node's keys and ranks. */
-export function keysBetween({ keys, ranks }: Keys, from: number, to: number): Keys {
+export function keysBetween({ keys, ranks }: NodeKeys, from: number, to: number): NodeKeys {
   return { keys: keys.slice(from, to), ranks: ranks.slice(from, to) };
 }

@@ -20,7 +20,7 @@ export interface IndexDefinition<R> {
 }
 
 /** An insert, update or deletion of one row of a table. */
-export interface RowMove<R> {
+export interface RowUpdate<R> {
   readonly key: string;
   /** the row that is in the table now */
   readonly before: R | undefined;
@@ -46,7 +46,7 @@ export interface Table<R> {
   /** All rows of the index, by value and then by key. */
   alongIndex(index: string, range: IndexRange): Iterable<R>;
   /** Returns the table with the change applied. A table that belongs to the edit is changed in place. */
-  changed(move: RowMove<R>): Table<R>;
+  changed(move: RowUpdate<R>): Table<R>;
 }
 
 /** A shared, frozen empty list of rows. */

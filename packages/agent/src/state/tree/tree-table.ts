@@ -2,7 +2,7 @@
 // A table made of trees: one for the rows, and one for each value of each index.
 
 import { must } from '#base';
-import { type IndexDefinition, type IndexRange, noRows, type RowMove, type Table } from './table.ts';
+import { type IndexDefinition, type IndexRange, noRows, type RowUpdate, type Table } from './table.ts';
 import { type Edit, Tree } from './tree.ts';
 
 /** index value → rows by primary key */
@@ -54,7 +54,7 @@ export class TreeTable<R> implements Table<R> {
     }
   }
 
-  changed(move: RowMove<R>): TreeTable<R> {
+  changed(move: RowUpdate<R>): TreeTable<R> {
     const { key, row, edit } = move;
     const next = edit && this.#edit === edit ? this : new TreeTable(this.#definitions, { of: this, edit });
     next.#rows = row === undefined ? next.#rows.delete(key, edit) : next.#rows.set(key, row, edit);
@@ -64,7 +64,7 @@ export class TreeTable<R> implements Table<R> {
   }
 }
 
-function moved<R>(index: Index<R>, valueIn: IndexDefinition<R>['valueIn'], move: RowMove<R>): Index<R> {
+function moved<R>(index: Index<R>, valueIn: IndexDefinition<R>['valueIn'], move: RowUpdate<R>): Index<R> {
   const { key, before, row, edit } = move;
   const from = before === undefined ? undefined : valueIn(before);
   const to = row === undefined ? undefined : valueIn(row);

@@ -5,21 +5,21 @@
 
 import { keyRank } from './key-rank.ts';
 import {
-  append,
+  appendToLeaf,
   childFor,
   type Edit,
   type Inner,
-  inner,
-  inOrder,
+  newInner,
+  sortLeaf,
   keysBetween,
   type Leaf,
-  leaf,
+  newLeaf,
   type Node,
   ownInner,
   ownLeaf,
   positionIn,
   replaceValue,
-  search,
+  searchKeys,
 } from './node.ts';
 
 export { type Edit, newEdit } from './node.ts';
@@ -71,11 +71,11 @@ export class Tree<T> {
   /** Returns the tree with this entry. A tree that belongs to `edit` is changed in place. */
   set(key: string, value: T, edit?: Edit): Tree<T> {
     const rank = keyRank(key);
-    if (!this.#root) return this.#become(leaf(edit, { keys: [key], ranks: [rank] }, [value]), 1, edit);
+    if (!this.#root) return this.#become(newLeaf(edit, { keys: [key], ranks: [rank] }, [value]), 1, edit);
     const insertion: Insertion<T> = { key, rank, value, edit, split: undefined, added: false };
     let root = insert(this.#root, insertion);
     const { split, added } = insertion;
-    if (split) root = inner(edit, { keys: [split.from], ranks: [keyRank(split.from)] }, [root, split.node]);
+    if (split) root = newInner(edit, { keys: [split.from], ranks: [keyRank(split.from)] }, [root, split.node]);
     return this.#become(root, this.#size + (added ? 1 : 0), edit);
   }
 
@@ -146,14 +146,14 @@ function insertLeaf<T>(node: Leaf<T>, insertion: Insertion<T>): Node<T> {
     return own;
   }
   insertion.added = true;
-  append(own, key, rank, value);
+  appendToLeaf(own, key, rank, value);
   const { size } = own;
   if (size <= maxEntries) return own;
   const cut = splitAt(own.sorted === size, size);
-  const { keys, values } = inOrder(own);
-  const right = leaf(edit, keysBetween(own, cut, size), values.slice(cut, size));
+  const { keys, values } = sortLeaf(own);
+  const right = newLeaf(edit, keysBetween(own, cut, size), values.slice(cut, size));
   insertion.split = { from: keys[cut] as string, node: right };
-  return leaf(edit, keysBetween(own, 0, cut), values.slice(0, cut));
+  return newLeaf(edit, keysBetween(own, 0, cut), values.slice(0, cut));
 }
 
 /** In the middle, but keep full nodes when keys come in rising order (loading, padded indexes). */
@@ -176,9 +176,9 @@ function insertInner<T>(node: Inner<T>, insertion: Insertion<T>): Node<T> {
   const size = own.children.length;
   if (size <= maxEntries) return own;
   const cut = splitAt(at + 2 === size, size);
-  const right = inner(edit, keysBetween(own, cut, size), own.children.slice(cut));
+  const right = newInner(edit, keysBetween(own, cut, size), own.children.slice(cut));
   insertion.split = { from: own.keys[cut - 1] as string, node: right };
-  return inner(edit, keysBetween(own, 0, cut - 1), own.children.slice(0, cut));
+  return newInner(edit, keysBetween(own, 0, cut - 1), own.children.slice(0, cut));
 }
 
 const sizeOf = <T>(node: Node<T>): number => (node.children ? node.children.length : node.size);
@@ -187,9 +187,9 @@ const sizeOf = <T>(node: Node<T>): number => (node.children ? node.children.leng
 function remove<T>(node: Node<T>, key: string, edit: Edit | undefined): Node<T> | undefined {
   if (!node.children) {
     if (node.size === 1) return undefined;
-    const at = positionIn(inOrder(node), key, keyRank(key));
+    const at = positionIn(sortLeaf(node), key, keyRank(key));
     const without = <V>(list: readonly V[]): V[] => list.slice(0, node.size).toSpliced(at, 1);
-    return leaf(edit, { keys: without(node.keys), ranks: without(node.ranks) }, without(node.values));
+    return newLeaf(edit, { keys: without(node.keys), ranks: without(node.ranks) }, without(node.values));
   }
   const at = childFor(node, key, keyRank(key));
   const child = remove(node.children[at] as Node<T>, key, edit);
@@ -217,17 +217,17 @@ function mergeWithNeighbour<T>(parent: Inner<T>, at: number, edit: Edit | undefi
   if (!left || !right || sizeOf(left) + sizeOf(right) > maxEntries) return;
   if (left.children && right.children) {
     const keys = [...left.keys, parent.keys[first] as string, ...right.keys];
-    parent.children[first] = inner(
+    parent.children[first] = newInner(
       edit,
       { keys, ranks: keys.map(keyRank) },
       left.children.concat(right.children),
     );
   } else {
-    const [a, b] = [inOrder(left as Leaf<T>), inOrder(right as Leaf<T>)];
+    const [a, b] = [sortLeaf(left as Leaf<T>), sortLeaf(right as Leaf<T>)];
     const both = <V>(of: (node: Leaf<T>) => readonly V[]): V[] =>
       of(a).slice(0, a.size).concat(of(b).slice(0, b.size));
     const keys = { keys: both((node) => node.keys), ranks: both((node) => node.ranks) };
-    parent.children[first] = leaf(
+    parent.children[first] = newLeaf(
       edit,
       keys,
       both((node) => node.values),
@@ -251,7 +251,7 @@ function collect<T>(node: Node<T>, into: T[]): void {
     for (const child of node.children) collect(child, into);
     return;
   }
-  const { values, size } = inOrder(node);
+  const { values, size } = sortLeaf(node);
   for (let at = 0; at < size; at++) into.push(values[at] as T);
 }
 
@@ -263,8 +263,8 @@ function* walk<T>(node: Node<T>, from: string | undefined): Generator<[string, T
       yield* walk(children[i] as Node<T>, i === start ? from : undefined);
     return;
   }
-  const { keys, values, size } = inOrder(node);
-  const at = from === undefined ? 0 : search(node, size, from, keyRank(from));
+  const { keys, values, size } = sortLeaf(node);
+  const at = from === undefined ? 0 : searchKeys(node, size, from, keyRank(from));
   for (let i = at < 0 ? ~at : at; i < size; i++) yield [keys[i] as string, values[i] as T];
 }
 
@@ -275,7 +275,7 @@ function* walkBack<T>(node: Node<T>, from: string | undefined): Generator<[strin
     for (let i = start; i >= 0; i--) yield* walkBack(children[i] as Node<T>, i === start ? from : undefined);
     return;
   }
-  const { keys, values, size } = inOrder(node);
-  const at = from === undefined ? size - 1 : search(node, size, from, keyRank(from));
+  const { keys, values, size } = sortLeaf(node);
+  const at = from === undefined ? size - 1 : searchKeys(node, size, from, keyRank(from));
   for (let i = at < 0 ? ~at - 1 : at; i >= 0; i--) yield [keys[i] as string, values[i] as T];
 }

@@ -6,7 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { must, nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
-import { activeAuthority, trustedRoots } from '#state';
+import { activeCa, trustedRoots } from '#state';
 import { PkiServer } from '#testing';
 import { vaultSigner } from '../../../src/vault/servers/ca-signer.ts';
 import { VaultClusters } from '../../../src/vault/servers/vault-clusters.ts';
@@ -42,7 +42,7 @@ test("Vault's PKI signs the region's CA", {
   const { server } = await PkiServer.start(t);
   const { rotation } = must(server.context.pki, 'CA of the region');
   const active = (kind: 'root' | 'signing') =>
-    must(activeAuthority(server.context.store.snapshot(), kind), kind);
+    must(activeCa(server.context.store.snapshot(), kind), kind);
   const before = active('root').ID;
 
   const signer = vaultSigner('/pki/', () => clusters, '6s');

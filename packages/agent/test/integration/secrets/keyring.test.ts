@@ -86,7 +86,7 @@ test('a rotation makes a new active key; the old one opens what it sealed until 
   assert.equal(keyring.open(sealed, 'note'), 'hush');
   await assert.rejects(keyring.remove(key.KeyID, { force: true }), /active root key cannot be deleted/);
   await assert.rejects(keyring.remove('nope', { force: true }), /not found/);
-  await keyring.tidy();
+  await keyring.maintain();
   assert.deepEqual(states(server), ['active']);
   await keyring.settled();
   assert.throws(() => keyring.open(sealed, 'note'), new RegExp(`no such key "${before}"`));
@@ -143,7 +143,7 @@ test('a key that is old enough is replaced by itself, after the new one was show
   const first = keyring.ring.active.id;
   const after = async (hours: number): Promise<string[]> => {
     await clock.advance(hours * hour);
-    await keyring.tidy();
+    await keyring.maintain();
     await keyring.settled();
     return states(server);
   };

@@ -6,10 +6,10 @@ import { type Acl, type Decision, parseAction } from '#acl';
 import { AppError } from '#base';
 import type { Caller } from '../../authz/caller.ts';
 import type { Args, Endpoint, ServerCall } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { type Need, operationNeeds } from './operation-needs.ts';
+import { type RequiredActions, actionsForOperation } from './operation-needs.ts';
 
 /** Maximum length of an action to explain, in characters. */
 const maxActionLength = 1_000;
@@ -18,9 +18,9 @@ const maxActionLength = 1_000;
 export function explainEndpoint(context: AclContext): Endpoint {
   return aclEndpoint(context, ACL_Explain, (args, call) => {
     const caller = subjectOf(context, args, call);
-    const meta = metaAt(context.store.index);
+    const meta = queryMetaAt(context.store.index);
     if (!caller) return { Explanation: null, ...meta };
-    const { allowed, needed, rule, remedy } = decide(caller.acl, args.Action, namespaceOf(args));
+    const { allowed, needed, rule, remedy } = decideAction(caller.acl, args.Action, namespaceOf(args));
     const Explanation = {
       Allowed: allowed,
       AccessorID: caller.id,
@@ -36,15 +36,15 @@ export function explainEndpoint(context: AclContext): Endpoint {
 }
 
 /** Parses an action or API operation name and returns the ACL's decision on it. */
-export function decide(acl: Acl, text: string, namespace: string): Decision {
+export function decideAction(acl: Acl, text: string, namespace: string): Decision {
   if (text.length > maxActionLength)
     throw new AppError('invalid', `the action is longer than ${maxActionLength} characters`);
-  const known = operationNeeds(text, namespace);
+  const known = actionsForOperation(text, namespace);
   return known ? decideNeed(acl, known.need) : acl.explain(parseAction(text, namespace));
 }
 
 /** Returns the deciding result: the first denial of an `allOf`, or the first grant of an `anyOf`. */
-function decideNeed(acl: Acl, need: Need): Decision {
+function decideNeed(acl: Acl, need: RequiredActions): Decision {
   if (need === undefined) return anyToken;
   if ('on' in need) return acl.explain(need);
   const every = 'allOf' in need;

@@ -13,20 +13,20 @@ import { type Acl, compileAcl, type Decision, type ParsedPolicy, parsePolicy } f
 import { AppError } from '#base';
 import type { StateSnapshot } from '#state';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { decide } from './explain-endpoint.ts';
+import { decideAction } from './explain-endpoint.ts';
 
 /** Maximum number of actions in one permission check. */
 export const maxActions = 200;
 /** Maximum number of management tokens suggested as able to grant a missing permission. */
 const maxGrantors = 5;
 /** Maximum number of tokens listed as allowed to perform an action. */
-const maxHolders = 200;
+const maxListedTokens = 200;
 
 /** Returns the permission check endpoints: ACL.May, ACL.CheckPolicy and ACL.Who. */
-export function mayEndpoints(context: AclContext): readonly Endpoint[] {
+export function permissionCheckEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_May, (args, { guard }) => {
       const actions = args.Actions ?? [];
@@ -39,7 +39,7 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
       const isKnown = caller.kind === 'token';
       const namespace = namespaceOf(args);
       const Answers = actions.map((action): ACLExplanation => {
-        const { allowed, needed, rule, remedy } = decide(caller.acl, action, namespace);
+        const { allowed, needed, rule, remedy } = decideAction(caller.acl, action, namespace);
         return {
           Allowed: allowed,
           AccessorID: isKnown ? caller.id : '',
@@ -55,7 +55,7 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
       return {
         Answers,
         Grantors: asks ? grantors(state, context.clock.nowMs()) : null,
-        ...metaAt(state.index),
+        ...queryMetaAt(state.index),
       };
     }),
     aclEndpoint(context, ACL_CheckPolicy, (args, { guard }) => {
@@ -67,13 +67,13 @@ export function mayEndpoints(context: AclContext): readonly Endpoint[] {
           `too many actions in one request: ${actions.length} (the limit is ${maxActions})`,
         );
       const Check = checkPolicy(args.Rules, { actions, namespace: namespaceOf(args) });
-      return { Check, ...metaAt(context.store.index) };
+      return { Check, ...queryMetaAt(context.store.index) };
     }),
     aclEndpoint(context, ACL_Who, (args) => {
       const state = context.store.snapshot();
       return {
         Who: whoMay(context, state, { action: args.Action, namespace: namespaceOf(args) }),
-        ...metaAt(state.index),
+        ...queryMetaAt(state.index),
       };
     }),
   ];
@@ -95,7 +95,7 @@ function checkPolicy(
     Warnings: policy.warnings,
     Rules: policy.rules.map(({ block, line, grants }) => ({ Block: block, Line: line, Grants: [...grants] })),
     Answers: actions.map((action) => {
-      const { allowed, needed, rule, remedy } = decide(acl, action, namespace);
+      const { allowed, needed, rule, remedy } = decideAction(acl, action, namespace);
       const Rule = rule ? ruleOf(rule) : null;
       return { Allowed: allowed, AccessorID: '', TokenName: '', Needed: needed, Rule, Remedy: remedy };
     }),
@@ -119,16 +119,16 @@ function grantors(state: StateSnapshot, nowMs: number): string[] {
   return names;
 }
 
-interface Wanted {
+interface ActionQuery {
   readonly action: string;
   readonly namespace: string;
 }
 
-function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }: Wanted): ACLWho {
+function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }: ActionQuery): ACLWho {
   // Many tokens share one compiled ACL.
   const decisions = new Map<Acl, Decision>();
   const decisionOf = (acl: Acl): Decision => {
-    const known = decisions.get(acl) ?? decide(acl, action, namespace);
+    const known = decisions.get(acl) ?? decideAction(acl, action, namespace);
     decisions.set(acl, known);
     return known;
   };
@@ -140,7 +140,7 @@ function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }
     if (!caller || (caller.expiresMs !== undefined && caller.expiresMs <= nowMs)) continue;
     const decision = decisionOf(caller.acl);
     if (!decision.allowed) continue;
-    More = Tokens.length === maxHolders;
+    More = Tokens.length === maxListedTokens;
     if (More) break;
     Tokens.push({ AccessorID, Name, Type, ExpirationTime, Policy: decision.rule?.policy ?? '' });
   }
@@ -153,13 +153,13 @@ function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }
   const Roles = [...state.list('aclRoles')]
     .filter((role) => (role.Policies ?? []).some(({ Name }) => names.has(Name)))
     .map(({ Name }) => Name);
-  return { Needed: decide(compileAcl([]), action, namespace).needed, Tokens, More, Roles, Policies };
+  return { Needed: decideAction(compileAcl([]), action, namespace).needed, Tokens, More, Roles, Policies };
 }
 
 /** Evaluates one policy in isolation. Returns undefined if it doesn't parse. */
 function decideAlone(
   { name, rules }: { readonly name: string; readonly rules: string },
-  { action, namespace }: Wanted,
+  { action, namespace }: ActionQuery,
 ): Decision | undefined {
   let acl: Acl;
   try {
@@ -167,5 +167,5 @@ function decideAlone(
   } catch {
     return undefined;
   }
-  return decide(acl, action, namespace);
+  return decideAction(acl, action, namespace);
 }

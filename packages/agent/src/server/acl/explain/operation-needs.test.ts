@@ -5,15 +5,15 @@ import { test } from 'node:test';
 import { allRoutes, needsOf } from '@serai/api';
 import { describeAction } from '#acl';
 import { operationName } from '#audit';
-import { type Need, operationNeeds } from './operation-needs.ts';
+import { type RequiredActions, actionsForOperation } from './operation-needs.ts';
 
-function textOf(need: Need): string {
+function textOf(need: RequiredActions): string {
   if (need === undefined) return 'any token';
   if ('on' in need) return describeAction(need);
   return 'allOf' in need ? need.allOf.map(textOf).join(' and ') : need.anyOf.map(textOf).join(' or ');
 }
 const needs = (text: string): string | undefined => {
-  const found = operationNeeds(text, 'default');
+  const found = actionsForOperation(text, 'default');
   return found && textOf(found.need);
 };
 

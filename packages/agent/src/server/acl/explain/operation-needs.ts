@@ -5,13 +5,13 @@ import { allRoutes, needsOf, type Permission, type Requirement } from '@serai/ap
 import type { Action } from '#acl';
 import { operationName } from '#audit';
 import { AppError } from '#base';
-import { actionOf } from '../../authz/requirement.ts';
+import { actionForPermission } from '../../authz/requirement.ts';
 
 /** The ACL actions that an operation requires. Undefined means that any token is enough. */
-export type Need =
+export type RequiredActions =
   | Action
-  | { readonly anyOf: readonly Need[] }
-  | { readonly allOf: readonly Need[] }
+  | { readonly anyOf: readonly RequiredActions[] }
+  | { readonly allOf: readonly RequiredActions[] }
   | undefined;
 
 const requirements = new Map(allRoutes.map((route) => [operationName(route.name), needsOf(route)]));
@@ -26,10 +26,10 @@ interface Objects {
 }
 
 /** Returns the ACL actions that a named API operation requires, or undefined if `text` is not an operation. @throws AppError `invalid` */
-export function operationNeeds(
+export function actionsForOperation(
   text: string,
   defaultNamespace: string,
-): { readonly operation: string; readonly need: Need } | undefined {
+): { readonly operation: string; readonly need: RequiredActions } | undefined {
   const [, operation = '', rest = ''] = pattern.exec(text.trim()) ?? [];
   if (operation === '') return undefined;
   const requirement = requirements.get(operation);
@@ -53,9 +53,9 @@ export function operationNeeds(
   return { operation, need: needOf(requirement, objects, operation) };
 }
 
-function needOf(requirement: Requirement, objects: Objects, operation: string): Need {
+function needOf(requirement: Requirement, objects: Objects, operation: string): RequiredActions {
   if (typeof requirement === 'string') return actionFor(requirement, objects, operation);
-  const each = (part: Requirement): Need => needOf(part, objects, operation);
+  const each = (part: Requirement): RequiredActions => needOf(part, objects, operation);
   return 'anyOf' in requirement
     ? { anyOf: requirement.anyOf.map(each) }
     : { allOf: requirement.allOf.map(each) };
@@ -82,5 +82,5 @@ function actionFor(
       'invalid',
       `${operation} needs what each kind of object needs to be listed: ask for that`,
     );
-  return actionOf(right, namespace);
+  return actionForPermission(right, namespace);
 }

@@ -22,15 +22,15 @@ export const signingAlgorithms: readonly string[] = [
 export const maxAuthMethodEntries = 100;
 
 /** Returns the errors in an auth method's `Config`. A missing one is valid, since Terraform and Go clients add it later. */
-export function wrongConfig({ Type, Config }: ACLAuthMethod): string[] {
+export function validateAuthMethodConfig({ Type, Config }: ACLAuthMethod): string[] {
   if (!Config) return [];
-  const errors = [...commonFaults(Config), ...(Type === 'OIDC' ? oidcFaults(Config) : jwtFaults(Config))];
+  const errors = [...commonErrors(Config), ...(Type === 'OIDC' ? oidcErrors(Config) : jwtErrors(Config))];
   return errors;
 }
 
-const given = (list: readonly unknown[] | null): boolean => (list ?? []).length > 0;
+const isNonEmpty = (list: readonly unknown[] | null): boolean => (list ?? []).length > 0;
 
-function commonFaults(config: ACLAuthMethodConfig): string[] {
+function commonErrors(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
   for (const alg of config.SigningAlgs ?? []) {
     if (!signingAlgorithms.includes(alg)) {
@@ -59,20 +59,20 @@ function commonFaults(config: ACLAuthMethodConfig): string[] {
   return errors;
 }
 
-function oidcFaults(config: ACLAuthMethodConfig): string[] {
+function oidcErrors(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
   if (config.OIDCDiscoveryURL === '') errors.push('missing OIDCDiscoveryURL');
   if (config.OIDCClientID === '') errors.push('missing OIDCClientID');
-  if (!given(config.AllowedRedirectURIs)) errors.push('missing AllowedRedirectURIs');
+  if (!isNonEmpty(config.AllowedRedirectURIs)) errors.push('missing AllowedRedirectURIs');
   for (const uri of config.AllowedRedirectURIs ?? []) {
     if (!URL.canParse(uri)) errors.push(`AllowedRedirectURIs: ${JSON.stringify(uri)} is not a valid URL`);
   }
   return errors;
 }
 
-function jwtFaults(config: ACLAuthMethodConfig): string[] {
+function jwtErrors(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
-  if (!given(config.JWTValidationPubKeys) && config.JWKSURL === '' && config.OIDCDiscoveryURL === '') {
+  if (!isNonEmpty(config.JWTValidationPubKeys) && config.JWKSURL === '' && config.OIDCDiscoveryURL === '') {
     errors.push(
       'missing JWTValidationPubKeys, JWKSURL or OIDCDiscoveryURL: one is required to verify signatures',
     );
@@ -81,10 +81,10 @@ function jwtFaults(config: ACLAuthMethodConfig): string[] {
     if (!isPublicKey(pem))
       errors.push(`JWTValidationPubKeys: entry ${i + 1} is not a PEM-encoded public key`);
   }
-  if (!given(config.BoundAudiences)) {
+  if (!isNonEmpty(config.BoundAudiences)) {
     errors.push('missing BoundAudiences: a token that was made for another service would log in here');
   }
-  if (!given(config.BoundIssuer) && config.OIDCDiscoveryURL === '') {
+  if (!isNonEmpty(config.BoundIssuer) && config.OIDCDiscoveryURL === '') {
     errors.push('missing BoundIssuer: the "iss" that tokens must have');
   }
   return errors;

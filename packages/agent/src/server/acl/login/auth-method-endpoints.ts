@@ -14,26 +14,26 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
-import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
+import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { ttlRange } from '../token.ts';
-import { wrongConfig } from './auth-method-config.ts';
+import { tokenTtlRange } from '../token.ts';
+import { validateAuthMethodConfig } from './auth-method-config.ts';
 
 /** Returns the RPC endpoints that read and write ACL auth methods. */
 export function authMethodEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     ...readEndpoints(context),
     aclEndpoint(context, ACL_UpsertAuthMethods, async (args) => {
-      const methods = someOf(args.AuthMethods, 'auth method').map((method, at) =>
-        admitted(context, method, at),
+      const methods = requireAclObjects(args.AuthMethods, 'auth method').map((method, at) =>
+        prepareAuthMethod(context, method, at),
       );
       const { index, result } = await context.writes.write('upsert auth methods', (tx) =>
         upsertAuthMethods(tx, methods),
       );
-      return { AuthMethods: result.map(shown), Index: index };
+      return { AuthMethods: result.map(withoutClientSecret), Index: index };
     }),
     aclEndpoint(context, ACL_DeleteAuthMethods, async (args) => {
-      const names = someOf(args.Names, 'auth method');
+      const names = requireAclObjects(args.Names, 'auth method');
       const { index } = await context.writes.write('delete auth methods', (tx) =>
         deleteAuthMethods(tx, names),
       );
@@ -67,7 +67,7 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
         const found = authMethod(snapshot, args.MethodName);
         return {
           index: found?.ModifyIndex ?? snapshot.tableIndex('aclAuthMethods'),
-          value: { AuthMethod: found ? shown(found) : null },
+          value: { AuthMethod: found ? withoutClientSecret(found) : null },
         };
       }),
     ),
@@ -75,15 +75,15 @@ function readEndpoints(context: AclContext): readonly Endpoint[] {
 }
 
 /** Removes the OIDC client secret. */
-function shown(method: ACLAuthMethod): ACLAuthMethod {
+function withoutClientSecret(method: ACLAuthMethod): ACLAuthMethod {
   return { ...method, Config: method.Config && { ...method.Config, OIDCClientSecret: '' } };
 }
 
-function admitted(context: AclContext, method: ACLAuthMethod, at: number): ACLAuthMethod {
+function prepareAuthMethod(context: AclContext, method: ACLAuthMethod, at: number): ACLAuthMethod {
   const { clock, keyring, options, store } = context;
-  refuseIfWrong('auth method', at, [
-    ...validateAuthMethod(method, ttlRange(options.acl)),
-    ...wrongConfig(method),
+  throwIfAclObjectInvalid('auth method', at, [
+    ...validateAuthMethod(method, tokenTtlRange(options.acl)),
+    ...validateAuthMethodConfig(method),
   ]);
   const existing = authMethod(store.snapshot(), method.Name);
   // The secret is never returned, so an empty one means "unchanged".
@@ -96,7 +96,7 @@ function admitted(context: AclContext, method: ACLAuthMethod, at: number): ACLAu
   return {
     ...method,
     Config: method.Config && { ...method.Config, OIDCClientSecret: sealed },
-    Hash: contentHash({ ...shown(method), CreateTime: '', ModifyTime: '' }),
+    Hash: contentHash({ ...withoutClientSecret(method), CreateTime: '', ModifyTime: '' }),
     CreateTime: nowIso,
     ModifyTime: nowIso,
   };

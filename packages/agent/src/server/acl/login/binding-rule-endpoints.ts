@@ -15,8 +15,8 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { CoreContext } from '../../core/context.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
-import { aclEndpoint, refuseIfWrong, someOf } from '../acl-endpoint.ts';
-import { templateProblem } from './bindings.ts';
+import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from '../acl-endpoint.ts';
+import { bindNameError } from './bindings.ts';
 
 /** Returns the RPC endpoints that read and write ACL binding rules. */
 export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -48,8 +48,8 @@ export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] 
       }),
     ),
     aclEndpoint(context, ACL_UpsertBindingRules, async (args) => {
-      const rules = someOf(args.ACLBindingRules, 'binding rule').map((rule, at) =>
-        admitted(context, rule, at),
+      const rules = requireAclObjects(args.ACLBindingRules, 'binding rule').map((rule, at) =>
+        prepareBindingRule(context, rule, at),
       );
       const { index, result } = await context.writes.write('upsert binding rules', (tx) =>
         upsertBindingRules(tx, rules),
@@ -57,7 +57,7 @@ export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] 
       return { ACLBindingRules: result, Index: index };
     }),
     aclEndpoint(context, ACL_DeleteBindingRules, async (args) => {
-      const ids = someOf(args.ACLBindingRuleIDs, 'binding rule');
+      const ids = requireAclObjects(args.ACLBindingRuleIDs, 'binding rule');
       const { index } = await context.writes.write('delete binding rules', (tx) =>
         deleteBindingRules(tx, ids),
       );
@@ -66,13 +66,13 @@ export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] 
   ];
 }
 
-function admitted({ clock, random, store }: CoreContext, rule: ACLBindingRule, at: number): ACLBindingRule {
+function prepareBindingRule({ clock, random, store }: CoreContext, rule: ACLBindingRule, at: number): ACLBindingRule {
   const existing = rule.ID === '' ? undefined : store.snapshot().get('aclBindingRules', rule.ID);
   if (rule.ID !== '' && !existing) throw new AppError('invalid', `cannot find binding rule ${rule.ID}`);
   // A rule stays with its method, so a change need not name it.
   const complete = { ...rule, AuthMethod: rule.AuthMethod || (existing?.AuthMethod ?? '') };
-  const problem = templateProblem(rule.BindName);
-  refuseIfWrong('binding rule', at, [
+  const problem = bindNameError(rule.BindName);
+  throwIfAclObjectInvalid('binding rule', at, [
     ...validateBindingRule(complete),
     ...(problem === undefined ? [] : [`bind name is invalid: ${problem}`]),
   ]);

@@ -6,14 +6,14 @@ import { parseNameTemplate } from '#acl';
 import { AppError } from '#base';
 import { compileFilter } from '#model';
 import { aclPolicy, aclRoleByName, type StateReader } from '#state';
-import { type Mapped, ownText } from './claims.ts';
+import { type MappedClaims, ownStringProperty } from './claims.ts';
 
 const placeholder = /\$\{((?:(?!\$\{)[^}])*)\}/g;
 
 /** Substitutes `${value.<name>}` and the `known` variables in a template. Returns undefined if a placeholder has no value. */
-export function fillTemplate(
+export function fillClaimTemplate(
   template: string,
-  values: Mapped['value'],
+  values: MappedClaims['value'],
   known: Readonly<Record<string, string>> = {},
 ): string | undefined {
   let complete = true;
@@ -22,7 +22,7 @@ export function fillTemplate(
     const found = Object.hasOwn(known, name)
       ? known[name]
       : name.startsWith('value.')
-        ? ownText(values, name.slice('value.'.length))
+        ? ownStringProperty(values, name.slice('value.'.length))
         : undefined;
     if (found === undefined) complete = false;
     return found ?? '';
@@ -31,7 +31,7 @@ export function fillTemplate(
 }
 
 /** Returns the syntax error in a binding rule's bind name template, if there is one. */
-export function templateProblem(template: string): string | undefined {
+export function bindNameError(template: string): string | undefined {
   try {
     parseNameTemplate(template);
     return undefined;
@@ -41,18 +41,18 @@ export function templateProblem(template: string): string | undefined {
 }
 
 /** The policies and roles that binding rules grant to a login. */
-export interface Bound {
+export interface LoginGrants {
   readonly management: boolean;
   readonly policies: readonly string[];
   readonly roles: readonly ACLTokenRoleLink[];
 }
 
 /** Applies binding rules to a login's claims. Returns undefined if they grant no existing policy or role. */
-export function bindRules(
+export function applyBindingRules(
   state: StateReader,
   rules: readonly ACLBindingRule[],
-  mapped: Mapped,
-): Bound | undefined {
+  mapped: MappedClaims,
+): LoginGrants | undefined {
   const policies = new Set<string>();
   const roles = new Map<string, ACLTokenRoleLink>();
   for (const rule of rules) {
@@ -69,7 +69,7 @@ export function bindRules(
   return { management: false, policies: [...policies], roles: [...roles.values()] };
 }
 
-function selects(selector: string, mapped: Mapped): boolean {
+function selects(selector: string, mapped: MappedClaims): boolean {
   if (selector === '') return true;
   try {
     return compileFilter(selector)(mapped);

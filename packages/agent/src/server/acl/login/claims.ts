@@ -7,7 +7,7 @@ import type { ACLAuthMethod } from '@serai/api';
 export type Claims = Readonly<Record<string, unknown>>;
 
 /** Login claims after the auth method's claim mappings, as binding rule selectors and templates see them. */
-export interface Mapped {
+export interface MappedClaims {
   readonly value: Readonly<Record<string, string>>;
   readonly list: Readonly<Record<string, readonly string[]>>;
 }
@@ -33,7 +33,7 @@ const textOf = (value: unknown): string | undefined =>
     : undefined;
 
 /** Applies an auth method's `ClaimMappings` and `ListClaimMappings` to verified claims. */
-export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Config'>): Mapped {
+export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Config'>): MappedClaims {
   const value: [string, string][] = [];
   for (const [claim, name] of Object.entries(Config?.ClaimMappings ?? {})) {
     const text = textOf(claimAt(claims, claim));
@@ -50,4 +50,4 @@ export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Confi
 }
 
 /** Returns an object's own property as a string, or undefined unless it is a string, number or boolean. */
-export const ownText = (values: object, name: string): string | undefined => textOf(own(values, name));
+export const ownStringProperty = (values: object, name: string): string | undefined => textOf(own(values, name));

@@ -13,42 +13,42 @@ const keySetTtlMs = 600_000;
 const keySetRefreshMs = 30_000;
 
 /** The URL of a JWKS document and the PEM CAs to trust when fetching it. */
-export interface KeySetSource {
+export interface JwksSource {
   readonly url: string;
   readonly ca: readonly string[];
 }
 
-interface Kept {
+interface CacheEntry {
   readonly keys: Promise<JSONWebKeySet>;
   readonly atMs: number;
 }
 
 /** Fetches and caches the JSON Web Key Sets of identity providers. */
-export class KeySets {
+export class JwksCache {
   readonly #clock: Clock;
-  readonly #kept = new Map<string, Kept>();
+  readonly #cache = new Map<string, CacheEntry>();
 
   constructor(dependencies: { readonly clock: Clock }) {
     this.#clock = dependencies.clock;
   }
 
   /** Returns a key set. Pass `again` when a key was missing, to refresh it early. */
-  get(source: KeySetSource, options: { readonly again?: boolean } = {}): Promise<JSONWebKeySet> {
+  get(source: JwksSource, options: { readonly again?: boolean } = {}): Promise<JSONWebKeySet> {
     const name = JSON.stringify(source);
-    const known = this.#kept.get(name);
+    const known = this.#cache.get(name);
     const nowMs = this.#clock.monotonicMs();
     const ttlMs = options.again ? keySetRefreshMs : keySetTtlMs;
     if (known && nowMs - known.atMs < ttlMs) return known.keys;
     const keys = this.#load(source);
-    this.#kept.delete(name);
-    this.#kept.set(name, { keys, atMs: nowMs });
-    keys.catch(() => this.#kept.delete(name));
-    const [oldest] = this.#kept.keys();
-    if (this.#kept.size > maxKeySets && oldest !== undefined) this.#kept.delete(oldest);
+    this.#cache.delete(name);
+    this.#cache.set(name, { keys, atMs: nowMs });
+    keys.catch(() => this.#cache.delete(name));
+    const [oldest] = this.#cache.keys();
+    if (this.#cache.size > maxKeySets && oldest !== undefined) this.#cache.delete(oldest);
     return keys;
   }
 
-  async #load({ url, ca }: KeySetSource): Promise<JSONWebKeySet> {
+  async #load({ url, ca }: JwksSource): Promise<JSONWebKeySet> {
     const answer = await providerFetch(ca, this.#clock)(url, { headers: { accept: 'application/json' } });
     const set: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
     const keys = (set as { keys?: unknown } | null | undefined)?.keys;

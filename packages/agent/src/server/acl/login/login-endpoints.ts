@@ -16,23 +16,23 @@ import type { Endpoint } from '../../core/endpoint.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { admitToken, catalogTokenResponse } from '../token.ts';
-import { bindRules, fillTemplate } from './bindings.ts';
+import { admitToken, toApiToken } from '../token.ts';
+import { applyBindingRules, fillClaimTemplate } from './bindings.ts';
 import { type Claims, mapClaims } from './claims.ts';
-import { KeySets } from './key-sets.ts';
-import { configOf, oidcAuthUrl, oidcClaims } from './oidc.ts';
+import { JwksCache } from './key-sets.ts';
+import { requireAuthMethodConfig, oidcAuthUrl, oidcClaims } from './oidc.ts';
 import { verifyJwt } from './verify-jwt.ts';
 
 /** Returns the RPC endpoints for JWT and OIDC login. */
 export function loginEndpoints(context: AclContext): readonly Endpoint[] {
   const { clock, random, keyring: sealer } = context;
-  const keySets = new KeySets({ clock });
+  const keySets = new JwksCache({ clock });
   const oidc = { clock, random, sealer };
   return [
     aclEndpoint(context, ACL_Login, async (args) => {
       const method = methodOf(context, args.AuthMethodName, 'JWT');
       if (args.LoginToken === '') throw new AppError('invalid', 'missing login token');
-      const config = configOf(method);
+      const config = requireAuthMethodConfig(method);
       const claims = await proven(context, method, verifyJwt(args.LoginToken, config, { clock, keySets }));
       return logIn(context, method, claims);
     }),
@@ -84,7 +84,7 @@ async function logIn(
   const { store, writes, log } = context;
   const state = store.snapshot();
   const mapped = mapClaims(claims, method);
-  const bound = bindRules(state, bindingRulesOf(state, method.Name), mapped);
+  const bound = applyBindingRules(state, bindingRulesOf(state, method.Name), mapped);
   if (!bound) {
     log.warn('authentication failed', { auth_method: method.Name, reason: 'no binding rule matched' });
     throw new AppError('invalid', 'no role or policy bindings matched');
@@ -103,7 +103,7 @@ async function logIn(
   const { index, result } = await writes.write('log in', (tx) => upsertAclTokens(tx, [row]));
   log.info('logged in', { auth_method: method.Name, accessor_id: row.AccessorID });
   const [made] = result;
-  return { ACLToken: made ? catalogTokenResponse(made, secret) : null, Index: index };
+  return { ACLToken: made ? toApiToken(made, secret) : null, Index: index };
 }
 
 /** Maximum length of a login token's name, in characters. */
@@ -111,6 +111,6 @@ const maxNameLength = 256;
 
 function tokenName(method: ACLAuthMethod, values: Readonly<Record<string, string>>): string {
   const known = { auth_method_type: method.Type, auth_method_name: method.Name };
-  const name = fillTemplate(method.TokenNameFormat, values, known);
+  const name = fillClaimTemplate(method.TokenNameFormat, values, known);
   return (name || `${method.Type}-${method.Name}`).slice(0, maxNameLength);
 }

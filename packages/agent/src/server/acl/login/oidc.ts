@@ -27,7 +27,7 @@ export interface OidcDependencies {
 }
 
 /** A login in progress, as encrypted into the `state` parameter. */
-interface Begun {
+interface PendingLogin {
   readonly method: string;
   readonly redirectUri: string;
   /** Hash of the client nonce. */
@@ -50,7 +50,7 @@ async function requestOptions(config: ACLAuthMethodConfig, clock: Clock): Promis
 }
 
 /** Fetches an OIDC provider's discovery document. */
-export async function discover(
+export async function discoverOidcProvider(
   config: ACLAuthMethodConfig,
   { clock }: { readonly clock: Clock },
 ): Promise<AuthorizationServer> {
@@ -61,13 +61,13 @@ export async function discover(
 }
 
 /** The client's parameters for starting an OIDC login. */
-export interface LoginStart {
+export interface OidcLoginStart {
   readonly redirectUri: string;
   readonly clientNonce: string;
 }
 
 /** Returns an auth method's configuration. @throws AppError `invalid` if it was stored without one */
-export function configOf({ Name, Config }: ACLAuthMethod): ACLAuthMethodConfig {
+export function requireAuthMethodConfig({ Name, Config }: ACLAuthMethod): ACLAuthMethodConfig {
   if (Config) return Config;
   throw new AppError(
     'invalid',
@@ -78,10 +78,10 @@ export function configOf({ Name, Config }: ACLAuthMethod): ACLAuthMethodConfig {
 /** Starts an OIDC login and returns the provider's authorization URL for the browser. */
 export async function oidcAuthUrl(
   method: ACLAuthMethod,
-  { redirectUri, clientNonce }: LoginStart,
+  { redirectUri, clientNonce }: OidcLoginStart,
   dependencies: OidcDependencies,
 ): Promise<string> {
-  const config = configOf(method);
+  const config = requireAuthMethodConfig(method);
   if (!(config.AllowedRedirectURIs ?? []).includes(redirectUri)) {
     throw new AppError('invalid', `unauthorized redirect URI: ${redirectUri}`);
   }
@@ -89,12 +89,12 @@ export async function oidcAuthUrl(
     throw new AppError('invalid', `the client nonce must have at least ${minClientNonceLength} characters`);
   }
   const { clock, random, sealer } = dependencies;
-  const provider = await discover(config, dependencies);
+  const provider = await discoverOidcProvider(config, dependencies);
   if (provider.authorization_endpoint === undefined) {
     throw new AppError('unavailable', `${config.OIDCDiscoveryURL} names no authorization endpoint`);
   }
   const secret = (): string => Buffer.from(random.bytes(nonceBytes)).toString('base64url');
-  const begun: Begun = {
+  const begun: PendingLogin = {
     method: method.Name,
     redirectUri,
     client: secretHash(clientNonce),
@@ -120,7 +120,7 @@ export async function oidcAuthUrl(
 }
 
 /** The parameters of the provider's redirect that completes an OIDC login. */
-export interface LoginReturn extends LoginStart {
+export interface OidcCallback extends OidcLoginStart {
   readonly state: string;
   readonly code: string;
   /** Empty if the client doesn't forward `iss`. */
@@ -130,14 +130,14 @@ export interface LoginReturn extends LoginStart {
 /** Exchanges an OIDC authorization code and returns the user's verified claims. `clientSecret` is plaintext. */
 export async function oidcClaims(
   method: ACLAuthMethod,
-  back: LoginReturn & { readonly clientSecret: string },
+  back: OidcCallback & { readonly clientSecret: string },
   dependencies: OidcDependencies,
 ): Promise<Claims> {
-  const config = configOf(method);
+  const config = requireAuthMethodConfig(method);
   const begun = openState(method, back, dependencies);
   const oauth = await import('oauth4webapi');
   const options = await requestOptions(config, dependencies.clock);
-  const found = await discover(config, dependencies);
+  const found = await discoverOidcProvider(config, dependencies);
   const provider = back.issuer === '' ? withoutIssuerParameter(found) : found;
   const client: Client = {
     client_id: config.OIDCClientID,
@@ -170,10 +170,10 @@ export async function oidcClaims(
   return { ...identity, ...more, iss: identity.iss, sub: identity.sub };
 }
 
-function openState(method: ACLAuthMethod, back: LoginReturn, { sealer, clock }: OidcDependencies): Begun {
-  let begun: Begun;
+function openState(method: ACLAuthMethod, back: OidcCallback, { sealer, clock }: OidcDependencies): PendingLogin {
+  let begun: PendingLogin;
   try {
-    begun = JSON.parse(sealer.open(back.state, purpose)) as Begun;
+    begun = JSON.parse(sealer.open(back.state, purpose)) as PendingLogin;
   } catch {
     throw new Error('the state parameter was not issued by this cluster');
   }

@@ -6,7 +6,7 @@ import { AppError, type Clock, fetchHttp } from '#base';
 /** Timeout for a request to an identity provider, in milliseconds. */
 const providerTimeoutMs = 10_000;
 /** Maximum size of an identity provider's response, in bytes. */
-const maxProviderAnswerBytes = 1024 * 1024;
+const maxProviderResponseBytes = 1024 * 1024;
 
 /** The subset of `fetch` options that requests to identity providers use. */
 export interface FetchInit {
@@ -44,13 +44,13 @@ export function providerFetch(ca: readonly string[], clock: Pick<Clock, 'after'>
         mapError: ({ message }) =>
           new AppError('unavailable', `request to ${JSON.stringify(url)} failed: ${message}`),
       },
-      { maxBytes: maxProviderAnswerBytes, error: () => new Error('the response is too large') },
+      { maxBytes: maxProviderResponseBytes, error: () => new Error('the response is too large') },
     );
-    return answerOf(status, headers['content-type'], body);
+    return toResponse(status, headers['content-type'], body);
   };
 }
 
-function answerOf(status: number, type: string | undefined, body: Buffer): Response {
+function toResponse(status: number, type: string | undefined, body: Buffer): Response {
   const headers = { 'content-type': type ?? '' };
   const hasBody = status !== 204 && status !== 304;
   return new Response(hasBody ? new Uint8Array(body) : null, { status, headers });

@@ -7,8 +7,8 @@ import type { JWK } from 'jose';
 import type { Clock } from '#base';
 import { signingAlgorithms } from './auth-method-config.ts';
 import type { Claims } from './claims.ts';
-import type { KeySets } from './key-sets.ts';
-import { discover } from './oidc.ts';
+import type { JwksCache } from './key-sets.ts';
+import { discoverOidcProvider } from './oidc.ts';
 
 /** Maximum length of a login JWT, in characters. */
 export const maxLoginTokenLength = 32_768;
@@ -18,7 +18,7 @@ const defaultClockSkew = 60e9;
 /** Services needed to verify a login JWT. */
 export interface JwtDependencies {
   readonly clock: Clock;
-  readonly keySets: KeySets;
+  readonly keySets: JwksCache;
 }
 
 /** Verifies a login JWT against an auth method and returns its claims. @throws Error with a message for the user */
@@ -39,7 +39,7 @@ export async function verifyJwt(
   return claims;
 }
 
-interface Wanted {
+interface KeySelector {
   readonly alg: string;
   readonly kid: string | undefined;
 }
@@ -47,23 +47,23 @@ interface Wanted {
 /** Static keys, else a key set, else that of the discovered provider. */
 async function keysOf(
   config: ACLAuthMethodConfig,
-  wanted: Wanted,
+  wanted: KeySelector,
   { clock, keySets }: JwtDependencies,
 ): Promise<{ keys: readonly (JWK | KeyObject)[]; issuer: string }> {
   const pems = config.JWTValidationPubKeys ?? [];
   if (pems.length > 0) return { keys: pems.map((pem) => createPublicKey(pem)), issuer: '' };
-  const provider = config.JWKSURL === '' ? await discover(config, { clock }) : undefined;
+  const provider = config.JWKSURL === '' ? await discoverOidcProvider(config, { clock }) : undefined;
   const source = provider
     ? { url: provider.jwks_uri ?? '', ca: config.DiscoveryCaPem ?? [] }
     : { url: config.JWKSURL, ca: config.JWKSCACert === '' ? [] : [config.JWKSCACert] };
   const issuer = provider?.issuer ?? '';
-  const known = fitting((await keySets.get(source)).keys, wanted);
+  const known = matchingKeys((await keySets.get(source)).keys, wanted);
   if (known.length > 0) return { keys: known, issuer };
-  return { keys: fitting((await keySets.get(source, { again: true })).keys, wanted), issuer };
+  return { keys: matchingKeys((await keySets.get(source, { again: true })).keys, wanted), issuer };
 }
 
 /** Selects the asymmetric signing keys that match the token's algorithm and key ID. */
-function fitting(keys: readonly JWK[], { alg, kid }: Wanted): readonly JWK[] {
+function matchingKeys(keys: readonly JWK[], { alg, kid }: KeySelector): readonly JWK[] {
   return keys.filter(
     (key) =>
       key.kty !== 'oct' &&

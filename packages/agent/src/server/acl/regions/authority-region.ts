@@ -7,8 +7,8 @@ import { AppError } from '#base';
 import { type GlobalAcl, replaceGlobalAcl } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import type { AclContext } from '../context.ts';
-import { type AskRegion, aclOfNomad } from './nomad-authority.ts';
-import { withSealedSecrets } from './replicated-secrets.ts';
+import { type RegionCall, fetchGlobalAclFromNomad } from './nomad-authority.ts';
+import { withEncryptedSecrets } from './replicated-secrets.ts';
 
 type Context = CoreContext & Pick<AclContext, 'keyring' | 'servers'>;
 
@@ -19,11 +19,11 @@ const retryMs = 5_000;
 const nomadPollMs = 10_000;
 
 /** Replicates global ACL objects from the authoritative region until `signal` aborts. Runs on the leader of every other region. */
-export async function followGlobalAcl(context: Context, signal: AbortSignal): Promise<void> {
+export async function replicateFromAuthoritativeRegion(context: Context, signal: AbortSignal): Promise<void> {
   const { options, servers, store, writes, keyring, clock, log } = context;
   const { authoritativeRegion: region = '', replicationToken: token } = options.acl;
   if (!options.acl.enabled || region === '' || region === options.region || !token) return;
-  const ask: AskRegion = (method, more) => {
+  const ask: RegionCall = (method, more) => {
     const args = make(method.request, { Region: region, AuthToken: token.reveal(), ...more });
     return servers.callRegion(region, method, args as never, signal);
   };
@@ -31,7 +31,7 @@ export async function followGlobalAcl(context: Context, signal: AbortSignal): Pr
   while (!signal.aborted) {
     try {
       const reply = await globalAclOf(ask, index);
-      const acl = withSealedSecrets(reply.acl, { state: store.snapshot(), sealer: keyring });
+      const acl = withEncryptedSecrets(reply.acl, { state: store.snapshot(), sealer: keyring });
       const { result: changed } = await writes.write('replicate ACLs', (tx) => replaceGlobalAcl(tx, acl));
       index = reply.index;
       if (changed > 0) log.info('replicated ACLs from the authoritative region', { region, changed });
@@ -48,7 +48,7 @@ export async function followGlobalAcl(context: Context, signal: AbortSignal): Pr
 
 /** Runs a blocking query for changes after `index`. Returns index 0 for Nomad servers, which must be polled. */
 async function globalAclOf(
-  ask: AskRegion,
+  ask: RegionCall,
   index: number,
 ): Promise<{ readonly acl: Partial<GlobalAcl>; readonly index: number }> {
   try {
@@ -56,6 +56,6 @@ async function globalAclOf(
     return { acl: JSON.parse(reply.Acl) as Partial<GlobalAcl>, index: reply.Index };
   } catch (error) {
     if (AppError.from(error).code !== 'unsupported') throw error;
-    return { acl: await aclOfNomad(ask), index: 0 };
+    return { acl: await fetchGlobalAclFromNomad(ask), index: 0 };
   }
 }

@@ -22,13 +22,13 @@ import {
 import { type AclTokenRow, builtInNodePools, type GlobalAcl, secretHash } from '#state';
 
 /** Calls an RPC method in the authoritative region with the replication token. */
-export type AskRegion = <M extends RpcMethod>(method: M, args: Partial<RequestOf<M>>) => Promise<ReplyOf<M>>;
+export type RegionCall = <M extends RpcMethod>(method: M, args: Partial<RequestOf<M>>) => Promise<ReplyOf<M>>;
 
 const all = <T>(found: Readonly<Record<string, T | null>> | null): T[] =>
   Object.values(found ?? {}).filter((each) => each !== null);
 
 /** Reads all replicated objects from an authoritative region that runs Nomad. */
-export async function aclOfNomad(ask: AskRegion): Promise<Partial<GlobalAcl>> {
+export async function fetchGlobalAclFromNomad(ask: RegionCall): Promise<Partial<GlobalAcl>> {
   const [policies, tokens, roles, methods, rules, namespaces, pools] = await Promise.all([
     ask(ACL_ListPolicies, {}),
     ask(ACL_ListTokens, { GlobalOnly: true }),
@@ -47,7 +47,7 @@ export async function aclOfNomad(ask: AskRegion): Promise<Partial<GlobalAcl>> {
   return {
     policies: Names.length === 0 ? [] : all((await ask(ACL_GetPolicies, { Names })).Policies),
     tokens:
-      AccessorIDS.length === 0 ? [] : all((await ask(ACL_GetTokens, { AccessorIDS })).Tokens).map(tokenRow),
+      AccessorIDS.length === 0 ? [] : all((await ask(ACL_GetTokens, { AccessorIDS })).Tokens).map(tokenRowFromNomad),
     roles: ACLRoleIDs.length === 0 ? [] : all((await ask(ACL_GetRolesByID, { ACLRoleIDs })).ACLRoles),
     authMethods:
       methodNames.length === 0
@@ -63,6 +63,6 @@ export async function aclOfNomad(ask: AskRegion): Promise<Partial<GlobalAcl>> {
 }
 
 /** Converts a Nomad ACL token to a stored row, replacing its secret with a hash. */
-export function tokenRow({ SecretID, ...token }: ACLToken): AclTokenRow {
+export function tokenRowFromNomad({ SecretID, ...token }: ACLToken): AclTokenRow {
   return { ...token, SecretHash: secretHash(SecretID) };
 }

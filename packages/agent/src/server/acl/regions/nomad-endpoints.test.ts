@@ -22,7 +22,7 @@ import { migrateToken } from '#secrets';
 import { secretHash, upsertAclTokens } from '#state';
 import { mockAlloc, mockJob, mockNode, TestCluster } from '#testing';
 import { noAcls } from '../../core/options.ts';
-import { lastingIdentity } from '../../keyring/workload-identities.ts';
+import { signStableIdentity } from '../../keyring/workload-identities.ts';
 
 const nodeSecret = 'b0000000-0000-4000-8000-00000000000b';
 const otherSecret = 'c0000000-0000-4000-8000-00000000000c';
@@ -64,7 +64,7 @@ async function stage(t: TestContext) {
   const task = job.TaskGroups[0]?.Tasks?.[0]?.Name ?? '';
   const call = <M extends RpcMethod>(AuthToken: string, method: M, args: Partial<RequestOf<M>> = {}) =>
     cluster.call(method, { ...args, AuthToken } as unknown as Partial<RequestOf<M>>);
-  return { cluster, call, task, identity: lastingIdentity(context, alloc, task).token };
+  return { cluster, call, task, identity: signStableIdentity(context, alloc, task).token };
 }
 
 test('clients of Nomad learn who somebody is, and what policies a task has', async (t) => {

@@ -17,25 +17,25 @@ import { AppError } from '#base';
 import { aclToken, attachedPolicies, authMethod, type StateReader } from '#state';
 import { anonymousId } from '../../authz/caller.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt, query } from '../../core/query.ts';
-import { workloadIdentity } from '../../keyring/workload-identities.ts';
+import { queryMetaAt, query } from '../../core/query.ts';
+import { authenticateWorkload } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { catalogTokenResponse, currentRoles, readableSecret } from '../token.ts';
-import { withOpenSecrets } from './replicated-secrets.ts';
+import { currentRoles, readableTokenSecret, toApiToken } from '../token.ts';
+import { withDecryptedSecrets } from './replicated-secrets.ts';
 
 /** Returns the ACL endpoints that exist only for Nomad clients and federated Nomad servers. */
 export function nomadAclEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_WhoAmI, (args, { guard }) => ({
       Identity: identityOf(context, args.AuthToken, guard.caller),
-      ...metaAt(context.store.index),
+      ...queryMetaAt(context.store.index),
     })),
     endpoint(ACL_GetClaimPolicies, (args) => {
-      const task = workloadIdentity(context, args.AuthToken);
+      const task = authenticateWorkload(context, args.AuthToken);
       if (!task) throw new AppError('denied', 'Permission denied');
       const policies = attachedPolicies(context.store.snapshot(), task.claims);
-      return { Policies: byKey(policies, ({ Name }) => Name), ...metaAt(context.store.index) };
+      return { Policies: byKey(policies, ({ Name }) => Name), ...queryMetaAt(context.store.index) };
     }),
     ...replicationEndpoints(context),
   ];
@@ -50,7 +50,7 @@ function identityOf(
   secret: string,
   caller: { readonly kind: string; readonly id: string },
 ): Identity {
-  const task = workloadIdentity(context, secret);
+  const task = authenticateWorkload(context, secret);
   if (task) {
     const { namespace: Namespace, jobId: JobID, task: TaskName } = task.claims;
     return { ...nothing, Claims: { Namespace, JobID, AllocationID: task.allocId, TaskName } };
@@ -58,9 +58,7 @@ function identityOf(
   if (caller.kind === 'node') return { ...nothing, ClientID: caller.id };
   const state = context.store.snapshot();
   const row = caller.kind === 'token' ? aclToken(state, caller.id) : undefined;
-  const ACLToken = row
-    ? catalogTokenResponse({ ...row, Roles: currentRoles(state, row) }, secret)
-    : anonymous;
+  const ACLToken = row ? toApiToken({ ...row, Roles: currentRoles(state, row) }, secret) : anonymous;
   return { ...nothing, ACLToken };
 }
 
@@ -85,7 +83,7 @@ function replicationEndpoints(context: AclContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclAuthMethods');
         const found = (args.Names ?? []).flatMap((name) => authMethod(snapshot, name) ?? []);
-        const value = { AuthMethods: byKey(withOpenSecrets(found, context.keyring), ({ Name }) => Name) };
+        const value = { AuthMethods: byKey(withDecryptedSecrets(found, context.keyring), ({ Name }) => Name) };
         return { index: snapshot.tableIndex('aclAuthMethods'), value };
       }),
     ),
@@ -116,8 +114,8 @@ function replicationEndpoints(context: AclContext): readonly Endpoint[] {
 /** Returns the token with its secret, which Nomad requires. Empty unless `acl.token_secrets_readable` stored the secret. */
 function readableToken(context: AclContext, state: StateReader, id: string): ACLToken[] {
   const row = aclToken(state, id);
-  const secret = row ? readableSecret(row, context) : '';
-  if (!row || secret !== '') return row ? [catalogTokenResponse(row, secret)] : [];
+  const secret = row ? readableTokenSecret(row, context) : '';
+  if (!row || secret !== '') return row ? [toApiToken(row, secret)] : [];
   context.log.warn(
     'a Nomad region requested a token whose secret is not stored: set acl.token_secrets_readable',
     {

@@ -7,7 +7,7 @@ import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { withOpenSecrets } from './replicated-secrets.ts';
+import { withDecryptedSecrets } from './replicated-secrets.ts';
 
 /** Returns the endpoint from which other regions replicate global ACL objects. */
 export function aclReplicateEndpoints(context: AclContext): readonly Endpoint[] {
@@ -17,7 +17,7 @@ export function aclReplicateEndpoints(context: AclContext): readonly Endpoint[] 
         watch.table(...globalTables);
         const index = snapshot.tableIndex(...globalTables);
         const acl = globalAcl(snapshot);
-        const authMethods = withOpenSecrets(acl.authMethods, context.keyring);
+        const authMethods = withDecryptedSecrets(acl.authMethods, context.keyring);
         return { index, value: { Acl: JSON.stringify({ ...acl, authMethods }) } };
       }),
     ),

@@ -7,12 +7,12 @@ import type { GlobalAcl, StateReader } from '#state';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
 
 /** Decrypts the OIDC client secrets of auth methods for replication. Only management tokens may receive the result. */
-export function withOpenSecrets(methods: readonly ACLAuthMethod[], sealer: Sealer): ACLAuthMethod[] {
+export function withDecryptedSecrets(methods: readonly ACLAuthMethod[], sealer: Sealer): ACLAuthMethod[] {
   return methods.map((method) => withSecret(method, opened(method, sealer)));
 }
 
 /** Encrypts replicated OIDC client secrets. An unchanged secret keeps its ciphertext, so that it doesn't look like a change. */
-export function withSealedSecrets(
+export function withEncryptedSecrets(
   acl: Partial<GlobalAcl>,
   { state, sealer }: { readonly state: StateReader; readonly sealer: Sealer },
 ): Partial<GlobalAcl> {

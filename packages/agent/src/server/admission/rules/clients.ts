@@ -4,16 +4,16 @@ import { matchesAnyGlob } from '#base';
 import { deniedPrivilegeRequest, deviceKind, driverAdvice, isDriverUsable, privilegeRequests } from '#model';
 import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
-import type { AdmissionRule, Findings } from '../rule.ts';
+import type { AdmissionRule, AdmissionResult } from '../rule.ts';
 
 /**
  * Admission rule: some client in the job's pool and datacenters must allow the privileges that its tasks request. A missing
  * driver or device is only a warning, since it can be added later. Nodes that are down count, since they may return.
  */
-export const clients: AdmissionRule = {
+export const clientsRule: AdmissionRule = {
   name: 'clients',
   // Derived jobs are left to the scheduler, which reports why they can't be placed.
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, { state }) => {
     const errors: string[] = [];
     const warnings: string[] = [];
@@ -32,7 +32,7 @@ export const clients: AdmissionRule = {
 };
 
 /** Checks one task, stopping at the first suitable client. */
-function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): Findings {
+function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): AdmissionResult {
   const wishes = privilegeRequests(task);
   const others: Node[] = [];
   let denied:

@@ -2,19 +2,19 @@
 import type { Job } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { footprintError } from '#model';
-import type { AdmissionRule, Findings } from '../rule.ts';
+import type { AdmissionRule, AdmissionResult } from '../rule.ts';
 
-function* check(job: Job): SlicedWork<Findings> {
+function* check(job: Job): SlicedWork<AdmissionResult> {
   const error = yield* footprintError(job);
   return error === undefined ? {} : { errors: [error] };
 }
 
 /** Admission rule: each group must reserve memory in proportion to the size of its specification on a client. */
-export const footprint: AdmissionRule = { name: 'footprint', once: true, check };
+export const footprintRule: AdmissionRule = { name: 'footprint', skipForDerivedJobs: true, check };
 
 /** Admission rule: repeats the footprint check for a dispatched job, which adds meta and a payload. */
-export const dispatchFootprint: AdmissionRule = {
+export const dispatchFootprintRule: AdmissionRule = {
   name: 'dispatch footprint',
-  alone: true,
+  standaloneError: true,
   check: (job) => (job.Dispatched ? check(job) : {}),
 };

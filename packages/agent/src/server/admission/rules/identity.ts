@@ -2,15 +2,15 @@
 import type { Task } from '@serai/api';
 import { reservedClaims, workloadIdentityName } from '#secrets';
 import { operatorClaims, vaultIdentityName } from '#vault';
-import type { AdmissionRule, Cluster } from '../rule.ts';
+import type { AdmissionRule, AdmissionInput } from '../rule.ts';
 
 /** A job ID that acts as a pattern once Vault has put it into the path of a templated policy. */
 const vaultPattern = /\*|(^|\/)\+(\/|$)/;
 
 /** Admission rule: restricts what a job can put into the claims of its workload identities. */
-export const identity: AdmissionRule = {
+export const identityRule: AdmissionRule = {
   name: 'identity',
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, cluster) => {
     const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
     const logsIn = tasks.some(
@@ -27,7 +27,7 @@ export const identity: AdmissionRule = {
   },
 };
 
-function ignoredClaims(task: Task, { vaults }: Cluster): string[] {
+function ignoredClaims(task: Task, { vaults }: AdmissionInput): string[] {
   return [...(task.Identity ? [task.Identity] : []), ...(task.Identities ?? [])].flatMap((each) => {
     const fixed = operatorClaims(vaults.all, workloadIdentityName(each));
     return Object.entries(each.ExtraClaims ?? {})

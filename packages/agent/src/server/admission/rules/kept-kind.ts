@@ -3,8 +3,8 @@ import { validateJobUpdate } from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: an update can't change a job's type, or whether it is periodic or parameterized. */
-export const keptKind: AdmissionRule = {
+export const unchangedTypeRule: AdmissionRule = {
   name: 'kept kind',
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, { state }) => ({ errors: validateJobUpdate(state.job(job.Namespace, job.ID), job) }),
 };

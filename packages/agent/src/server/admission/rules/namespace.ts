@@ -3,7 +3,7 @@ import { checkJobInNamespace } from '#model';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: the job's namespace must exist and allow its drivers, network modes and node pool. */
-export const namespace: AdmissionRule = {
+export const namespaceRule: AdmissionRule = {
   name: 'namespace',
   check: (job, { state }) => {
     const found = state.namespace(job.Namespace);

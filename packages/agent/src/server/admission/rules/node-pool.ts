@@ -2,7 +2,7 @@
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: the job's node pool must exist. */
-export const nodePool: AdmissionRule = {
+export const nodePoolRule: AdmissionRule = {
   name: 'node pool',
   check: (job, { state }) => {
     if (job.NodePool === '' || state.nodePool(job.NodePool)) return {};

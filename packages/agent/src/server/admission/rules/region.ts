@@ -2,9 +2,9 @@
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: the job's region must be this region or "global". */
-export const region: AdmissionRule = {
+export const regionRule: AdmissionRule = {
   name: 'region',
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, { options }) => {
     if (job.Region === 'global' || job.Region === options.region) return {};
     const [asked, own] = [job.Region, options.region].map((text) => JSON.stringify(text));

@@ -3,9 +3,9 @@ import { isReservedService } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Reports services that the catalog will not list because their name is reserved for the servers. */
-export const reservedService: AdmissionRule = {
+export const reservedServiceRule: AdmissionRule = {
   name: 'reserved service',
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, { options }) => {
     if (!options.catalog) return {};
     const reserved = (job.TaskGroups ?? [])

@@ -5,9 +5,9 @@ import type { StateReader } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: validates the job specification itself. */
-export const specification: AdmissionRule = {
+export const specificationRule: AdmissionRule = {
   name: 'specification',
-  once: true,
+  skipForDerivedJobs: true,
   check: (job, { state, options }) =>
     validateInSlices(job, {
       maxPriority: options.jobMaxPriority,

@@ -2,9 +2,9 @@
 import type { AdmissionRule } from '../rule.ts';
 
 /** Admission rule: a job's total count and total canaries must not exceed `job_max_count` (0 disables the limit). */
-export const totalCount: AdmissionRule = {
+export const totalCountRule: AdmissionRule = {
   name: 'total count',
-  alone: true,
+  standaloneError: true,
   check: (job, { options: { jobMaxCount } }) => {
     const groups = job.TaskGroups ?? [];
     const totals = {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
 import { defaultVaultCluster, readsVault } from '#vault';
-import type { AdmissionRule, Cluster, Findings } from '../rule.ts';
-import type { VaultRight } from '../vault-rights.ts';
+import type { AdmissionRule, AdmissionInput, AdmissionResult } from '../rule.ts';
+import type { VaultTokenLookup } from '../vault-rights.ts';
 
 /** Admission rule: tasks must use a configured Vault cluster, and only policies that the submitter holds. */
-export const vault: AdmissionRule = {
+export const vaultRule: AdmissionRule = {
   name: 'vault',
-  alone: true,
+  standaloneError: true,
   check: (job, cluster) => {
-    if (!cluster.vaultRights) return {};
+    if (!cluster.vaultLookups) return {};
     const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
     const found = tasks.map((task) => checkTask(task, cluster));
     return {
@@ -20,7 +20,7 @@ export const vault: AdmissionRule = {
   },
 };
 
-function checkTask(task: Task, { vaults, vaultRights }: Cluster): Findings {
+function checkTask(task: Task, { vaults, vaultLookups }: AdmissionInput): AdmissionResult {
   const name = JSON.stringify(task.Name);
   if (!task.Vault) {
     return (task.Templates ?? []).some(readsVault)
@@ -49,10 +49,10 @@ function checkTask(task: Task, { vaults, vaultRights }: Cluster): Findings {
   }
   if (policies.length === 0)
     return { errors: [`Task ${name}: Policy list cannot be empty: write vault { policies = ["…"] }`] };
-  return checkRight(policies, vaultRights?.get(asked));
+  return checkPolicies(policies, vaultLookups?.get(asked));
 }
 
-function checkRight(policies: readonly string[], right: VaultRight | undefined): Findings {
+function checkPolicies(policies: readonly string[], right: VaultTokenLookup | undefined): AdmissionResult {
   switch (right?.kind) {
     case undefined:
       return {};

@@ -7,7 +7,7 @@ import { GossipKey, type KeyOperation, type KeyReport, Keyring, type Member } fr
 import { gossipRotation } from '#state';
 import { TestCluster } from '#testing';
 import type { ServerGossip } from '../gossip-view.ts';
-import { KeyRotation } from './key-rotation.ts';
+import { GossipKeyRotator } from './key-rotation.ts';
 
 /** Age at which a key is replaced. Between two looks of the leader itself, which come each minute. */
 const ageMs = 90_000;
@@ -82,7 +82,7 @@ async function region(t: TestContext, gossipKeyRotationMs: number) {
     dependencies: { gossip: pool.gossip },
   });
   /** As the leader does each minute. */
-  const tick = () => new KeyRotation(cluster.server.context).run(t.signal);
+  const tick = () => new GossipKeyRotator(cluster.server.context).run(t.signal);
   return { pool, cluster, tick };
 }
 

@@ -3,11 +3,11 @@
 
 import { AppError, Secret } from '#base';
 import { GossipKey } from '#gossip';
-import { gossipRotation, recordRotation } from '#state';
+import { gossipRotation, recordGossipRotation } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import type { ClusterContext } from '../context.ts';
 import type { ServerGossip } from '../gossip-view.ts';
-import { keyId, nextStep } from './rotation.ts';
+import { gossipKeyId, nextRotationStep } from './rotation.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'gossip'>;
 
@@ -15,7 +15,7 @@ type Context = CoreContext & Pick<ClusterContext, 'gossip'>;
 const maxSteps = 24;
 
 /** Rotates the gossip encryption key once it reaches the configured age. Runs on the leader. */
-export class KeyRotation {
+export class GossipKeyRotator {
   readonly #context: Context;
   #running = false;
 
@@ -52,14 +52,14 @@ async function takeStep(context: Context, gossip: ServerGossip, afterMs: number)
   if (row.DoneTime !== 0 && nowNs - row.DoneTime < afterNs) return false;
   const rings = await gossip.changeKeys('list');
   const someAway = gossip.membership.members().some(({ status }) => status === 'failed');
-  const next = nextStep(row, rings, { nowNs, afterNs, someAway });
+  const next = nextRotationStep(row, rings, { nowNs, afterNs, someAway });
   if (next.kind === 'wait') return false;
   if (next.kind === 'change') await change(gossip, next.operation, new Secret(next.key));
   if (next.kind === 'begin') {
     const key = GossipKey.generate(random).text;
-    const OldKeyIDs = [...rings.keys.keys()].map(keyId);
+    const OldKeyIDs = [...rings.keys.keys()].map(gossipKeyId);
     // Record the key before distributing it, so that the next leader can continue.
-    await record(context, { KeyID: keyId(key.reveal()), OldKeyIDs, StartTime: nowNs, DoneTime: 0 });
+    await record(context, { KeyID: gossipKeyId(key.reveal()), OldKeyIDs, StartTime: nowNs, DoneTime: 0 });
     log.info('rotating the gossip key', { members: rings.members });
     await change(gossip, 'install', key);
   }
@@ -70,10 +70,10 @@ async function takeStep(context: Context, gossip: ServerGossip, afterMs: number)
   return true;
 }
 
-type NewRotation = Parameters<typeof recordRotation>[1];
+type NewRotation = Parameters<typeof recordGossipRotation>[1];
 
 async function record({ writes }: Context, rotation: NewRotation): Promise<void> {
-  await writes.write('gossip key rotation', (tx) => recordRotation(tx, rotation));
+  await writes.write('gossip key rotation', (tx) => recordGossipRotation(tx, rotation));
 }
 
 /** @throws AppError unless all members succeeded. The next run retries. */

@@ -19,7 +19,7 @@ export type RotationStep =
   | { readonly kind: 'done' };
 
 /** Which gossip keys the members have installed and use as primary. */
-export type Rings = Pick<KeyReport, 'members' | 'answered' | 'problems' | 'keys' | 'primary'>;
+export type MemberKeyrings = Pick<KeyReport, 'members' | 'answered' | 'problems' | 'keys' | 'primary'>;
 
 /** The timing and membership inputs of a gossip key rotation step. */
 export interface RotationTime {
@@ -33,7 +33,7 @@ export interface RotationTime {
 const wait: RotationStep = { kind: 'wait' };
 
 /** Decides the next step of a gossip key rotation. `row` is the most recent rotation. */
-export function nextStep(row: GossipRotationRow, rings: Rings, time: RotationTime): RotationStep {
+export function nextRotationStep(row: GossipRotationRow, rings: MemberKeyrings, time: RotationTime): RotationStep {
   if (rings.answered < rings.members || rings.problems.size > 0) return wait;
   const keys = [...rings.keys.keys()];
   if (row.DoneTime !== 0) {
@@ -41,8 +41,8 @@ export function nextStep(row: GossipRotationRow, rings: Rings, time: RotationTim
     const isDue = time.nowNs - row.DoneTime >= time.afterNs;
     return isDue && keys.length === 1 ? { kind: 'begin' } : wait;
   }
-  const old = keys.filter((key) => row.OldKeyIDs?.includes(keyId(key)));
-  const next = keys.find((key) => keyId(key) === row.KeyID);
+  const old = keys.filter((key) => row.OldKeyIDs?.includes(gossipKeyId(key)));
+  const next = keys.find((key) => gossipKeyId(key) === row.KeyID);
   // Nobody got it, or others have replaced all keys since.
   if (next === undefined) return old.length > 0 ? { kind: 'begin' } : { kind: 'done' };
   if ((rings.keys.get(next) ?? 0) < rings.members) return { kind: 'change', operation: 'install', key: next };
@@ -53,6 +53,6 @@ export function nextStep(row: GossipRotationRow, rings: Rings, time: RotationTim
 }
 
 /** Returns a fingerprint that identifies a gossip key without revealing it. */
-export function keyId(key: string): string {
+export function gossipKeyId(key: string): string {
   return createHash('sha256').update('gossip key ').update(key).digest('hex').slice(0, 16);
 }

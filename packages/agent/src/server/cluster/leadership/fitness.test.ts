@@ -5,7 +5,7 @@ import test from 'node:test';
 import type { Trouble } from '@serai/api';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
-import { betterLeader, Fitness, silentStateMs } from './fitness.ts';
+import { healthierLeader, SelfCheck, etcdUnresponsiveMs } from './fitness.ts';
 
 const full: Trouble = { Stops: true, Text: 'the disk is full' };
 const low: Trouble = { Stops: false, Text: 'the disk is almost full' };
@@ -13,13 +13,13 @@ const low: Trouble = { Stops: false, Text: 'the disk is almost full' };
 test('whoever is better off leads; where nobody is, the leader stays', () => {
   const others = (...troubles: readonly (readonly Trouble[])[]) =>
     troubles.map((each, i) => ({ id: `s${i + 2}`, troubles: each }));
-  assert.equal(betterLeader([full], others([low], [])), 's3');
-  assert.equal(betterLeader([full], others([full], [low])), 's3', 'the best one, even when it is not well');
-  assert.equal(betterLeader([low], others([full], [])), 's3');
-  assert.equal(betterLeader([full], others([full, low], [full])), undefined, 'all are in the same state');
-  assert.equal(betterLeader([low], others([low], [full])), undefined);
-  assert.equal(betterLeader([full], []), undefined, 'nobody else is there');
-  assert.equal(betterLeader([], others([])), undefined);
+  assert.equal(healthierLeader([full], others([low], [])), 's3');
+  assert.equal(healthierLeader([full], others([full], [low])), 's3', 'the best one, even when it is not well');
+  assert.equal(healthierLeader([low], others([full], [])), 's3');
+  assert.equal(healthierLeader([full], others([full, low], [full])), undefined, 'all are in the same state');
+  assert.equal(healthierLeader([low], others([low], [full])), undefined);
+  assert.equal(healthierLeader([full], []), undefined, 'nobody else is there');
+  assert.equal(healthierLeader([], others([])), undefined);
 });
 
 test('a state that does not answer for some seconds is a trouble, until it answers again', async (t) => {
@@ -27,14 +27,14 @@ test('a state that does not answer for some seconds is a trouble, until it answe
   let answers = true;
   const never = new Promise<never>(() => {});
   const engine = { shared: true, committedIndex: () => (answers ? Promise.resolve(1) : never) };
-  const fitness = new Fitness({ engine, clock, log: nullLogger, machine: () => [low] });
+  const fitness = new SelfCheck({ engine, clock, log: nullLogger, machine: () => [low] });
   await fitness.start();
   t.after(() => fitness.stop());
   const texts = (): readonly string[] => fitness.troubles.map(({ Text }) => Text);
   for (let i = 0; i < 20; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), [low.Text]);
   answers = false;
-  await clock.advance(silentStateMs / 2);
+  await clock.advance(etcdUnresponsiveMs / 2);
   assert.deepEqual(texts(), [low.Text], 'etcd may elect');
   for (let i = 0; i < 10; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), ['its etcd is not responding', low.Text]);

@@ -7,14 +7,14 @@ import type { Engine } from '#engine';
 import { deadline } from '#rpc';
 
 /** Interval between a server's etcd health probes, in milliseconds. */
-const askEveryMs = 2_000;
+const probeIntervalMs = 2_000;
 /** Timeout of an etcd health probe, in milliseconds. */
-const askTimeoutMs = 1_000;
+const probeTimeoutMs = 1_000;
 /** How long etcd may be unresponsive before the server is unhealthy, in milliseconds. An etcd election takes less. */
-export const silentStateMs = 6_000;
+export const etcdUnresponsiveMs = 6_000;
 
 /** Services that a server's self-check needs. */
-export interface FitnessDependencies {
+export interface SelfCheckDependencies {
   readonly engine: Pick<Engine, 'committedIndex' | 'shared'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -23,19 +23,19 @@ export interface FitnessDependencies {
 }
 
 /** Tracks this server's health conditions: those of its host, and whether its etcd responds. */
-export class Fitness {
-  readonly #with: FitnessDependencies;
+export class SelfCheck {
+  readonly #deps: SelfCheckDependencies;
   readonly #tasks: TaskSet;
   #answeredMs = 0;
 
-  constructor(dependencies: FitnessDependencies) {
-    this.#with = dependencies;
+  constructor(dependencies: SelfCheckDependencies) {
+    this.#deps = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
   }
 
   async start(): Promise<void> {
-    this.#answeredMs = this.#with.clock.monotonicMs();
-    if (this.#with.engine.shared) this.#tasks.run('fitness', (signal) => this.#watchState(signal));
+    this.#answeredMs = this.#deps.clock.monotonicMs();
+    if (this.#deps.engine.shared) this.#tasks.run('fitness', (signal) => this.#watchState(signal));
   }
 
   async stop(): Promise<void> {
@@ -43,15 +43,15 @@ export class Fitness {
   }
 
   get troubles(): readonly Trouble[] {
-    const { engine, clock, machine } = this.#with;
-    const isSilent = engine.shared === true && clock.monotonicMs() - this.#answeredMs > silentStateMs;
+    const { engine, clock, machine } = this.#deps;
+    const isSilent = engine.shared === true && clock.monotonicMs() - this.#answeredMs > etcdUnresponsiveMs;
     return isSilent ? [{ Stops: true, Text: 'its etcd is not responding' }, ...machine()] : machine();
   }
 
   async #watchState(signal: AbortSignal): Promise<void> {
-    const { engine, clock } = this.#with;
+    const { engine, clock } = this.#deps;
     while (!signal.aborted) {
-      const limit = deadline(clock, { signal, timeoutMs: askTimeoutMs }, 'etcd health probe');
+      const limit = deadline(clock, { signal, timeoutMs: probeTimeoutMs }, 'etcd health probe');
       await limit
         .race(engine.committedIndex())
         .then(() => {
@@ -59,23 +59,23 @@ export class Fitness {
         })
         .catch(() => {})
         .finally(() => limit.done());
-      await clock.sleep(askEveryMs, signal).catch(() => {});
+      await clock.sleep(probeIntervalMs, signal).catch(() => {});
     }
   }
 }
 
 /** A server that could become leader, with its health conditions. */
-export interface Contender {
+export interface LeaderCandidate {
   readonly id: string;
   readonly troubles: readonly Trouble[];
 }
 
 /** Returns 0 if healthy, 1 for warnings, and 2 if the server can't work. */
-const burden = (troubles: readonly Trouble[]): number =>
+const severityOf = (troubles: readonly Trouble[]): number =>
   troubles.some(({ Stops }) => Stops) ? 2 : Math.min(1, troubles.length);
 
 /** Returns the ID of the healthiest other server, or undefined if none is healthier than this one. */
-export function betterLeader(own: readonly Trouble[], others: readonly Contender[]): string | undefined {
-  const [best] = others.toSorted((a, b) => burden(a.troubles) - burden(b.troubles));
-  return best && burden(best.troubles) < burden(own) ? best.id : undefined;
+export function healthierLeader(own: readonly Trouble[], others: readonly LeaderCandidate[]): string | undefined {
+  const [best] = others.toSorted((a, b) => severityOf(a.troubles) - severityOf(b.troubles));
+  return best && severityOf(best.troubles) < severityOf(own) ? best.id : undefined;
 }

@@ -8,7 +8,7 @@ import { AppError, nullLogger } from '#base';
 import type { SharedEngine } from '#engine';
 import { FakeRpc, VirtualClock } from '#testing';
 import type { Peer } from '../peers.ts';
-import { HandOver } from './hand-over.ts';
+import { LeadershipTransfer } from './hand-over.ts';
 
 const full: Trouble = { Stops: true, Text: 'the disk is full' };
 const region = 'global';
@@ -24,7 +24,7 @@ class Stage {
   /** undefined: it does not answer */
   others: Record<string, readonly Trouble[] | undefined> = { b: [], c: [] };
   recentChanges = 0;
-  readonly handOver = new HandOver({
+  readonly handOver = new LeadershipTransfer({
     clock: this.clock,
     log: nullLogger,
     engine: {
@@ -33,7 +33,7 @@ class Stage {
     } as Partial<SharedEngine> as SharedEngine,
     fitness: this.#fitness(),
     calls: { to: ({ address }) => this.#server(address) },
-    servers: { neighbours: [peer('b'), peer('c')], contact: this.#contact() },
+    servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
   });
 
   #fitness(): { readonly troubles: readonly Trouble[] } {

@@ -5,31 +5,31 @@ import { make, Status_RaftStats, type Trouble } from '@serai/api';
 import { AppError } from '#base';
 import { isShared } from '#engine';
 import type { ClusterContext } from '../context.ts';
-import { betterLeader, type Contender } from './fitness.ts';
+import { healthierLeader, type LeaderCandidate } from './fitness.ts';
 import { leaderTimeoutMs } from './take-over.ts';
 
 /** Delay before a leadership transfer is retried, in milliseconds. */
 const takeOverMs = 2_000;
 /** Timeout for querying another server's health, in milliseconds. */
-const askTimeoutMs = 1_000;
+const healthTimeoutMs = 1_000;
 
 /** Services that an automatic leadership transfer needs. */
-export interface HandOverContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
+export interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
   readonly fitness: Pick<ClusterContext['fitness'], 'troubles'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
-  readonly servers: Pick<ClusterContext['servers'], 'neighbours'> & {
+  readonly servers: Pick<ClusterContext['servers'], 'livePeers'> & {
     readonly contact: Pick<ClusterContext['servers']['contact'], 'recentChanges'>;
   };
 }
 
 /** Transfers leadership away from this server when it is unhealthy. Create one per leadership term. */
-export class HandOver {
-  readonly #context: HandOverContext;
+export class LeadershipTransfer {
+  readonly #context: LeadershipTransferContext;
   readonly #sinceMs: number;
-  #said = '';
+  #logged = '';
   #nextMs = 0;
 
-  constructor(context: HandOverContext) {
+  constructor(context: LeadershipTransferContext) {
     this.#context = context;
     this.#sinceMs = context.clock.monotonicMs();
   }
@@ -38,16 +38,16 @@ export class HandOver {
     const { fitness, engine, servers, clock, log } = this.#context;
     const own = fitness.troubles;
     if (own.length === 0) {
-      if (this.#said !== '') log.info('this leader is healthy again');
-      this.#said = '';
+      if (this.#logged !== '') log.info('this leader is healthy again');
+      this.#logged = '';
       return;
     }
     if (clock.monotonicMs() < this.#nextMs) return;
     // Conditions that flap on all servers must not make leadership flap too.
     const changes = servers.contact.recentChanges;
     if (changes > 1 && clock.monotonicMs() - this.#sinceMs < leaderTimeoutMs(changes)) return;
-    const others = await Promise.all(servers.neighbours.map((peer) => this.#ask(peer, signal)));
-    const next = betterLeader(
+    const others = await Promise.all(servers.livePeers.map((peer) => this.#queryHealth(peer, signal)));
+    const next = healthierLeader(
       own,
       others.filter((other) => other !== undefined),
     );
@@ -63,20 +63,20 @@ export class HandOver {
   /** Logs each distinct set of conditions once. */
   #stay(own: readonly Trouble[]): void {
     const said = texts(own);
-    if (said !== this.#said)
+    if (said !== this.#logged)
       this.#context.log.error('this leader is unhealthy, and no other server is healthier', {
         troubles: said,
       });
-    this.#said = said;
+    this.#logged = said;
   }
 
   /** Returns undefined if the server doesn't respond. */
-  async #ask(
+  async #queryHealth(
     { id, region, address }: { readonly id: string; readonly region: string; readonly address: string },
     signal: AbortSignal,
-  ): Promise<Contender | undefined> {
+  ): Promise<LeaderCandidate | undefined> {
     const args = make(Status_RaftStats.request, { Region: region });
-    const options = { signal, timeoutMs: askTimeoutMs };
+    const options = { signal, timeoutMs: healthTimeoutMs };
     try {
       const { Troubles } = await this.#context.calls
         .to({ region, address })

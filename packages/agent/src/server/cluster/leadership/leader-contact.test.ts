@@ -46,7 +46,7 @@ class Stage {
         engine: { committedIndex: () => (this.stateAnswers ? Promise.resolve(1) : never) },
         calls: { to: ({ address }) => this.#server(address) },
         isLeader: () => false,
-        neighbours: () => [peer('leader'), peer('other')],
+        livePeers: () => [peer('leader'), peer('other')],
         onGone: async ({ id }) => {
           assert.equal(id, 'leader');
           this.replaced.push(clock.monotonicMs());
@@ -108,10 +108,10 @@ test('a server that has too little of its machine replaces a silent leader, too'
 test('a leader that another server hears stays, and calls wait rather than go to it', async (t) => {
   const stage = new Stage(t);
   await stage.start();
-  assert.equal(stage.contact.answering?.leader.id, 'leader');
+  assert.equal(stage.contact.responsive?.leader.id, 'leader');
   stage.leaderSays = () => undefined;
   assert.equal(await stage.replacedWithin(60_000), undefined);
-  assert.equal(stage.contact.answering, undefined);
+  assert.equal(stage.contact.responsive, undefined);
   stage.otherSays = () => undefined;
   assert.equal(
     await stage.replacedWithin(60_000),
@@ -138,12 +138,12 @@ test('a leader whose own etcd is gone is replaced; one that waits for etcd like 
 test('calls that a replaced leader still holds are given up', async (t) => {
   const stage = new Stage(t);
   await stage.start();
-  const before = stage.contact.answering;
+  const before = stage.contact.responsive;
   stage.state.write((tx) => recordLeader(tx, { ServerID: 'other', Name: 'other', Address: 'other' }));
-  assert.equal(stage.contact.answering?.leader.id, 'other');
+  assert.equal(stage.contact.responsive?.leader.id, 'other');
   await stage.clock.advance(1_000);
   assert.equal(before?.replaced.aborted, false, 'it may be about to answer');
   await stage.clock.advance(2_000);
   assert.equal(before?.replaced.aborted, true);
-  assert.equal(stage.contact.answering?.replaced.aborted, false);
+  assert.equal(stage.contact.responsive?.replaced.aborted, false);
 });

@@ -9,12 +9,12 @@ import { deadline, hasReason } from '#rpc';
 import { lastLeader, type StateStore } from '#state';
 import type { Peer } from '../peers.ts';
 import type { ServerCalls } from '../server-calls.ts';
-import { leaderTimeoutMs, mayTakeOver, recentMs } from './take-over.ts';
+import { leaderTimeoutMs, mayReplaceLeader, recentChangeWindowMs } from './take-over.ts';
 
 /** Interval between leader probes, in milliseconds. */
-const askEveryMs = 250;
+const probeIntervalMs = 250;
 /** Timeout for probing the leader or another server, in milliseconds. */
-const askTimeoutMs = 500;
+const probeTimeoutMs = 500;
 /** How long a late probe response is still accepted, in milliseconds. */
 const lateMs = 3_000;
 /** Time allowed for reading probe responses that have already arrived, in milliseconds. */
@@ -26,7 +26,7 @@ const freshMs = 150;
 /** Time without contact after which a server reports that there is no leader, in milliseconds. */
 export const leaderSilenceMs = 5_000;
 /** How long calls to a replaced leader may continue before they are aborted, in milliseconds. */
-const lateAnswerMs = 2_500;
+const replacedLeaderGraceMs = 2_500;
 
 /** The server ID, name and RPC address of the leader. */
 export interface KnownLeader {
@@ -44,7 +44,7 @@ export interface LeaderContactDependencies {
   readonly log: Logger;
   readonly isLeader: () => boolean;
   /** Returns the other live servers of the region. */
-  readonly neighbours: () => readonly Peer[];
+  readonly livePeers: () => readonly Peer[];
   /** Called when the leader is dead, or unreachable for every server that responded. */
   readonly onGone: (leader: KnownLeader) => Promise<void>;
 }
@@ -52,15 +52,15 @@ export interface LeaderContactDependencies {
 /** Probes the leader, tracks the time since the last contact, and detects its failure. */
 export class LeaderContact {
   readonly #self: { readonly serverId: string; readonly region: string };
-  readonly #with: LeaderContactDependencies;
+  readonly #deps: LeaderContactDependencies;
   readonly #tasks: TaskSet;
   #startMs = 0;
-  #heardMs: number | undefined;
+  #lastContactMs: number | undefined;
   #unanswered = 0;
   #steadySinceMs: number | undefined;
   #leaderId: string | undefined;
   /** The leader as other servers report it, while etcd is unreachable and the tables are stale. */
-  #told: KnownLeader | undefined;
+  #reportedLeader: KnownLeader | undefined;
   /** fires some time after the leader was replaced */
   #term = new AbortController();
   #changesMs: readonly number[] = [];
@@ -72,14 +72,14 @@ export class LeaderContact {
     dependencies: LeaderContactDependencies,
   ) {
     this.#self = self;
-    this.#with = dependencies;
+    this.#deps = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
   }
 
   async start(): Promise<void> {
-    this.#startMs = this.#with.clock.monotonicMs();
-    this.#leaderId = lastLeader(this.#with.store.snapshot())?.ServerID;
-    this.#unsubscribe = this.#with.store.onCommit(() => this.#onCommit());
+    this.#startMs = this.#deps.clock.monotonicMs();
+    this.#leaderId = lastLeader(this.#deps.store.snapshot())?.ServerID;
+    this.#unsubscribe = this.#deps.store.onCommit(() => this.#onCommit());
     this.#tasks.run('leader contact', (signal) => this.#watch(signal));
   }
 
@@ -89,14 +89,14 @@ export class LeaderContact {
   }
 
   /** Probes the leader immediately. Call it after a call to the leader has failed. */
-  doubt(): void {
+  probeNow(): void {
     this.#wake();
   }
 
   /** The last known leader, unless it is this server. It may be gone. */
   get last(): KnownLeader | undefined {
-    if (this.#told) return this.#told;
-    const row = lastLeader(this.#with.store.snapshot());
+    if (this.#reportedLeader) return this.#reportedLeader;
+    const row = lastLeader(this.#deps.store.snapshot());
     if (!row || row.ServerID === this.#self.serverId) return undefined;
     return { id: row.ServerID, name: row.Name, address: row.Address };
   }
@@ -108,41 +108,41 @@ export class LeaderContact {
   }
 
   /** The leader to forward writes to, if it responded to the last probe. `replaced` aborts after a leader change. */
-  get answering(): { readonly leader: KnownLeader; readonly replaced: AbortSignal } | undefined {
+  get responsive(): { readonly leader: KnownLeader; readonly replaced: AbortSignal } | undefined {
     const leader = this.#unanswered === 0 ? this.last : undefined;
     return leader && { leader, replaced: this.#term.signal };
   }
 
   /** Milliseconds since the last contact with the leader, or undefined if there was none. */
   get silenceMs(): number | undefined {
-    return this.#heardMs === undefined ? undefined : this.#with.clock.monotonicMs() - this.#heardMs;
+    return this.#lastContactMs === undefined ? undefined : this.#deps.clock.monotonicMs() - this.#lastContactMs;
   }
 
   /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */
   async freshSilenceMs(): Promise<number | undefined> {
-    const sentMs = this.#with.clock.monotonicMs();
-    const isOther = !this.#with.isLeader() && this.last !== undefined;
+    const sentMs = this.#deps.clock.monotonicMs();
+    const isOther = !this.#deps.isLeader() && this.last !== undefined;
     if (isOther || (this.silenceMs ?? Infinity) < freshMs) return this.silenceMs;
-    if (!(await this.#stateAnswers())) return this.silenceMs;
-    this.#heard(sentMs);
+    if (!(await this.#isEngineResponsive())) return this.silenceMs;
+    this.#recordContact(sentMs);
     return 0;
   }
 
   /** How often the leader has changed lately. */
   get recentChanges(): number {
-    const nowMs = this.#with.clock.monotonicMs();
-    return this.#changesMs.filter((atMs) => nowMs - atMs < recentMs).length;
+    const nowMs = this.#deps.clock.monotonicMs();
+    return this.#changesMs.filter((atMs) => nowMs - atMs < recentChangeWindowMs).length;
   }
 
-  #heard(atMs: number): void {
-    this.#heardMs = Math.max(atMs, this.#heardMs ?? atMs);
+  #recordContact(atMs: number): void {
+    this.#lastContactMs = Math.max(atMs, this.#lastContactMs ?? atMs);
   }
 
   #onCommit(): void {
-    const { clock, store } = this.#with;
+    const { clock, store } = this.#deps;
     const nowMs = clock.monotonicMs();
-    this.#heard(nowMs);
-    this.#told = undefined;
+    this.#recordContact(nowMs);
+    this.#reportedLeader = undefined;
     const id = lastLeader(store.snapshot())?.ServerID;
     if (id === this.#leaderId) return;
     const isFirst = this.#leaderId === undefined;
@@ -150,22 +150,22 @@ export class LeaderContact {
     this.#unanswered = 0;
     this.#steadySinceMs = undefined;
     if (isFirst) return;
-    this.#changesMs = [...this.#changesMs.filter((atMs) => nowMs - atMs < recentMs), nowMs];
+    this.#changesMs = [...this.#changesMs.filter((atMs) => nowMs - atMs < recentChangeWindowMs), nowMs];
     const before = this.#term;
     this.#term = new AbortController();
     this.#tasks.run('calls of the last leader', async (signal) => {
-      await clock.sleep(lateAnswerMs, signal);
+      await clock.sleep(replacedLeaderGraceMs, signal);
       before.abort();
     });
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
-    const { clock, isLeader } = this.#with;
+    const { clock, isLeader } = this.#deps;
     while (!signal.aborted) {
       const leader = isLeader() ? undefined : this.last;
-      const nextMs = clock.monotonicMs() + askEveryMs;
-      if (leader) await this.#ask(leader, signal);
-      else if (!isLeader()) await this.#askWhoLeads(signal);
+      const nextMs = clock.monotonicMs() + probeIntervalMs;
+      if (leader) await this.#probe(leader, signal);
+      else if (!isLeader()) await this.#discoverLeader(signal);
       const woken = new AbortController();
       this.#wake = () => woken.abort();
       const restMs = Math.max(0, nextMs - clock.monotonicMs());
@@ -173,63 +173,63 @@ export class LeaderContact {
     }
   }
 
-  async #ask(leader: KnownLeader, signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#with;
+  async #probe(leader: KnownLeader, signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#deps;
     let isAnswered = false;
     // An answer that comes late counts, too.
     const answer = this.#silenceAt(leader.address, signal).then((silenceMs) => {
-      this.#heard(clock.monotonicMs() - silenceMs);
+      this.#recordContact(clock.monotonicMs() - silenceMs);
       this.#unanswered = 0;
       isAnswered = true;
     });
     try {
-      await this.#soon(signal, answer);
+      await this.#withTimeout(signal, answer);
     } catch (error) {
       // First read responses that arrived while this process was paused.
       await clock.sleep(readMs, signal).catch(() => {});
       if (signal.aborted || isAnswered) return;
       log.debug('leader does not answer', { leader: leader.name, error });
       this.#unanswered += 1;
-      if (hasReason(error, 'connection-refused')) return await this.#with.onGone(leader);
+      if (hasReason(error, 'connection-refused')) return await this.#deps.onGone(leader);
     }
     const nowMs = clock.monotonicMs();
     const changes = this.recentChanges;
-    const silentMs = nowMs - (this.#heardMs ?? this.#startMs);
+    const silentMs = nowMs - (this.#lastContactMs ?? this.#startMs);
     // The state is asked early, so that it is known to be steady when the leader timeout ends.
     if (silentMs < leaderTimeoutMs(changes) / 2) {
       this.#steadySinceMs = undefined;
       return;
     }
     const [others, steadyMs] = await Promise.all([this.#othersSilence(leader, signal), this.#steadyMs()]);
-    if (steadyMs === 0) await this.#askWhoLeads(signal);
+    if (steadyMs === 0) await this.#discoverLeader(signal);
     const signs = { silentMs, others, steadyMs, unanswered: this.#unanswered, changes };
-    if (mayTakeOver(signs) && leader.id === this.last?.id) await this.#with.onGone(leader);
+    if (mayReplaceLeader(signs) && leader.id === this.last?.id) await this.#deps.onGone(leader);
   }
 
   /** Queries other servers for the leader when etcd is unreachable and the stored leader row is stale. */
-  async #askWhoLeads(signal: AbortSignal): Promise<void> {
-    if (await this.#stateAnswers()) return;
-    const others = this.#with.neighbours();
+  async #discoverLeader(signal: AbortSignal): Promise<void> {
+    if (await this.#isEngineResponsive()) return;
+    const others = this.#deps.livePeers();
     const { region } = this.#self;
     const args = make(Status_Leader.request, { Region: region });
     const ask = ({ address }: Peer): Promise<string> => {
       const options = { signal, timeoutMs: lateMs };
-      const asked = this.#with.calls.to({ region, address }).call(Status_Leader, args, options);
-      return this.#soon(signal, asked).catch(() => '');
+      const asked = this.#deps.calls.to({ region, address }).call(Status_Leader, args, options);
+      return this.#withTimeout(signal, asked).catch(() => '');
     };
     const named = await Promise.all(others.map(ask));
     const leader = others.find(({ address }) => named.includes(address) && address !== this.last?.address);
     if (!leader) return;
     const { id, name, address } = leader;
-    this.#told = { id, name, address };
+    this.#reportedLeader = { id, name, address };
     this.#unanswered = 0;
   }
 
   /** Returns each responding server's time since its last contact with the leader. */
   async #othersSilence(leader: KnownLeader, signal: AbortSignal): Promise<number[]> {
-    const others = this.#with.neighbours().filter(({ id }) => id !== leader.id);
+    const others = this.#deps.livePeers().filter(({ id }) => id !== leader.id);
     const asked = others.map(({ address }) =>
-      this.#soon(signal, this.#silenceAt(address, signal)).catch(() => undefined),
+      this.#withTimeout(signal, this.#silenceAt(address, signal)).catch(() => undefined),
     );
     return (await Promise.all(asked)).filter((ms) => ms !== undefined);
   }
@@ -240,7 +240,7 @@ export class LeaderContact {
     const args = make(Status_RaftStats.request, { Region: region });
     try {
       const options = { signal, timeoutMs: lateMs };
-      const to = this.#with.calls.to({ region, address });
+      const to = this.#deps.calls.to({ region, address });
       const { LastContact } = await to.call(Status_RaftStats, args, options);
       return (parseDuration(LastContact) ?? Infinity) / 1e6;
     } catch (error) {
@@ -250,9 +250,9 @@ export class LeaderContact {
     }
   }
 
-  async #soon<T>(signal: AbortSignal, answer: Promise<T>): Promise<T> {
-    const options = { signal, timeoutMs: askTimeoutMs };
-    const limit = deadline(this.#with.clock, options, 'server probe');
+  async #withTimeout<T>(signal: AbortSignal, answer: Promise<T>): Promise<T> {
+    const options = { signal, timeoutMs: probeTimeoutMs };
+    const limit = deadline(this.#deps.clock, options, 'server probe');
     try {
       return await limit.race(answer);
     } finally {
@@ -262,13 +262,13 @@ export class LeaderContact {
 
   /** Returns how long etcd has responded to every probe. */
   async #steadyMs(): Promise<number> {
-    const nowMs = this.#with.clock.monotonicMs();
-    this.#steadySinceMs = (await this.#stateAnswers()) ? (this.#steadySinceMs ?? nowMs) : undefined;
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#steadySinceMs = (await this.#isEngineResponsive()) ? (this.#steadySinceMs ?? nowMs) : undefined;
     return this.#steadySinceMs === undefined ? 0 : nowMs - this.#steadySinceMs;
   }
 
-  async #stateAnswers(): Promise<boolean> {
-    const { engine, clock } = this.#with;
+  async #isEngineResponsive(): Promise<boolean> {
+    const { engine, clock } = this.#deps;
     const limit = deadline(clock, { timeoutMs: touchTimeoutMs }, 'etcd health probe');
     try {
       await limit.race(engine.committedIndex());

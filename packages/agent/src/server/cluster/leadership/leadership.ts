@@ -10,7 +10,7 @@
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
 import { StateFollower, type StateStore, type WriteLoop } from '#state';
-import type { Unsealing } from '../unsealing.ts';
+import type { Unsealer } from '../unsealing.ts';
 
 /** Services that `Leadership` needs. */
 export interface LeadershipDependencies {
@@ -20,7 +20,7 @@ export interface LeadershipDependencies {
   /** The leader-only services. `establish` fails if this server turns out to be fenced. */
   readonly duties: { establish(): Promise<void>; stop(): Promise<void> };
   /** Unseals the keys that a server in a shared state needs before it serves requests. */
-  readonly unsealing: Pick<Unsealing, 'asLeader' | 'asFollower'>;
+  readonly unsealing: Pick<Unsealer, 'asLeader' | 'asFollower'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -33,7 +33,7 @@ const drainMs = 1_000;
 /** Moves this server between the follower and leader roles, starting and stopping the leader's services. */
 export class Leadership {
   readonly #serverId: string;
-  readonly #with: LeadershipDependencies;
+  readonly #deps: LeadershipDependencies;
   readonly #tasks: TaskSet;
   readonly #first = Promise.withResolvers<void>();
   #follower: StateFollower | undefined;
@@ -41,7 +41,7 @@ export class Leadership {
 
   constructor(serverId: string, dependencies: LeadershipDependencies) {
     this.#serverId = serverId;
-    this.#with = dependencies;
+    this.#deps = dependencies;
     this.#tasks = new TaskSet(dependencies.log);
   }
 
@@ -61,7 +61,7 @@ export class Leadership {
 
   /** Follows from the start, so that the tables are current whoever leads. The store has been loaded. */
   async follow(): Promise<void> {
-    const { engine, store, clock, log } = this.#with;
+    const { engine, store, clock, log } = this.#deps;
     if (!engine.shared || this.#follower) return;
     this.#follower = new StateFollower({ engine, store, clock, log });
     await this.#follower.start();
@@ -78,7 +78,7 @@ export class Leadership {
   async #run(signal: AbortSignal): Promise<void> {
     let term: { readonly end: () => Promise<void> } | undefined;
     try {
-      for await (const role of this.#with.engine.leadership(this.#serverId, signal)) {
+      for await (const role of this.#deps.engine.leadership(this.#serverId, signal)) {
         await term?.end();
         term = this.#begin((over) => (role === 'leader' ? this.#term(over) : this.#behind(over)));
       }
@@ -91,7 +91,7 @@ export class Leadership {
     const over = new AbortController();
     const done = work(over.signal).catch((error: unknown) => {
       if (over.signal.aborted) return;
-      this.#with.log.error('leading failed', { error });
+      this.#deps.log.error('leading failed', { error });
       this.#first.reject(AppError.from(error));
     });
     return {
@@ -103,13 +103,13 @@ export class Leadership {
   }
 
   async #behind(over: AbortSignal): Promise<void> {
-    await this.#with.unsealing.asFollower(over);
+    await this.#deps.unsealing.asFollower(over);
     this.#first.resolve();
   }
 
   /** Leads until the term ends, starting over if another server wrote in between. */
   async #term(over: AbortSignal): Promise<void> {
-    const { engine, clock, log } = this.#with;
+    const { engine, clock, log } = this.#deps;
     if (!engine.shared) return await this.#lead(over);
     while (!over.aborted) {
       try {
@@ -124,7 +124,7 @@ export class Leadership {
   }
 
   async #catchUp(over: AbortSignal): Promise<void> {
-    const { engine, store } = this.#with;
+    const { engine, store } = this.#deps;
     // Without etcd the answer takes long, and this server may have lost its place meanwhile.
     const index = await Promise.race([engine.committedIndex(), aborted(over)]);
     if (index !== undefined) await store.snapshotAt(index, { signal: over });
@@ -134,7 +134,7 @@ export class Leadership {
   }
 
   async #lead(over: AbortSignal): Promise<void> {
-    const { engine, duties, writes, unsealing } = this.#with;
+    const { engine, duties, writes, unsealing } = this.#deps;
     const fenced = new Promise<void>((resolve) => {
       this.#fenced = resolve;
     });
@@ -152,7 +152,7 @@ export class Leadership {
 
   /** Drains the write loop. Writes that can't commit in time fail, and their callers retry on the new leader. */
   async #drain(): Promise<void> {
-    const { writes, clock } = this.#with;
+    const { writes, clock } = this.#deps;
     const late = clock.after(drainMs, () => writes.abandon(), { unref: true });
     await writes.stop();
     late.cancel();

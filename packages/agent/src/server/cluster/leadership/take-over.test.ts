@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type LeaderSigns, leaderTimeoutMs, mayTakeOver } from './take-over.ts';
+import { type LeaderObservations, leaderTimeoutMs, mayReplaceLeader } from './take-over.ts';
 
-const off: LeaderSigns = { silentMs: 1_100, others: [900], unanswered: 2, steadyMs: 0, changes: 0 };
+const off: LeaderObservations = { silentMs: 1_100, others: [900], unanswered: 2, steadyMs: 0, changes: 0 };
 
 test('a leader that nobody hears is replaced after a second', () => {
-  assert.equal(mayTakeOver(off), true);
-  assert.equal(mayTakeOver({ ...off, silentMs: 900 }), false);
+  assert.equal(mayReplaceLeader(off), true);
+  assert.equal(mayReplaceLeader({ ...off, silentMs: 900 }), false);
 });
 
 test('one server alone replaces nobody: its own link may be broken', () => {
-  assert.equal(mayTakeOver({ ...off, others: [] }), false, 'no other one answers');
-  assert.equal(mayTakeOver({ ...off, others: [100] }), false, 'another one hears the leader');
-  assert.equal(mayTakeOver({ ...off, others: [5_000, 100, 5_000] }), false, 'one of many does');
+  assert.equal(mayReplaceLeader({ ...off, others: [] }), false, 'no other one answers');
+  assert.equal(mayReplaceLeader({ ...off, others: [100] }), false, 'another one hears the leader');
+  assert.equal(mayReplaceLeader({ ...off, others: [5_000, 100, 5_000] }), false, 'one of many does');
 });
 
 test('one question without an answer is not enough, however long it took: this server may have been paused', () => {
-  assert.equal(mayTakeOver({ ...off, silentMs: 60_000, others: [60_000], unanswered: 1 }), false);
+  assert.equal(mayReplaceLeader({ ...off, silentMs: 60_000, others: [60_000], unanswered: 1 }), false);
 });
 
 test('a leader that answers without its state gets time while etcd elects, and no more than that', () => {
   const behind = { ...off, unanswered: 0 };
-  assert.equal(mayTakeOver({ ...behind, silentMs: 3_000, others: [3_000], steadyMs: 0 }), false);
-  assert.equal(mayTakeOver({ ...behind, silentMs: 3_000, others: [3_000], steadyMs: 250 }), false);
-  assert.equal(mayTakeOver({ ...behind, steadyMs: 500 }), true);
+  assert.equal(mayReplaceLeader({ ...behind, silentMs: 3_000, others: [3_000], steadyMs: 0 }), false);
+  assert.equal(mayReplaceLeader({ ...behind, silentMs: 3_000, others: [3_000], steadyMs: 250 }), false);
+  assert.equal(mayReplaceLeader({ ...behind, steadyMs: 500 }), true);
 });
 
 test('leaders that change all the time make everybody patient', () => {
@@ -32,6 +32,6 @@ test('leaders that change all the time make everybody patient', () => {
     [0, 1, 2, 3, 4, 5, 50].map(leaderTimeoutMs),
     [1_000, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000],
   );
-  assert.equal(mayTakeOver({ ...off, changes: 2 }), false);
-  assert.equal(mayTakeOver({ ...off, silentMs: 2_100, others: [1_900], changes: 2 }), true);
+  assert.equal(mayReplaceLeader({ ...off, changes: 2 }), false);
+  assert.equal(mayReplaceLeader({ ...off, silentMs: 2_100, others: [1_900], changes: 2 }), true);
 });

@@ -9,12 +9,12 @@ export const minLeaderTimeoutMs = 1_000;
 /** Maximum leader timeout after repeated leader changes, in milliseconds. By then the lease has expired. */
 const maxLeaderTimeoutMs = 8_000;
 /** Window in which leader changes count as recent, in milliseconds. */
-export const recentMs = 10_000;
+export const recentChangeWindowMs = 10_000;
 /** Time that a responsive leader gets to reach etcd once this server can, in milliseconds. */
 const graceMs = 500;
 
 /** The observations that decide whether to replace an unresponsive leader. */
-export interface LeaderSigns {
+export interface LeaderObservations {
   /** Milliseconds since this server's last contact with the leader. */
   readonly silentMs: number;
   /** `silentMs` of each other server that responded. */
@@ -39,7 +39,7 @@ export function leaderTimeoutMs(changes: number): number {
  * Whether this server may replace the leader. Another server must agree, since one server alone may just have a broken
  * link. There is no quorum check here, because no election succeeds without one.
  */
-export function mayTakeOver({ silentMs, others, unanswered, steadyMs, changes }: LeaderSigns): boolean {
+export function mayReplaceLeader({ silentMs, others, unanswered, steadyMs, changes }: LeaderObservations): boolean {
   const least = leaderTimeoutMs(changes);
   if (silentMs < least || others.length === 0) return false;
   // The others probe at different moments.

@@ -11,9 +11,9 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { deleteCatalogToken } from '#state';
-import { KeySets } from '../../acl/login/key-sets.ts';
+import { JwksCache } from '../../acl/login/key-sets.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt } from '../../core/query.ts';
+import { queryMetaAt } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';
 import { removeGrant, setGrant } from './grant-writes.ts';
 import { logIn } from './login.ts';
@@ -34,7 +34,7 @@ const nothing = {
 /** Returns the CatalogACL.* endpoints, which manage Consul-compatible tokens, policies, roles and logins. */
 export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[] {
   const { catalogTokenResolver } = context;
-  const keySets = new KeySets({ clock: context.clock });
+  const keySets = new JwksCache({ clock: context.clock });
   const mustBeOn = (): void => {
     if (!catalogTokenResolver.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
   };
@@ -90,7 +90,7 @@ export function catalogAclEndpoints(context: CatalogContext): readonly Endpoint[
         AccessorID: caller?.accessorId ?? '',
         Description: caller?.token?.Description ?? '',
         ExpirationTime: caller?.token?.ExpirationTime ?? null,
-        ...metaAt(context.store.snapshot().index),
+        ...queryMetaAt(context.store.snapshot().index),
       };
     }),
   ];

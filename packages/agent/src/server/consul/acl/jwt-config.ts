@@ -10,7 +10,7 @@ import {
   make,
 } from '@serai/api';
 import { AppError } from '#base';
-import { wrongConfig } from '../../acl/login/auth-method-config.ts';
+import { validateAuthMethodConfig } from '../../acl/login/auth-method-config.ts';
 
 /** Consul's configuration keys that have a different name in Nomad. */
 const renamed: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export function jwtConfig(method: CatalogAuthMethod): ACLAuthMethod {
     if (error instanceof DecodeError) throw invalidRequest(error.message);
     throw error;
   }
-  const [wrong] = wrongConfig(known);
+  const [wrong] = validateAuthMethodConfig(known);
   if (wrong !== undefined) throw invalidRequest(wrong);
   return known;
 }

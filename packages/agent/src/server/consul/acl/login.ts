@@ -12,8 +12,8 @@ import { parseNameTemplate } from '#acl';
 import { AppError } from '#base';
 import { compileFilter } from '#model';
 import { catalogGrant, catalogGrantByName, catalogGrantsOf, type StateReader } from '#state';
-import { type Mapped, mapClaims } from '../../acl/login/claims.ts';
-import type { KeySets } from '../../acl/login/key-sets.ts';
+import { type MappedClaims, mapClaims } from '../../acl/login/claims.ts';
+import type { JwksCache } from '../../acl/login/key-sets.ts';
 import { verifyJwt } from '../../acl/login/verify-jwt.ts';
 import type { CatalogContext } from '../context.ts';
 import { jwtConfig } from './jwt-config.ts';
@@ -24,7 +24,7 @@ import { invalidRequest } from './validate.ts';
 export async function logIn(
   context: CatalogContext,
   given: { readonly method: string; readonly bearerToken: string },
-  keySets: KeySets,
+  keySets: JwksCache,
 ): Promise<StoredToken> {
   const state = context.store.snapshot();
   const method = catalogGrant(state, 'auth-method', given.method);
@@ -33,7 +33,7 @@ export async function logIn(
   const known = jwtConfig(method);
   const config = known.Config;
   if (!config) throw invalidRequest(`auth method ${JSON.stringify(given.method)} has no configuration`);
-  let mapped: Mapped;
+  let mapped: MappedClaims;
   try {
     mapped = mapClaims(await verifyJwt(given.bearerToken, config, { clock: context.clock, keySets }), known);
   } catch (error) {
@@ -68,7 +68,7 @@ export async function logIn(
 function bound(
   state: StateReader,
   method: string,
-  mapped: Mapped,
+  mapped: MappedClaims,
   datacenter: string,
 ): CatalogGrants | undefined {
   const [services, nodes, roles]: [ServiceIdentity[], NodeIdentity[], CatalogLink[]] = [[], [], []];
@@ -93,7 +93,7 @@ function bound(
   };
 }
 
-function selects(selector: string, mapped: Mapped): boolean {
+function selects(selector: string, mapped: MappedClaims): boolean {
   if (selector === '') return true;
   try {
     return compileFilter(selector)(mapped);

@@ -25,7 +25,7 @@ import {
   type StateStore,
   secretHash,
 } from '#state';
-import type { Authority } from '../../authz/authorizer.ts';
+import type { RegionAuthorizer } from '../../authz/authorizer.ts';
 import { anonymousId, anonymousSecret, managementPolicyId, policyById, tokenById } from './built-in.ts';
 
 /** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
@@ -72,7 +72,7 @@ export interface CatalogTokenResolverDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
   /** Resolves the region's own tokens, some of which are valid in the catalog too. */
-  readonly authority: Authority;
+  readonly authority: RegionAuthorizer;
   readonly keyring: Pick<Sealer, 'seal' | 'open'>;
 }
 
@@ -244,7 +244,7 @@ export class CatalogTokenResolver {
 }
 
 /** Whether a token is a management token of the region. Without ACLs in the region, none is. */
-function managesRegion(authority: Authority, token: string): boolean {
+function managesRegion(authority: RegionAuthorizer, token: string): boolean {
   if (!authority.enabled) return false;
   try {
     return authority.resolve(token).acl.management;

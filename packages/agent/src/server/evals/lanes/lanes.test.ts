@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Evaluation, JobSummary, make, TaskGroupSummary } from '@serai/api';
 import { mockJob, mockTaskGroup } from '#testing';
 import { isQuickEval, maxQuickAllocs } from './eval-size.ts';
-import { Lanes, maxQuickInRow } from './lanes.ts';
+import { ReadyEvals, maxQuickInRow } from './lanes.ts';
 
 let nextIndex = 1;
 const evaluation = (fields: Partial<Evaluation>): Evaluation => {
@@ -15,13 +15,13 @@ const evaluation = (fields: Partial<Evaluation>): Evaluation => {
 const long = (fields: Partial<Evaluation> = {}): Evaluation => evaluation({ JobID: 'long', ...fields });
 const quick = (fields: Partial<Evaluation> = {}): Evaluation => evaluation({ JobID: 'quick', ...fields });
 
-function lanesWith(...evaluations: readonly Evaluation[]): Lanes {
-  const lanes = new Lanes(({ JobID }) => JobID === 'quick');
+function lanesWith(...evaluations: readonly Evaluation[]): ReadyEvals {
+  const lanes = new ReadyEvals(({ JobID }) => JobID === 'quick');
   for (const each of evaluations) lanes.push('service', each);
   return lanes;
 }
 
-const idOf = (lanes: Lanes, only?: 'quick'): string | undefined =>
+const idOf = (lanes: ReadyEvals, only?: 'quick'): string | undefined =>
   lanes.take(['service', 'batch'], only)?.evaluation.ID;
 
 test('what is soon done overtakes what has the same priority', () => {

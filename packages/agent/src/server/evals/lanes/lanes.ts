@@ -24,7 +24,7 @@ const outranks = (a: Evaluation, b: Evaluation): boolean =>
   a.Priority === b.Priority ? a.CreateIndex < b.CreateIndex : a.Priority > b.Priority;
 
 /** The broker's ready evaluations by scheduler type, ordered by priority. At equal priority, quick ones go first. */
-export class Lanes {
+export class ReadyEvals {
   readonly #byName = new Map<string, Lane>();
   readonly #isQuick: (evaluation: Evaluation) => boolean;
   #quickInRow = 0;

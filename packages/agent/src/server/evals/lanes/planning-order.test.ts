@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { maxPlanningWaitMs, oneByOneMs, PlanningOrder } from './planning-order.ts';
+import { maxPlanningWaitMs, serialPlanningMs, PlanSerializer } from './planning-order.ts';
 
 function setUp() {
   const clock = new VirtualClock();
-  const order = new PlanningOrder(clock);
+  const order = new PlanSerializer(clock);
   const begun: string[] = [];
   const plan = (name: string) => {
     const work = Promise.withResolvers<void>();
@@ -24,15 +24,15 @@ test('workers plan side by side until a plan is refused, and again after a while
   const { clock, order, begun, plan } = setUp();
   plan('a');
   plan('b');
-  order.planWasRefused();
-  await clock.advance(oneByOneMs);
+  order.recordConflict();
+  await clock.advance(serialPlanningMs);
   plan('c');
   assert.deepEqual(begun, ['a', 'b', 'c']);
 });
 
 test('after a refusal they plan one after another, also behind one that fails', async () => {
   const { clock, order, begun, plan } = setUp();
-  order.planWasRefused();
+  order.recordConflict();
   const [a, b] = [plan('a'), plan('b'), plan('c')];
   await clock.advance(1);
   assert.deepEqual(begun, ['a']);
@@ -46,7 +46,7 @@ test('after a refusal they plan one after another, also behind one that fails', 
 
 test('nobody waits for long behind one that takes long', async () => {
   const { clock, order, begun, plan } = setUp();
-  order.planWasRefused();
+  order.recordConflict();
   plan('slow');
   plan('next');
   await clock.advance(maxPlanningWaitMs);

@@ -5,12 +5,12 @@
 import type { Clock } from '#base';
 
 /** How long scheduler workers run one at a time after a plan is partially rejected, in milliseconds. */
-export const oneByOneMs = 30_000;
+export const serialPlanningMs = 30_000;
 /** Maximum time that a worker waits for others before it plans concurrently anyway, in milliseconds. */
 export const maxPlanningWaitMs = 1_000;
 
 /** Runs scheduler workers one at a time for a while after a plan conflict. */
-export class PlanningOrder {
+export class PlanSerializer {
   readonly #clock: Clock;
   /** Waiting workers, in arrival order. */
   readonly #waiting = new Set<() => void>();
@@ -21,13 +21,13 @@ export class PlanningOrder {
     this.#clock = clock;
   }
 
-  planWasRefused(): void {
+  recordConflict(): void {
     this.#refusedMs = this.#clock.monotonicMs();
   }
 
   /** Runs the work immediately or, after a recent conflict, once earlier work is done. */
   async take<T>(work: () => Promise<T>): Promise<T> {
-    const mustWait = this.#planning > 0 && this.#clock.monotonicMs() - this.#refusedMs < oneByOneMs;
+    const mustWait = this.#planning > 0 && this.#clock.monotonicMs() - this.#refusedMs < serialPlanningMs;
     if (mustWait) await this.#wait();
     else this.#planning += 1;
     try {

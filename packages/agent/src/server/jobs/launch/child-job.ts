@@ -27,7 +27,7 @@ export function periodicChild(parent: Job, atMs: number, stamp: Stamp): Job {
 }
 
 /** The parameters of a request to dispatch a parameterized job. */
-export interface Dispatch {
+export interface DispatchRequest {
   /** base64; null or "" for none */
   readonly payload: string | null;
   readonly meta: Readonly<Record<string, string>> | null;
@@ -38,7 +38,7 @@ export interface Dispatch {
 }
 
 /** Builds the child job for a dispatch request. The child of a periodic parent stays periodic. */
-export function dispatchedChild(parent: Job, dispatch: Dispatch, stamp: Stamp): Job {
+export function dispatchedChild(parent: Job, dispatch: DispatchRequest, stamp: Stamp): Job {
   const prefix = dispatch.idPrefix === '' ? '' : `${dispatch.idPrefix}-`;
   const seconds = Math.floor(stamp.nowMs / 1000);
   const id = `${parent.ID}/dispatch-${prefix}${seconds}-${stamp.uuid().slice(0, randomIdLength)}`;

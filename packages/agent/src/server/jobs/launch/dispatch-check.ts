@@ -4,7 +4,7 @@
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized } from '#model';
-import type { Dispatch } from './child-job.ts';
+import type { DispatchRequest } from './child-job.ts';
 
 /** Maximum decoded size of a dispatch payload, in bytes. */
 export const maxPayloadBytes = 16_384;
@@ -19,7 +19,7 @@ function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): Ap
 }
 
 /** Returns the job if it exists, is parameterized and is not stopped. Throws otherwise. */
-export function dispatchable(job: Job | undefined, jobId: string): Job {
+export function requireDispatchable(job: Job | undefined, jobId: string): Job {
   if (!job) throw refused('parameterized job not found', 'not-found');
   if (!isParameterized(job)) {
     throw refused(`Specified job ${JSON.stringify(jobId)} is not a parameterized job`);
@@ -29,7 +29,7 @@ export function dispatchable(job: Job | undefined, jobId: string): Job {
 }
 
 /** Throws if a dispatch request's payload, metadata, ID prefix or idempotency token is invalid for the job. */
-export function checkDispatch(job: Job, dispatch: Dispatch): void {
+export function checkDispatch(job: Job, dispatch: DispatchRequest): void {
   checkPayload(job, dispatch.payload ?? '');
   checkMeta(job, Object.keys(dispatch.meta ?? {}));
   if (dispatch.idPrefix.length > maxIdPrefixLength) {

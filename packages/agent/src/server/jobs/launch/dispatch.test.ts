@@ -5,10 +5,10 @@ import { type Job, make, ParameterizedJobConfig, PeriodicConfig } from '@serai/a
 import { AppError } from '#base';
 import { mockBatchJob } from '#testing';
 import type { Stamp } from '../../core/stamp.ts';
-import { type Dispatch, dispatchedChild, periodicChild } from './child-job.ts';
+import { type DispatchRequest, dispatchedChild, periodicChild } from './child-job.ts';
 import {
   checkDispatch,
-  dispatchable,
+  requireDispatchable,
   maxIdempotencyTokenLength,
   maxIdPrefixLength,
   maxPayloadBytes,
@@ -27,7 +27,7 @@ function parameterized(fields: Partial<ParameterizedJobConfig> = {}, job: Partia
   return mockBatchJob({ ID: 'encode', ParameterizedJob, Meta: null, ...job });
 }
 
-const request = (fields: Partial<Dispatch> = {}): Dispatch => ({
+const request = (fields: Partial<DispatchRequest> = {}): DispatchRequest => ({
   payload: null,
   meta: null,
   idPrefix: '',
@@ -46,18 +46,18 @@ function refusal(work: () => unknown): string {
   return assert.fail('was accepted');
 }
 
-const check = (job: Job, fields: Partial<Dispatch>): string =>
+const check = (job: Job, fields: Partial<DispatchRequest>): string =>
   refusal(() => checkDispatch(job, request(fields)));
 const ofBytes = (length: number): string => Buffer.alloc(length, 7).toString('base64');
 
 describe('which jobs can be dispatched', () => {
   test('parameterized ones', () => {
     const job = parameterized();
-    assert.equal(dispatchable(job, 'encode'), job);
+    assert.equal(requireDispatchable(job, 'encode'), job);
   });
 
   test('not those that are missing, of another kind, dispatched themselves, or stopped', () => {
-    const tell = (job: Job | undefined): string => refusal(() => dispatchable(job, 'encode'));
+    const tell = (job: Job | undefined): string => refusal(() => requireDispatchable(job, 'encode'));
     assert.equal(tell(undefined), 'parameterized job not found');
     assert.equal(tell(mockBatchJob()), 'Specified job "encode" is not a parameterized job');
     assert.equal(

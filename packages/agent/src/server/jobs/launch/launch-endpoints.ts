@@ -5,7 +5,7 @@ import { type Job, Job_Dispatch, Periodic_Force } from '@serai/api';
 import { AppError } from '#base';
 import { formatErrors, isPeriodic, isPeriodicActive } from '#model';
 import { type Tx, upsertJob } from '#state';
-import { admitCopy } from '../../admission/admission.ts';
+import { admitDerivedJob } from '../../admission/admission.ts';
 import { checkRegistrationAllowed } from '../../admission/requests.ts';
 import type { Submitter } from '../../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
@@ -15,7 +15,7 @@ import { jobEvaluation } from '../../evals/evaluations.ts';
 import type { JobContext } from '../context.ts';
 import { submitterOf } from '../job-rights.ts';
 import { dispatchedChild } from './child-job.ts';
-import { checkDispatch, dispatchable } from './dispatch-check.ts';
+import { checkDispatch, requireDispatchable } from './dispatch-check.ts';
 import { launchChild, launchErrors } from './periodic-launch.ts';
 import { wholeSecond } from './periodic-schedule.ts';
 
@@ -50,14 +50,14 @@ async function dispatch(
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('dispatch job', (tx) => {
     checkRegistrationAllowed(tx);
-    const parent = dispatchable(tx.job(namespaceOf(args), args.JobID), args.JobID);
+    const parent = requireDispatchable(tx.job(namespaceOf(args), args.JobID), args.JobID);
     checkDispatch(parent, wanted);
     // A retry with the same idempotency token returns the first request's job.
     const earlier = tx.dispatchedJob(parent.Namespace, parent.ID, args.IdempotencyToken);
     if (earlier) return { job: earlier, evalId: '', known: true };
     const now = stamp();
     const child = dispatchedChild(parent, wanted, now);
-    admitCopy(context, tx, { job: child, submitter });
+    admitDerivedJob(context, tx, { job: child, submitter });
     return launchDispatched(tx, { child, stamp: now, trackedVersions });
   });
   const { job, evalId, known } = result;

@@ -17,8 +17,8 @@ import {
 } from '#state';
 import { mockAlloc, mockEvalOf, mockJob, mockNode, mockTask, mockTaskGroup, TestState } from '#testing';
 import type { Stamp } from '../../core/stamp.ts';
-import { type Applied, applyPlan, type SlicePlace } from './plan-applier.ts';
-import { sliceRows, slicesOf } from './plan-slices.ts';
+import { type AppliedPlan, applyPlan, type SlicePosition } from './plan-applier.ts';
+import { sliceRows, splitPlan } from './plan-slices.ts';
 
 const nowNs = 5e18;
 let drawn = 0;
@@ -72,7 +72,7 @@ class World {
     };
   }
 
-  apply(plan: Plan, place: Partial<SlicePlace> = {}): Applied {
+  apply(plan: Plan, place: Partial<SlicePosition> = {}): AppliedPlan {
     return this.state.write((tx) => applyPlan(tx, plan, { stamp, at: 0, count: 1, ...place }));
   }
 
@@ -370,7 +370,7 @@ describe('a large plan', () => {
 
   test('is cut between nodes, and nothing is lost or doubled', () => {
     const plan = new World().plan({ place: lists(20), stop: { m7: [on('m7', 'old')] } });
-    const slices = slicesOf(plan);
+    const slices = splitPlan(plan);
     assert.equal(slices.length, 5);
     assert.deepEqual(slices.flatMap(idsIn).sort(), idsIn(plan));
     for (const slice of slices) {
@@ -384,9 +384,9 @@ describe('a large plan', () => {
   test('stays whole when it is all or nothing, or small', () => {
     const world = new World();
     const all = world.plan({ place: lists(20), allAtOnce: true });
-    assert.deepEqual(slicesOf(all), [all]);
+    assert.deepEqual(splitPlan(all), [all]);
     const small = world.plan({ place: lists(2) });
-    assert.deepEqual(slicesOf(small), [small]);
+    assert.deepEqual(splitPlan(small), [small]);
   });
 
   test('has its deployment in the first slice and each follow-up beside the allocation that names it', () => {
@@ -394,7 +394,7 @@ describe('a large plan', () => {
     place['m39'] = [on('m39', 'late', { FollowupEvalID: 'f1' })];
     const deployment = make(Deployment, { ID: 'd1', JobID: 'web', Namespace: 'default' });
     const plan = new World().plan({ place, deployment, followups: [followUp('f1'), followUp('f2')] });
-    const slices = slicesOf(plan);
+    const slices = splitPlan(plan);
     assert.deepEqual(
       slices.map((slice) => slice.deployment?.ID),
       ['d1', undefined, undefined, undefined],

@@ -9,14 +9,14 @@ import { isTerminalDeployment, type StateReader, type Tx, upsertPlanResults } fr
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
-import { slicesOf } from './plan-slices.ts';
+import { splitPlan } from './plan-slices.ts';
 import { fitsQuota } from './quota-check.ts';
 import { volumesAreFree } from './volume-check.ts';
 
 type ByNode = ReadonlyMap<string, readonly Allocation[]>;
 
 /** The accepted part of a plan, before its commit index is known. */
-export interface Applied extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'> {
+export interface AppliedPlan extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'> {
   /** Whether something was rejected, so that the scheduler must refresh its state. */
   readonly refresh: boolean;
 }
@@ -26,7 +26,7 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   const { clock, metrics, log, writes } = context;
   const startMs = clock.monotonicMs();
   const stamp = stampFor(context);
-  const slices = slicesOf(plan, writes.maxAllocs);
+  const slices = splitPlan(plan, writes.maxAllocs);
   const bulk = slices.length > 1;
   // Queued in one go: no other large plan comes between them.
   const written = await Promise.all(
@@ -47,15 +47,15 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   return { ...result, allocIndex: index, refreshIndex: result.refresh ? index : 0 };
 }
 
-/** The position of a slice within its plan (see `slicesOf`), and the operation's stamp. */
-export interface SlicePlace {
+/** The position of a slice within its plan (see `splitPlan`), and the operation's stamp. */
+export interface SlicePosition {
   readonly stamp: Stamp;
   readonly at: number;
   readonly count: number;
 }
 
 /** State operation that checks a plan against the newest rows and writes the accepted part. */
-export function applyPlan(tx: Tx, plan: Plan, place: SlicePlace): Applied {
+export function applyPlan(tx: Tx, plan: Plan, place: SlicePosition): AppliedPlan {
   const { stamp, at, count } = place;
   const isVoid = at === 0 ? isStale(tx, plan) : !wasBegun(tx, plan);
   const accepted = isVoid ? nothing([]) : checkPlan(tx, plan);
@@ -73,7 +73,7 @@ export function applyPlan(tx: Tx, plan: Plan, place: SlicePlace): Applied {
 /** Creates one evaluation for each job that lost allocations to preemption. */
 function preemptionEvals(
   state: StateReader,
-  accepted: Applied,
+  accepted: AppliedPlan,
   { plan, stamp }: { readonly plan: Plan; readonly stamp: Stamp },
 ): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
@@ -118,7 +118,7 @@ function wasBegun(state: StateReader, plan: Plan): boolean {
 }
 
 /** What was accepted of all slices. */
-function together(slices: readonly Applied[]): Applied {
+function together(slices: readonly AppliedPlan[]): AppliedPlan {
   const [first] = slices;
   if (first && slices.length === 1) return first;
   const merged = (maps: readonly ByNode[]): ByNode => new Map(maps.flatMap((map) => [...map]));
@@ -133,7 +133,7 @@ function together(slices: readonly Applied[]): Applied {
   };
 }
 
-function checkPlan(state: StateReader, plan: Plan): Applied {
+function checkPlan(state: StateReader, plan: Plan): AppliedPlan {
   // Another job used the quota in the meantime.
   if (!fitsQuota(state, plan)) return nothing([...plan.nodeAllocation.keys()]);
   const part = acceptedPart(
@@ -166,7 +166,7 @@ function withNewestCounts(state: StateReader, planned: Deployment): Deployment |
   return { ...stored, TaskGroups: { ...planned.TaskGroups, ...stored.TaskGroups } };
 }
 
-function nothing(rejectedNodes: readonly string[]): Applied {
+function nothing(rejectedNodes: readonly string[]): AppliedPlan {
   const none: ByNode = new Map();
   return {
     nodeUpdate: none,
@@ -180,7 +180,7 @@ function nothing(rejectedNodes: readonly string[]): Applied {
 }
 
 /** Follow-up evaluations whose allocations were refused would find nothing to do. */
-function followupsOf(plan: Plan, accepted: Applied): Plan['followups'] {
+function followupsOf(plan: Plan, accepted: AppliedPlan): Plan['followups'] {
   if (!accepted.refresh) return plan.followups;
   const named = new Set<string>();
   for (const allocs of [...accepted.nodeAllocation.values(), ...accepted.nodeUpdate.values()]) {

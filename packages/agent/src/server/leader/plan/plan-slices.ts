@@ -19,7 +19,7 @@ interface Slice {
 const kinds = ['nodeUpdate', 'nodeAllocation', 'nodePreemptions'] as const;
 
 /** Splits a plan into slices of about `maxAllocs` allocations. Small and all-at-once plans stay whole. */
-export function slicesOf(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
+export function splitPlan(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
   const most = Math.min(sliceRows, maxAllocs);
   if (plan.allAtOnce || rowsIn(plan) <= most) return [plan];
   const slices: Slice[] = [];

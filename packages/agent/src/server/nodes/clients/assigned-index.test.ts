@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deleteAllocs, updateAllocsFromClient } from '#state';
 import { mockAlloc, mockNode, TestState } from '#testing';
-import { AssignedIndex } from './assigned-index.ts';
+import { ClientAllocIndex } from './assigned-index.ts';
 
 const node = mockNode({ ID: 'node-1' });
 const alloc = mockAlloc({ ID: 'alloc-1', NodeID: node.ID });
 
-function setUp(): { state: TestState; assigned: AssignedIndex; first: number } {
+function setUp(): { state: TestState; assigned: ClientAllocIndex; first: number } {
   const state = new TestState();
   state.write((tx) => tx.put('nodes', node));
-  const assigned = new AssignedIndex({ store: state.store });
+  const assigned = new ClientAllocIndex({ store: state.store });
   return { state, assigned, first: assigned.indexOf(node.ID) };
 }
 
@@ -59,7 +59,7 @@ test('the list of a node follows what a server changes', () => {
 test('a server that knows nothing yet finds what was placed before', () => {
   const { state } = setUp();
   place(state);
-  const late = new AssignedIndex({ store: state.store });
+  const late = new ClientAllocIndex({ store: state.store });
   assert.equal(late.indexOf(node.ID), state.index);
 });
 

@@ -11,7 +11,7 @@ import type { StateStore } from '#state';
  * don't count, so they don't wake its blocking query. Nothing is stored: deletions before the first query to this server
  * count as happening then, which costs each client one extra response.
  */
-export class AssignedIndex {
+export class ClientAllocIndex {
   readonly #store: StateStore;
   /** By queried node: the newest index at which a server changed one of its allocations. */
   readonly #changed = new Map<string, number>();
@@ -19,7 +19,7 @@ export class AssignedIndex {
   /** By queried node: AllocModifyIndex by allocation ID. */
   readonly #lists = new Map<string, Map<string, number>>();
   /** By queried node: the allocations that migrate a predecessor's disk. */
-  readonly #heirs = new Map<string, Set<string>>();
+  readonly #diskMigrations = new Map<string, Set<string>>();
   #since: number | undefined;
   /** Index at which this server last loaded a snapshot; 0: not since it started. */
   #restoredIndex = 0;
@@ -32,7 +32,7 @@ export class AssignedIndex {
         this.#changed.clear();
         this.#removed.clear();
         this.#lists.clear();
-        this.#heirs.clear();
+        this.#diskMigrations.clear();
         this.#since = undefined;
       }
       for (const { table, before, after, key } of changes) {
@@ -70,15 +70,15 @@ export class AssignedIndex {
         if (takesDisk(alloc)) heirs.add(alloc.ID);
       }
       this.#lists.set(nodeId, list);
-      this.#heirs.set(nodeId, heirs);
+      this.#diskMigrations.set(nodeId, heirs);
     }
     return list;
   }
 
   /** Returns the node's allocations that wait for their predecessor's ephemeral disk. */
-  heirsOf(nodeId: string): Iterable<string> {
+  diskMigrationsOf(nodeId: string): Iterable<string> {
     this.listOf(nodeId);
-    return this.#heirs.get(nodeId) ?? [];
+    return this.#diskMigrations.get(nodeId) ?? [];
   }
 
   #note(before: Allocation | undefined, after: Allocation | undefined, index: number): void {
@@ -86,11 +86,11 @@ export class AssignedIndex {
       if (!before) return;
       this.#removed.set(before.NodeID, index);
       this.#lists.get(before.NodeID)?.delete(before.ID);
-      this.#heirs.get(before.NodeID)?.delete(before.ID);
+      this.#diskMigrations.get(before.NodeID)?.delete(before.ID);
       return;
     }
     if (after.PreviousAllocation !== '') {
-      const heirs = this.#heirs.get(after.NodeID);
+      const heirs = this.#diskMigrations.get(after.NodeID);
       if (takesDisk(after)) heirs?.add(after.ID);
       else heirs?.delete(after.ID);
     }
@@ -105,7 +105,7 @@ export class AssignedIndex {
     this.#changed.delete(nodeId);
     this.#removed.delete(nodeId);
     this.#lists.delete(nodeId);
-    this.#heirs.delete(nodeId);
+    this.#diskMigrations.delete(nodeId);
   }
 
   /** Whether a snapshot has replaced the state that a client saw at this index. */

@@ -11,7 +11,7 @@ import type { CoreContext } from '../../core/context.ts';
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** Sets a migrated node's secret to the first one that is presented for it. */
-export async function claimNode(
+export async function claimMigratedNode(
   { store, writes, log }: Pick<CoreContext, 'store' | 'writes' | 'log'>,
   nodeId: string,
   secret: string,
@@ -30,7 +30,7 @@ function claim(tx: Tx, nodeId: string, SecretID: string): boolean {
   return true;
 }
 
-const keepsThem = (why: string): AppError =>
+const foreignNodeError = (why: string): AppError =>
   new AppError(
     'conflict',
     `${why}: it keeps its tasks and gets none from here. Migrate its cluster with "serai import nomad", or reset the node: stop its agent and remove its client state directory`,
@@ -41,18 +41,18 @@ const keepsThem = (why: string): AppError =>
  * Rejects an unknown Nomad node that was registered before, if this region is empty and so can't be its cluster.
  * @throws AppError `conflict`
  */
-export function refuseStrayNode(state: StateReader, node: Node, token: string): void {
+export function rejectForeignNode(state: StateReader, node: Node, token: string): void {
   if (!isNomadNode(node) || token !== node.SecretID || state.count('jobs') > 0 || state.count('allocs') > 0)
     return;
-  throw keepsThem(`node "${node.Name}" has run tasks for another cluster, and this region is empty`);
+  throw foreignNodeError(`node "${node.Name}" has run tasks for another cluster, and this region is empty`);
 }
 
 /** Rejects a node that has no allocations here and queries an index beyond this region's. @throws AppError `conflict` */
-export function refuseStrayIndex(
+export function rejectForeignIndex(
   state: StateReader & { readonly index: number },
   nodeId: string,
   minIndex: number,
 ): void {
   if (minIndex <= state.index || state.allocsByNode(nodeId).length > 0) return;
-  throw keepsThem('this node comes from another cluster');
+  throw foreignNodeError('this node comes from another cluster');
 }

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
 import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState, VirtualClock } from '#testing';
-import { Gathering, gatherMsPerEval, maxGatherMs, minGatherBacklog } from './gathering.ts';
+import { AllocUpdateBatcher, batchDelayMsPerEval, maxBatchDelayMs, minBatchBacklog } from './gathering.ts';
 
-function setUp(backlog = minGatherBacklog) {
+function setUp(backlog = minBatchBacklog) {
   const state = new TestState();
   const clock = new VirtualClock();
   const writes = { isBehind: false };
-  const gathering = new Gathering({ store: state.store, clock, writes, random: seededRandom(1) });
+  const gathering = new AllocUpdateBatcher({ store: state.store, clock, writes, random: seededRandom(1) });
   state.write((tx) => {
     for (let i = 0; i < backlog; i++) tx.put('evals', mockEval({ ID: `eval-${i}`, Status: 'pending' }));
   });
@@ -21,7 +21,7 @@ function setUp(backlog = minGatherBacklog) {
   };
   put('first', 1_000);
   const ask = (index = state.index) => {
-    const pause = gathering.pause('node', index);
+    const pause = gathering.delay('node', index);
     const client = { isTold: pause === undefined };
     void pause?.then(() => Object.assign(client, { isTold: true }));
     return client;
@@ -34,9 +34,9 @@ test('behind a queue of large jobs their allocations are gathered, and never for
   const client = ask();
   put('second', 1_000);
   put('elsewhere', 1, { NodeID: 'other' });
-  await clock.advance(maxGatherMs / 4);
+  await clock.advance(maxBatchDelayMs / 4);
   assert.equal(client.isTold, false);
-  await clock.advance((maxGatherMs * 3) / 4);
+  await clock.advance((maxBatchDelayMs * 3) / 4);
   assert.equal(client.isTold, true);
 });
 
@@ -44,7 +44,7 @@ test('behind a short queue the wait is short', async () => {
   const { clock, ask } = setUp();
   const client = ask();
   assert.equal(client.isTold, false);
-  await clock.advance(minGatherBacklog * gatherMsPerEval);
+  await clock.advance(minBatchBacklog * batchDelayMsPerEval);
   assert.equal(client.isTold, true);
 });
 
@@ -52,7 +52,7 @@ test('while writes are behind, what was gathered waits for them, but a small job
   const { clock, writes, put, ask } = setUp();
   writes.isBehind = true;
   const client = ask();
-  await clock.advance(minGatherBacklog * gatherMsPerEval + 100);
+  await clock.advance(minBatchBacklog * batchDelayMsPerEval + 100);
   assert.equal(client.isTold, false);
   put('small', 1);
   await clock.advance(100);
@@ -76,9 +76,9 @@ for (const [news, id, count, more] of [
   });
 
 test('nothing is gathered without a queue, for a first question, or when nothing is being placed', async () => {
-  assert.equal(setUp(minGatherBacklog - 1).ask().isTold, true);
+  assert.equal(setUp(minBatchBacklog - 1).ask().isTold, true);
   const { clock, ask } = setUp();
   assert.equal(ask(0).isTold, true);
-  await clock.advance(maxGatherMs + 1);
+  await clock.advance(maxBatchDelayMs + 1);
   assert.equal(ask().isTold, true);
 });

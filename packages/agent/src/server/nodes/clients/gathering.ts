@@ -7,14 +7,14 @@ import type { Allocation } from '@serai/api';
 import type { Random } from '#base';
 import { findTaskGroup } from '#model';
 import type { RowChange, StateStore } from '#state';
-import { Pacing, type PacingDependencies } from './pacing.ts';
+import { AllocUpdateBackpressure, type BackpressureDependencies } from './pacing.ts';
 
 /** Longest delay before a client learns of new allocations of large jobs, in milliseconds. */
-export const maxGatherMs = 10_000;
+export const maxBatchDelayMs = 10_000;
 /** Batching delay per pending evaluation, in milliseconds. It is shorter than scheduling 1,000 tasks takes. */
-export const gatherMsPerEval = 50;
+export const batchDelayMsPerEval = 50;
 /** Number of pending evaluations at which allocation updates to clients start being batched. */
-export const minGatherBacklog = 4;
+export const minBatchBacklog = 4;
 /** How long after the last placement of a large group batching stays active, in milliseconds. */
 const placingMs = 3_000;
 /** A group with a higher count is large. */
@@ -22,24 +22,24 @@ const smallCount = 100;
 /** Batching delays are multiples of this, in milliseconds, since timers of equal length are cheaper. */
 const stepMs = 100;
 
-interface GatheringDependencies extends PacingDependencies {
+interface BatcherDependencies extends BackpressureDependencies {
   readonly store: StateStore;
   readonly random: Random;
 }
 
 /** Delays and batches notifications to clients about new allocations while large jobs are being placed. */
-export class Gathering {
-  readonly #with: GatheringDependencies;
-  readonly #pacing: Pacing;
+export class AllocUpdateBatcher {
+  readonly #deps: BatcherDependencies;
+  readonly #backpressure: AllocUpdateBackpressure;
   /** By node: the index of the last update that must not wait. */
   readonly #urgent = new Map<string, number>();
   readonly #waiting = new Map<string, { allocs: number; readonly tell: () => void }>();
   /** of the newest placement of a large group, on the monotonic clock */
   #placedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(dependencies: GatheringDependencies) {
-    this.#with = dependencies;
-    this.#pacing = new Pacing(dependencies);
+  constructor(dependencies: BatcherDependencies) {
+    this.#deps = dependencies;
+    this.#backpressure = new AllocUpdateBackpressure(dependencies);
     dependencies.store.onCommit(({ index, changes, reset }) => {
       if (reset) this.#urgent.clear();
       let hasLarge = false;
@@ -62,24 +62,24 @@ export class Gathering {
   }
 
   /** Returns a promise to await before responding to a client at `knownIndex`, or undefined to respond now. */
-  pause(nodeId: string, knownIndex: number): Promise<void> | undefined {
-    const { store, clock, random } = this.#with;
+  delay(nodeId: string, knownIndex: number): Promise<void> | undefined {
+    const { store, clock, random } = this.#deps;
     if (knownIndex === 0 || (this.#urgent.get(nodeId) ?? 0) > knownIndex) return undefined;
     if (clock.monotonicMs() - this.#placedMs > placingMs) return undefined;
     // Read the state rather than the broker, since followers also serve clients.
     const backlog = store.snapshot().countByIndex('evals', 'open', 'pending');
-    if (backlog < minGatherBacklog) return undefined;
+    if (backlog < minBatchBacklog) return undefined;
     this.#waiting.get(nodeId)?.tell();
     return new Promise((resolve) => {
       const tell = (): void => {
         timer.cancel();
-        this.#pacing.remove(client);
+        this.#backpressure.remove(client);
         this.#waiting.delete(nodeId);
         resolve();
       };
       const client = { allocs: 0, tell };
-      const waitMs = (Math.min(maxGatherMs, backlog * gatherMsPerEval) * (1 + random.float())) / 2;
-      const timer = clock.after(waitMs - (waitMs % stepMs), () => this.#pacing.add(client));
+      const waitMs = (Math.min(maxBatchDelayMs, backlog * batchDelayMsPerEval) * (1 + random.float())) / 2;
+      const timer = clock.after(waitMs - (waitMs % stepMs), () => this.#backpressure.add(client));
       this.#waiting.set(nodeId, client);
     });
   }

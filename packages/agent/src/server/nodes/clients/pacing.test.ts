@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { allocsPerPace, maxPacedMs, Pacing, paceMs } from './pacing.ts';
+import { allocsPerRelease, maxBackpressureMs, AllocUpdateBackpressure, releaseIntervalMs } from './pacing.ts';
 
 function setUp(isBehind: boolean) {
   const clock = new VirtualClock();
   const writes = { isBehind };
-  const pacing = new Pacing({ clock, writes });
+  const pacing = new AllocUpdateBackpressure({ clock, writes });
   const told: string[] = [];
   const add = (name: string, allocs: number) => {
     const client = { allocs, tell: () => void told.push(name) };
@@ -19,11 +19,11 @@ function setUp(isBehind: boolean) {
 
 test('clients are told in their order, as many at a time as there is room for', async () => {
   const { clock, told, add } = setUp(false);
-  for (const name of ['a', 'b', 'c', 'd']) add(name, allocsPerPace / 2);
+  for (const name of ['a', 'b', 'c', 'd']) add(name, allocsPerRelease / 2);
   assert.deepEqual(told, ['a']);
-  await clock.advance(paceMs);
+  await clock.advance(releaseIntervalMs);
   assert.deepEqual(told, ['a', 'b', 'c']);
-  await clock.advance(2 * paceMs);
+  await clock.advance(2 * releaseIntervalMs);
   assert.deepEqual([told.length, clock.pendingTimers], [4, 0]);
 });
 
@@ -31,12 +31,12 @@ test('nobody is told while writes are behind, but not for ever', async () => {
   const { clock, writes, pacing, told, add } = setUp(true);
   add('a', 1);
   pacing.remove(add('gone', 1));
-  await clock.advance(maxPacedMs - paceMs);
+  await clock.advance(maxBackpressureMs - releaseIntervalMs);
   add('b', 1);
   assert.deepEqual(told, []);
-  await clock.advance(paceMs);
+  await clock.advance(releaseIntervalMs);
   assert.deepEqual(told, ['a']);
   writes.isBehind = false;
-  await clock.advance(paceMs);
+  await clock.advance(releaseIntervalMs);
   assert.deepEqual(told, ['a', 'b']);
 });

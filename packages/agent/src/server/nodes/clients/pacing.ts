@@ -5,58 +5,58 @@
 import type { Clock, Timer } from '#base';
 
 /** Longest time that backpressure delays a client's allocation update, in milliseconds. */
-export const maxPacedMs = 10_000;
+export const maxBackpressureMs = 10_000;
 /** Interval for checking whether the write loop has capacity for more client reports, in milliseconds. */
-export const paceMs = 10;
+export const releaseIntervalMs = 10;
 /** Number of allocations released to clients per backpressure check. */
-export const allocsPerPace = 400;
+export const allocsPerRelease = 400;
 
 /** A client whose allocation update is delayed by backpressure. */
-export interface Paced {
+export interface WaitingClient {
   /** Number of allocations in the pending update. */
   readonly allocs: number;
-  readonly tell: () => void;
+  readonly notify: () => void;
 }
 
 /** Services that allocation update backpressure needs. */
-export interface PacingDependencies {
+export interface BackpressureDependencies {
   readonly clock: Clock;
   readonly writes: { readonly isBehind: boolean };
 }
 
 /** Releases pending allocation updates to clients no faster than the write loop can store their reports. */
-export class Pacing {
-  readonly #with: PacingDependencies;
+export class AllocUpdateBackpressure {
+  readonly #deps: BackpressureDependencies;
   /** Waiting clients in arrival order, with their monotonic arrival times. */
-  readonly #waiting = new Map<Paced, number>();
+  readonly #waiting = new Map<WaitingClient, number>();
   #timer: Timer | undefined;
 
-  constructor(dependencies: PacingDependencies) {
-    this.#with = dependencies;
+  constructor(dependencies: BackpressureDependencies) {
+    this.#deps = dependencies;
   }
 
-  add(client: Paced): void {
-    this.#waiting.set(client, this.#with.clock.monotonicMs());
-    if (!this.#timer) this.#look();
+  add(client: WaitingClient): void {
+    this.#waiting.set(client, this.#deps.clock.monotonicMs());
+    if (!this.#timer) this.#release();
   }
 
   /** Removes a client that was notified for another reason. */
-  remove(client: Paced): void {
+  remove(client: WaitingClient): void {
     this.#waiting.delete(client);
   }
 
-  #look(): void {
-    const { clock, writes } = this.#with;
+  #release(): void {
+    const { clock, writes } = this.#deps;
     this.#timer = undefined;
     if (this.#waiting.size === 0) return;
-    this.#timer = clock.after(paceMs, () => this.#look());
-    const overdueMs = clock.monotonicMs() - maxPacedMs;
-    let room = writes.isBehind ? 0 : allocsPerPace;
+    this.#timer = clock.after(releaseIntervalMs, () => this.#release());
+    const overdueMs = clock.monotonicMs() - maxBackpressureMs;
+    let room = writes.isBehind ? 0 : allocsPerRelease;
     for (const [client, sinceMs] of this.#waiting) {
       if (room <= 0 && sinceMs > overdueMs) return;
       room -= client.allocs;
       this.#waiting.delete(client);
-      client.tell();
+      client.notify();
     }
   }
 }

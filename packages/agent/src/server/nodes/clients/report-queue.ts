@@ -20,7 +20,7 @@ export interface AllocReport {
 export const reportRowsMax = 256;
 
 /** A queued write that still accepts reports. */
-interface Gathered {
+interface ReportBatch {
   readonly reports: AllocReport[];
   readonly nodes: Set<string>;
   rows: number;
@@ -31,7 +31,7 @@ interface Gathered {
 /** Combines the allocation status reports of many clients into few writes. */
 export class ReportQueue {
   readonly #context: Pick<CoreContext, 'writes' | 'clock' | 'random'>;
-  #open: Gathered | undefined;
+  #open: ReportBatch | undefined;
 
   constructor(context: Pick<CoreContext, 'writes' | 'clock' | 'random'>) {
     this.#context = context;
@@ -54,7 +54,7 @@ export class ReportQueue {
     return index;
   }
 
-  #groupFor(report: AllocReport): Gathered {
+  #groupFor(report: AllocReport): ReportBatch {
     const open = this.#open;
     const most = Math.min(reportRowsMax, this.#context.writes.maxAllocs);
     // The second report of a node must find what the first one wrote.
@@ -66,7 +66,7 @@ export class ReportQueue {
     return group;
   }
 
-  #begin(): Gathered {
+  #begin(): ReportBatch {
     const reports: AllocReport[] = [];
     const stamp = stampFor(this.#context);
     const seal = (): void => {
@@ -75,17 +75,17 @@ export class ReportQueue {
     const write = this.#context.writes.write('update allocations', (tx) => {
       // From here on the list stays as it is, so that the operation does the same when it must run again.
       seal();
-      return takeReports(tx, reports, stamp());
+      return applyAllocReports(tx, reports, stamp());
     });
     const written = write.then(({ index, result }) => ({ index, refused: result })).finally(seal);
-    const group: Gathered = { reports, nodes: new Set(), rows: 0, written };
+    const group: ReportBatch = { reports, nodes: new Set(), rows: 0, written };
     this.#open = group;
     return group;
   }
 }
 
 /** State operation that applies clients' allocation reports and returns the rejected ones with their errors. */
-export function takeReports(
+export function applyAllocReports(
   tx: Tx,
   reports: readonly AllocReport[],
   stamp: Stamp,
@@ -93,7 +93,7 @@ export function takeReports(
   const refused = new Map<AllocReport, AppError>();
   const taken: Taken[] = [];
   for (const report of reports) {
-    const refusal = refusalOf(tx, report.nodeId);
+    const refusal = reportError(tx, report.nodeId);
     if (refusal) refused.set(report, refusal);
     else taken.push(...ofItsNode(tx, report));
   }
@@ -117,7 +117,7 @@ function ofItsNode(state: StateReader, { nodeId, allocs }: AllocReport): Taken[]
   return taken;
 }
 
-function refusalOf(state: StateReader, nodeId: string): AppError | undefined {
+function reportError(state: StateReader, nodeId: string): AppError | undefined {
   const node = state.node(nodeId);
   if (!node) return new AppError('not-found', `node ${nodeId} not found`, { status: 500 });
   // While the scheduler takes its tasks for unreachable, each report would be undone, written anew, and reported again.

@@ -10,35 +10,35 @@ import { callNode } from '../../cluster/to-node.ts';
 import type { NodeContext } from '../context.ts';
 
 /** Time that a node's current agent has to respond before another agent may take over its identity, in milliseconds. */
-const answerTimeoutMs = 3_000;
+const responseTimeoutMs = 3_000;
 /** Recorded once per duplicate agent, however often it retries. */
 const eventMessage = 'Another agent with the identity of this node was refused';
 
 const instanceOf = (node: Node): string => node.Attributes?.[instanceAttribute] ?? '';
 
 /** Whether `instance` is a different agent than the node's. Nomad and older agents report no instance and never are. */
-export function isOther(node: Node, instance: string): boolean {
+export function isDifferentAgent(node: Node, instance: string): boolean {
   return instance !== '' && instanceOf(node) !== '' && instanceOf(node) !== instance;
 }
 
 /** Rejects a registration while another agent with the same node identity responds. @throws AppError `conflict` */
-export async function refuseSecond(context: NodeContext, given: Node, rpc: RpcContext): Promise<void> {
+export async function rejectDuplicateAgent(context: NodeContext, given: Node, rpc: RpcContext): Promise<void> {
   const known = context.store.snapshot().node(given.ID);
-  if (!known || known.SecretID !== given.SecretID || !isOther(known, instanceOf(given))) return;
-  if (!(await answers(context, given.ID, rpc))) return;
-  const [first, second] = [placeOf(known), placeOf(given)];
+  if (!known || known.SecretID !== given.SecretID || !isDifferentAgent(known, instanceOf(given))) return;
+  if (!(await isAgentResponding(context, given.ID, rpc))) return;
+  const [first, second] = [describeNode(known), describeNode(given)];
   context.log.warn('another agent with the identity of a node was refused', {
     node_id: given.ID,
     first,
     second,
   });
-  await noteRefusal(context, given.ID, { first, second });
+  await recordRejection(context, given.ID, { first, second });
   throw new AppError('conflict', `${heldByOther}: ${first}`, { status: 500 });
 }
 
-async function answers(context: NodeContext, nodeId: string, rpc: RpcContext): Promise<boolean> {
+async function isAgentResponding(context: NodeContext, nodeId: string, rpc: RpcContext): Promise<boolean> {
   const late = new AbortController();
-  const timer = context.clock.after(answerTimeoutMs, () => late.abort());
+  const timer = context.clock.after(responseTimeoutMs, () => late.abort());
   try {
     const signal = AbortSignal.any([rpc.signal, late.signal]);
     const args = { NodeID: nodeId };
@@ -58,7 +58,7 @@ async function answers(context: NodeContext, nodeId: string, rpc: RpcContext): P
   }
 }
 
-async function noteRefusal(
+async function recordRejection(
   context: NodeContext,
   nodeId: string,
   details: Readonly<Record<string, string>>,
@@ -79,7 +79,7 @@ function isNoted(state: StateReader, nodeId: string, second: string): boolean {
 }
 
 /** Formats a node as `name (address)`. */
-function placeOf(node: Node): string {
+function describeNode(node: Node): string {
   const address = node.Attributes?.['unique.network.ip-address'] ?? '';
   return address === '' ? node.Name : `${node.Name} (${address})`;
 }

@@ -18,7 +18,7 @@ import {
 } from '#testing';
 import { stampNow } from '../../core/stamp.ts';
 import { drainDeadlineMs, planDrains } from './drain-plan.ts';
-import { drainNow } from './drainer.ts';
+import { applyDrainStep } from './drainer.ts';
 
 const clock = new VirtualClock();
 const nowMs = clock.nowMs();
@@ -214,7 +214,7 @@ test('what is written: transitions, one evaluation per job, the end of the drain
   const allocs = [on('a', job, 0), on('a', job, 1), on('b', job, 2), on('a', batch, 0)];
   const state = stateWith({ jobs: [job, batch], allocs, a: { DrainStrategy: drain({ Deadline: -1 }) } });
   const stamp = stampNow({ clock, random: seededRandom(1) });
-  state.write((tx) => drainNow(tx, [ids.a], stamp));
+  state.write((tx) => applyDrainStep(tx, [ids.a], stamp));
   for (const id of ['a0-web', 'a1-web', 'a0-sums']) {
     assert.equal(state.snapshot.alloc(id)?.DesiredTransition.Migrate, true, id);
   }
@@ -225,13 +225,13 @@ test('what is written: transitions, one evaluation per job, the end of the drain
     ['web', 'node-drain'],
   ]);
   assert.equal(
-    state.dryRun((tx) => drainNow(tx, [ids.a], stamp)).size,
+    state.dryRun((tx) => applyDrainStep(tx, [ids.a], stamp)).size,
     0,
     'nothing more until they have stopped',
   );
 
   const empty = stateWith({ a: { DrainStrategy: drain({ Deadline: -1 }) } });
-  empty.write((tx) => drainNow(tx, [ids.a], stamp));
+  empty.write((tx) => applyDrainStep(tx, [ids.a], stamp));
   const node = empty.snapshot.node(ids.a);
   assert.deepEqual([node?.DrainStrategy, node?.LastDrain?.Status], [null, 'complete']);
   assert.deepEqual(node?.Events?.at(-1)?.Details, { deadline_reached: 'true' });

@@ -90,7 +90,7 @@ export class Drainer {
     const stamp = stampFor(this.#context);
     const nodeIds = [...this.#draining];
     try {
-      await writes.write('drain nodes', (tx) => drainNow(tx, nodeIds, stamp()));
+      await writes.write('drain nodes', (tx) => applyDrainStep(tx, nodeIds, stamp()));
     } catch (error) {
       if (signal.aborted) return;
       log.error('draining nodes failed', { error });
@@ -108,7 +108,7 @@ export class Drainer {
 }
 
 /** State operation that plans the next drain step on the newest rows and applies it. */
-export function drainNow(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
+export function applyDrainStep(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
   const plan = planDrains(tx, nodeIds, stamp.nowMs);
   const jobs = new Map(
     plan.migrate.map((alloc) => [

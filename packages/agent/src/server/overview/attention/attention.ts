@@ -3,7 +3,7 @@
 
 import type { Attention, AttentionItem } from '@serai/api';
 import { zeroTime } from '@serai/api';
-import { byWeight, type Concern, type DetailSource, isDue, itemOf, severities } from './concern.ts';
+import { compareIssues, type Issue, type DetailSource, isIssueActive, toAttentionItem, severities } from './concern.ts';
 
 /** Maximum number of issues in the attention list. The totals count all of them. */
 export const maxItems = 100;
@@ -11,16 +11,16 @@ export const maxItems = 100;
 const maxDetails = 25;
 
 /** The inputs for building one caller's attention list. */
-export interface Shown {
-  readonly concerns: Iterable<Concern>;
+export interface AttentionInput {
+  readonly concerns: Iterable<Issue>;
   readonly hidden: Attention['Hidden'];
   readonly nowMs: number;
   readonly details: DetailSource;
 }
 
 /** Merges and sorts the current issues and returns them as the Overview.Attention response. */
-export function attentionOf({ concerns, hidden, nowMs, details }: Shown): Attention {
-  const due = folded(concerns, nowMs).sort(byWeight);
+export function attentionOf({ concerns, hidden, nowMs, details }: AttentionInput): Attention {
+  const due = folded(concerns, nowMs).sort(compareIssues);
   const Totals = Object.fromEntries(
     severities.map((severity) => [severity, due.filter((concern) => concern.severity === severity).length]),
   );
@@ -28,16 +28,16 @@ export function attentionOf({ concerns, hidden, nowMs, details }: Shown): Attent
     .slice(0, maxItems)
     .map(
       (concern, at): AttentionItem =>
-        itemOf(at < maxDetails && concern.detail ? { ...concern, ...concern.detail(details) } : concern),
+        toAttentionItem(at < maxDetails && concern.detail ? { ...concern, ...concern.detail(details) } : concern),
     );
   return { Items, Totals, QuietSince: quietSince(concerns, nowMs), Hidden: hidden };
 }
 
 /** Merges equal issues, such as those of a periodic job's many launches. */
-function folded(concerns: Iterable<Concern>, nowMs: number): Concern[] {
-  const byObject = new Map<string, Concern>();
+function folded(concerns: Iterable<Issue>, nowMs: number): Issue[] {
+  const byObject = new Map<string, Issue>();
   for (const concern of concerns) {
-    if (!isDue(concern, nowMs)) continue;
+    if (!isIssueActive(concern, nowMs)) continue;
     const key = JSON.stringify([concern.kind, concern.object, concern.namespace, concern.id, concern.what]);
     const known = byObject.get(key);
     byObject.set(key, known ? joined(known, concern) : concern);
@@ -45,13 +45,13 @@ function folded(concerns: Iterable<Concern>, nowMs: number): Concern[] {
   return [...byObject.values()];
 }
 
-function joined(a: Concern, b: Concern): Concern {
+function joined(a: Issue, b: Issue): Issue {
   const newest = b.sinceMs > a.sinceMs ? b : a;
   return { ...newest, sinceMs: Math.min(a.sinceMs, b.sinceMs), count: (a.count ?? 1) + (b.count ?? 1) };
 }
 
 /** Returns when the most recent resolved issue began. */
-function quietSince(concerns: Iterable<Concern>, nowMs: number): string {
+function quietSince(concerns: Iterable<Issue>, nowMs: number): string {
   let last = 0;
   for (const { goneMs = 0, sinceMs } of concerns)
     if (goneMs > 0 && goneMs <= nowMs) last = Math.max(last, sinceMs);

@@ -9,7 +9,7 @@ export const severities = ['high', 'medium', 'low'] as const;
 export type Severity = (typeof severities)[number];
 
 /** A problem that needs an operator's attention: what is wrong, why, and the next step. */
-export interface Concern {
+export interface Issue {
   readonly kind: string;
   readonly severity: Severity;
   readonly object: 'job' | 'node' | 'datacenter' | 'server' | 'token' | 'certificate' | 'authority';
@@ -28,7 +28,7 @@ export interface Concern {
   readonly fromMs?: number;
   readonly goneMs?: number;
   /** Computes expensive details, only for issues that are displayed. */
-  readonly detail?: (state: DetailSource) => Partial<Pick<Concern, 'why' | 'next'>>;
+  readonly detail?: (state: DetailSource) => Partial<Pick<Issue, 'why' | 'next'>>;
 }
 
 /** Explains why a task group can't be placed. */
@@ -37,12 +37,12 @@ export interface DetailSource {
 }
 
 /** Whether an attention issue should be reported at this time. */
-export function isDue({ fromMs = 0, goneMs = Infinity }: Concern, nowMs: number): boolean {
+export function isIssueActive({ fromMs = 0, goneMs = Infinity }: Issue, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < goneMs;
 }
 
 /** Sorts issues by severity, then by nearest deadline, then newest first. */
-export function byWeight(a: Concern, b: Concern): number {
+export function compareIssues(a: Issue, b: Issue): number {
   return (
     severities.indexOf(a.severity) - severities.indexOf(b.severity) ||
     (a.untilMs ?? Infinity) - (b.untilMs ?? Infinity) ||
@@ -55,7 +55,7 @@ const iso = (ms: number | undefined): string =>
   ms === undefined || !(ms > 0) ? zeroTime : new Date(ms).toISOString();
 
 /** Converts an attention issue to its API form. */
-export function itemOf(concern: Concern): AttentionItem {
+export function toAttentionItem(concern: Issue): AttentionItem {
   return make(Schema, {
     Kind: concern.kind,
     Severity: concern.severity,

@@ -3,12 +3,12 @@
 
 import type { Deployment, DeploymentState } from '@serai/api';
 import { shellQuote } from '#base';
-import type { Concern } from './concern.ts';
+import type { Issue } from './concern.ts';
 import { lastFailure } from './failures.ts';
-import { type JobView, jobCommand, ofJob } from './job-view.ts';
+import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
 
 /** Reports a job's current deployment if it failed, is unhealthy, is paused or awaits promotion. */
-export function deploymentConcerns(view: JobView): readonly Concern[] {
+export function deploymentIssues(view: JobView): readonly Issue[] {
   const { state, job } = view;
   const latest = state.latestDeployment(job.Namespace, job.ID);
   if (!latest || latest.JobCreateIndex !== job.CreateIndex || latest.JobVersion !== job.Version) return [];
@@ -38,14 +38,14 @@ function waitsForPromotion(group: DeploymentState): boolean {
 const sum = (groups: readonly DeploymentState[], field: 'HealthyAllocs' | 'DesiredTotal'): number =>
   groups.reduce((total, group) => total + group[field], 0);
 
-function failed(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Concern {
+function failed(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Issue {
   const { state, job, live } = view;
   const good = state
     .jobVersions(job.Namespace, job.ID)
     .find(({ Version, Stable }) => Stable && Version < job.Version);
   const runs = live.some(({ ClientStatus }) => ClientStatus === 'running');
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'deployment-failed',
     severity: runs ? 'medium' : 'high',
     what: `Deployment of ${job.ID} version ${job.Version} failed`,
@@ -72,10 +72,10 @@ function waiting(
   { job }: JobView,
   { ID }: Deployment,
   { kind, verb }: { readonly kind: string; readonly verb: 'promote' | 'resume' },
-): Concern {
+): Issue {
   const isPromotion = verb === 'promote';
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind,
     severity: isPromotion ? 'medium' : 'low',
     what: `Deployment of ${job.ID} version ${job.Version} ${isPromotion ? 'needs promotion' : 'is paused'}`,
@@ -86,11 +86,11 @@ function waiting(
   };
 }
 
-function unhealthy(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Concern {
+function unhealthy(view: JobView, latest: Deployment, groups: readonly DeploymentState[]): Issue {
   const { job } = view;
   const due = groups.map(({ RequireProgressBy }) => Date.parse(RequireProgressBy)).filter((ms) => ms > 0);
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'deployment-unhealthy',
     severity: 'medium',
     what: `Deployment of ${job.ID} version ${job.Version} is unhealthy`,

@@ -3,27 +3,27 @@
 
 import { Overview_Attention, type Requirement, requirementText } from '@serai/api';
 import type { StateSnapshot } from '#state';
-import type { Guard } from '../../authz/guard.ts';
+import type { AccessGuard } from '../../authz/guard.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
-import { JobBoard } from '../job-board.ts';
+import { PerJobCache } from '../job-board.ts';
 import { attentionOf } from './attention.ts';
-import type { Concern } from './concern.ts';
-import { certificateConcerns, tokenConcerns } from './expiry.ts';
-import { jobConcerns } from './jobs.ts';
-import { nodeConcerns } from './nodes.ts';
-import { Reasons } from './reasons.ts';
-import { serverConcerns } from './servers.ts';
+import type { Issue } from './concern.ts';
+import { certificateIssues, tokenIssues } from './expiry.ts';
+import { jobIssues } from './jobs.ts';
+import { nodeIssues } from './nodes.ts';
+import { PlacementExplainer } from './reasons.ts';
+import { serverIssues } from './servers.ts';
 
-interface Part {
+interface Category {
   readonly name: string;
   /** The permission needed to list these objects. */
   readonly needs: Requirement;
-  readonly concerns: (state: StateSnapshot) => readonly Concern[];
+  readonly concerns: (state: StateSnapshot) => readonly Issue[];
 }
 
-const jobs: Pick<Part, 'name' | 'needs'> = { name: 'jobs', needs: 'read-job' };
+const jobs: Pick<Category, 'name' | 'needs'> = { name: 'jobs', needs: 'read-job' };
 
 const tables = [
   'jobs',
@@ -38,8 +38,8 @@ const tables = [
 
 /** Returns the Overview.Attention endpoint, which lists the issues that need an operator's attention. */
 export function attentionEndpoint(context: OverviewContext): Endpoint {
-  const board = new JobBoard(concernsOf, context);
-  const reasons = new Reasons(context);
+  const board = new PerJobCache(issuesOf, context);
+  const reasons = new PlacementExplainer(context);
   const parts = otherParts(context);
   return endpoint(Overview_Attention, (args, rpc) =>
     query(context, { args, rpc }, (state, watch) => {
@@ -70,18 +70,18 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
 }
 
 /** Returns undefined for a healthy job, so that nothing is cached for it. */
-function concernsOf(...of: Parameters<typeof jobConcerns>): readonly Concern[] | undefined {
-  const found = jobConcerns(...of);
+function issuesOf(...of: Parameters<typeof jobIssues>): readonly Issue[] | undefined {
+  const found = jobIssues(...of);
   return found.length > 0 ? found : undefined;
 }
 
 function visibleJobs(
-  concerns: Iterable<readonly Concern[]>,
-  guard: Guard,
+  concerns: Iterable<readonly Issue[]>,
+  guard: AccessGuard,
   wanted: string,
-): readonly Concern[] {
+): readonly Issue[] {
   const known = new Map<string, boolean>();
-  const isVisible = ({ namespace = '' }: Concern): boolean => {
+  const isVisible = ({ namespace = '' }: Issue): boolean => {
     const visible =
       known.get(namespace) ?? ((wanted === '*' || wanted === namespace) && guard.has(jobs.needs, namespace));
     known.set(namespace, visible);
@@ -91,20 +91,20 @@ function visibleJobs(
 }
 
 /** The categories other than jobs. Most are cached until their tables change. */
-function otherParts(context: OverviewContext): readonly Part[] {
+function otherParts(context: OverviewContext): readonly Category[] {
   return [
-    { name: 'nodes', needs: 'node:read', concerns: kept((state) => nodeConcerns(state.nodes()), 'nodes') },
+    { name: 'nodes', needs: 'node:read', concerns: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes') },
     {
       name: 'certificates',
       needs: 'operator:read',
-      concerns: kept(certificateConcerns, 'pkiAuthorities', 'pkiHolders', 'pkiCertificates'),
+      concerns: cachedByTables(certificateIssues, 'pkiAuthorities', 'pkiHolders', 'pkiCertificates'),
     },
-    { name: 'tokens', needs: 'management', concerns: kept(tokenConcerns, 'aclTokens') },
+    { name: 'tokens', needs: 'management', concerns: cachedByTables(tokenIssues, 'aclTokens') },
     {
       name: 'servers',
       needs: 'agent:read',
       concerns: () =>
-        serverConcerns({
+        serverIssues({
           self: { id: context.options.serverId, name: context.options.name },
           others: context.servers.members,
           troubles: context.fitness.troubles,
@@ -114,11 +114,11 @@ function otherParts(context: OverviewContext): readonly Part[] {
   ];
 }
 
-function kept(
-  find: (state: StateSnapshot) => readonly Concern[],
+function cachedByTables(
+  find: (state: StateSnapshot) => readonly Issue[],
   ...of: readonly (keyof StateSnapshot['tables'])[]
-): Part['concerns'] {
-  let known: { readonly tables: readonly unknown[]; readonly concerns: readonly Concern[] } | undefined;
+): Category['concerns'] {
+  let known: { readonly tables: readonly unknown[]; readonly concerns: readonly Issue[] } | undefined;
   return (state) => {
     const now = of.map((name) => state.tables[name]);
     if (!known?.tables.every((table, at) => table === now[at]))

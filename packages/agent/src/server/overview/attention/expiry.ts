@@ -4,27 +4,27 @@
 import type { PkiCertificate } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
-import type { Concern } from './concern.ts';
+import type { Issue } from './concern.ts';
 
 const dayMs = 86_400_000;
 /** Tokens with a shorter lifetime are meant to expire and are not reported. */
 const longLivedMs = 14 * dayMs;
 const tokenWarningMs = 7 * dayMs;
-const authorityWarningMs = 30 * dayMs;
-const authorityAlarmMs = 7 * dayMs;
+const caWarningMs = 30 * dayMs;
+const caAlarmMs = 7 * dayMs;
 /** Agents renew much earlier, so a certificate in this last fraction of its lifetime has failed to renew. */
 const lastPart = 0.25;
 /** How long an expired certificate is still reported, in milliseconds. */
 const forgottenMs = 7 * dayMs;
 
 /** Reports long-lived ACL tokens that expire within a week. */
-export function tokenConcerns(state: StateReader): readonly Concern[] {
+export function tokenIssues(state: StateReader): readonly Issue[] {
   return state.byIndex('aclTokens', 'expires', 'yes').flatMap((token) => {
     const untilMs = Date.parse(token.ExpirationTime ?? '');
     const createdMs = Date.parse(token.CreateTime);
     if (!(untilMs - createdMs > longLivedMs)) return [];
     const name = token.Name || token.AccessorID.slice(0, 8);
-    const concern: Concern = {
+    const concern: Issue = {
       kind: 'token-expires',
       object: 'token',
       severity: 'low',
@@ -44,16 +44,16 @@ export function tokenConcerns(state: StateReader): readonly Concern[] {
 }
 
 /** Reports CAs that expire soon and agent certificates that were not renewed. */
-export function certificateConcerns(state: StateReader): readonly Concern[] {
-  return [...authorities(state), ...leaves(state)];
+export function certificateIssues(state: StateReader): readonly Issue[] {
+  return [...caIssues(state), ...leaves(state)];
 }
 
-function authorities(state: StateReader): Concern[] {
+function caIssues(state: StateReader): Issue[] {
   return [...state.list('pkiAuthorities')]
     .filter(({ State }) => State === 'active')
     .flatMap(({ ID, Kind, Created, NotAfter }) => {
       const untilMs = Date.parse(NotAfter);
-      const base: Omit<Concern, 'severity'> = {
+      const base: Omit<Issue, 'severity'> = {
         kind: 'authority-expires',
         object: 'authority',
         id: ID,
@@ -69,16 +69,16 @@ function authorities(state: StateReader): Concern[] {
         {
           ...base,
           severity: 'medium',
-          fromMs: untilMs - authorityWarningMs,
-          goneMs: untilMs - authorityAlarmMs,
+          fromMs: untilMs - caWarningMs,
+          goneMs: untilMs - caAlarmMs,
         },
-        { ...base, severity: 'high', fromMs: untilMs - authorityAlarmMs },
+        { ...base, severity: 'high', fromMs: untilMs - caAlarmMs },
       ];
     });
 }
 
 /** Checks each agent's newest certificate. CLI certificates are not reported. */
-function leaves(state: StateReader): Concern[] {
+function leaves(state: StateReader): Issue[] {
   return [...state.list('pkiHolders')].flatMap((holder) => {
     const certificate = state.get('pkiCertificates', holder.Serial);
     if (!certificate || holder.Role === 'cli' || Date.parse(holder.Revoked) > 0) return [];
@@ -86,7 +86,7 @@ function leaves(state: StateReader): Concern[] {
   });
 }
 
-function notRenewed({ Serial, Role, Holder, Issued, NotAfter }: PkiCertificate, name: string): Concern {
+function notRenewed({ Serial, Role, Holder, Issued, NotAfter }: PkiCertificate, name: string): Issue {
   const [issuedMs, untilMs] = [Date.parse(Issued), Date.parse(NotAfter)];
   return {
     kind: 'certificate-not-renewed',

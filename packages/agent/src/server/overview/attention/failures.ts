@@ -3,7 +3,7 @@
 
 import type { Allocation, TaskEvent, TaskState } from '@serai/api';
 import { findTaskGroup } from '#model';
-import { mebibytes } from '../placement/words.ts';
+import { formatMebibytes } from '../placement/words.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
@@ -52,21 +52,21 @@ function failureText(
   event: TaskEvent,
   { alloc, task }: { readonly alloc: Allocation; readonly task: string },
 ): string {
-  if (event.Type !== 'Terminated') return shortened(event.DisplayMessage || event.Message || event.Type);
+  if (event.Type !== 'Terminated') return truncateMessage(event.DisplayMessage || event.Message || event.Type);
   if (event.Details?.['oom_killed'] === 'true') {
     const own = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(
       ({ Name }) => Name === task,
     )?.Resources;
     const limit = Math.max(own?.MemoryMaxMB ?? 0, own?.MemoryMB ?? 0);
-    return `killed: out of memory${limit > 0 ? ` at ${mebibytes(limit)}` : ''}`;
+    return `killed: out of memory${limit > 0 ? ` at ${formatMebibytes(limit)}` : ''}`;
   }
   const said = event.Details?.['exit_message'] ?? '';
   const how = event.Signal !== 0 ? `killed by signal ${event.Signal}` : `exit code ${event.ExitCode}`;
-  return shortened(said === '' ? how : `${how}: ${said}`);
+  return truncateMessage(said === '' ? how : `${how}: ${said}`);
 }
 
 /** Collapses a message to one line and truncates it for display. */
-export function shortened(text: string): string {
+export function truncateMessage(text: string): string {
   const line = text.replace(/\s+/g, ' ').trim();
   const letters = [...line];
   return letters.length > maxMessage ? `${letters.slice(0, maxMessage - 1).join('')}…` : line;

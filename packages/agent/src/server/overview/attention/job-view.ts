@@ -4,7 +4,7 @@
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
-import type { Concern } from './concern.ts';
+import type { Issue } from './concern.ts';
 
 /** A job and its allocations, as the attention checks inspect them. */
 export interface JobView {
@@ -22,7 +22,7 @@ export function jobCommand(words: string, { Namespace, ID }: Pick<Job, 'Namespac
 }
 
 /** Returns the fields that identify a job as the subject of an attention issue. */
-export function ofJob(job: Job): Pick<Concern, 'object' | 'namespace' | 'id' | 'name'> {
+export function jobIssueSubject(job: Job): Pick<Issue, 'object' | 'namespace' | 'id' | 'name'> {
   // Child jobs are reported under their parent, since there may be thousands.
   const id = job.ParentID === '' ? job.ID : job.ParentID;
   return { object: 'job', namespace: job.Namespace, id, name: id };

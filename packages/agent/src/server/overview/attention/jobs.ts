@@ -5,10 +5,10 @@ import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import type { StateReader } from '#state';
-import type { Concern } from './concern.ts';
-import { deploymentConcerns } from './deployments.ts';
-import { lastFailure, shortened, type TaskFailure } from './failures.ts';
-import { type JobView, jobCommand, ofJob } from './job-view.ts';
+import type { Issue } from './concern.ts';
+import { deploymentIssues } from './deployments.ts';
+import { lastFailure, truncateMessage, type TaskFailure } from './failures.ts';
+import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -22,26 +22,26 @@ const batchMs = 24 * hourMs;
 const manyRestarts = 2;
 
 /** Reports a job's unplaced, crashing, failed and slow allocations, and failed evaluations and deployments. */
-export function jobConcerns(state: StateReader, job: Job): readonly Concern[] {
+export function jobIssues(state: StateReader, job: Job): readonly Issue[] {
   if (job.Stop) return [];
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => !alloc.Job || alloc.Job.CreateIndex === job.CreateIndex);
   const view = { state, job, allocs, live: allocs.filter((alloc) => !isTerminal(alloc)) };
-  const unplaced = unplacedConcern(view);
+  const unplaced = unplacedIssue(view);
   const found = [
     unplaced,
-    crashConcern(view),
-    unplaced ? undefined : lostConcern(view),
-    slowConcern(view),
-    evaluationConcern(view),
-    ...deploymentConcerns(view),
+    crashIssue(view),
+    unplaced ? undefined : failedAllocIssue(view),
+    slowStartIssue(view),
+    evaluationIssue(view),
+    ...deploymentIssues(view),
   ].filter((concern) => concern !== undefined);
-  return found.filter(({ kind }) => !isSaidBy(kind, found));
+  return found.filter(({ kind }) => !isCoveredBy(kind, found));
 }
 
 /** Whether another issue already covers this one and offers the fix. */
-function isSaidBy(kind: string, all: readonly Concern[]): boolean {
+function isCoveredBy(kind: string, all: readonly Issue[]): boolean {
   const has = (...kinds: readonly string[]): boolean => all.some((other) => kinds.includes(other.kind));
   if (kind === 'deployment-unhealthy') return has('job-unplaced', 'task-crashing', 'job-incomplete');
   return kind === 'job-incomplete' && has('deployment-failed');
@@ -49,7 +49,7 @@ function isSaidBy(kind: string, all: readonly Concern[]): boolean {
 
 const allocations = (count: number): string => `${count} ${count === 1 ? 'allocation' : 'allocations'}`;
 
-function unplacedConcern({ state, job, live }: JobView): Concern | undefined {
+function unplacedIssue({ state, job, live }: JobView): Issue | undefined {
   const blocked = state
     .evalsByJob(job.Namespace, job.ID)
     .filter(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs !== null);
@@ -61,7 +61,7 @@ function unplacedConcern({ state, job, live }: JobView): Concern | undefined {
   if (count === 0) return undefined;
   const { Namespace, ID } = job;
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'job-unplaced',
     severity: live.length === 0 ? 'high' : 'medium',
     what: `${allocations(count)} of ${ID} can't be placed`,
@@ -74,7 +74,7 @@ function unplacedConcern({ state, job, live }: JobView): Concern | undefined {
   };
 }
 
-function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
+function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
   const crashes: { readonly failure: TaskFailure; readonly restarts: number }[] = [];
   let waits = false;
   for (const alloc of live) {
@@ -103,7 +103,7 @@ function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
   ].filter(Boolean);
   const runs = live.filter(({ ClientStatus }) => ClientStatus === 'running').length;
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'task-crashing',
     severity: waits || runs === 0 ? 'high' : 'medium',
     what: `Task ${last.task} of ${job.ID} keeps crashing`,
@@ -117,7 +117,7 @@ function crashConcern({ job, allocs, live }: JobView): Concern | undefined {
 }
 
 /** Reports failed allocations that won't be rescheduled. */
-function lostConcern({ job, allocs, live }: JobView): Concern | undefined {
+function failedAllocIssue({ job, allocs, live }: JobView): Issue | undefined {
   const given = allocs.filter(
     ({ ClientStatus, DesiredStatus, NextAllocation, FollowupEvalID }) =>
       ClientStatus === 'failed' && DesiredStatus === 'run' && NextAllocation === '' && FollowupEvalID === '',
@@ -130,7 +130,7 @@ function lostConcern({ job, allocs, live }: JobView): Concern | undefined {
   const sinceMs = newest.ModifyTime / 1e6;
   const why = failure ? `task ${failure.task}: ${failure.text}` : newest.ClientDescription;
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: isBatch ? 'job-failed' : 'job-incomplete',
     severity: live.length === 0 && !isBatch ? 'high' : 'medium',
     what: isBatch
@@ -154,7 +154,7 @@ function isMissing(
   return live.filter((alloc) => alloc.TaskGroup === name).length < wanted;
 }
 
-function slowConcern({ job, live }: JobView): Concern | undefined {
+function slowStartIssue({ job, live }: JobView): Issue | undefined {
   const slow = live.filter(
     ({ ClientStatus, TaskStates }) =>
       ClientStatus === 'pending' && Object.values(TaskStates ?? {}).every(({ Restarts }) => Restarts === 0),
@@ -166,14 +166,14 @@ function slowConcern({ job, live }: JobView): Concern | undefined {
     Object.entries(first.TaskStates ?? {}).find(([, { State }]) => State === 'pending') ?? [];
   const said = state?.Events?.at(-1);
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'alloc-starting',
     severity: 'medium',
     what: `${allocations(slow.length)} of ${job.ID} ${slow.length === 1 ? 'is' : 'are'} slow to start`,
     why:
       task === undefined || !said
         ? `node ${first.NodeName} has not started it yet`
-        : `task ${task}: ${shortened(said.DisplayMessage || said.Type)}`,
+        : `task ${task}: ${truncateMessage(said.DisplayMessage || said.Type)}`,
     next: 'check the task events',
     command: `serai alloc status ${first.ID.slice(0, 8)}`,
     sinceMs,
@@ -182,13 +182,13 @@ function slowConcern({ job, live }: JobView): Concern | undefined {
   };
 }
 
-function evaluationConcern({ state, job }: JobView): Concern | undefined {
+function evaluationIssue({ state, job }: JobView): Issue | undefined {
   let newest: ReturnType<StateReader['evalsByJob']>[number] | undefined;
   for (const evaluation of state.evalsByJob(job.Namespace, job.ID))
     if (!newest || evaluation.CreateIndex >= newest.CreateIndex) newest = evaluation;
   if (newest?.Status !== 'failed') return undefined;
   return {
-    ...ofJob(job),
+    ...jobIssueSubject(job),
     kind: 'evaluation-failed',
     severity: 'medium',
     what: `An evaluation of ${job.ID} failed`,

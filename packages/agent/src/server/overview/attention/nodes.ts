@@ -2,8 +2,8 @@
 // Attention issues for nodes. Many nodes in the same state become one issue per datacenter, since they usually share a cause.
 
 import type { Node } from '@serai/api';
-import { type Concern, severities } from './concern.ts';
-import { shortened } from './failures.ts';
+import { type Issue, severities } from './concern.ts';
+import { truncateMessage } from './failures.ts';
 
 /** Maximum number of a datacenter's nodes in the same state that are reported individually. */
 const maxSingle = 3;
@@ -11,10 +11,10 @@ const maxSingle = 3;
 const maxNames = 5;
 
 /** Reports nodes that are down, disconnected, draining, ineligible or have an unhealthy driver. */
-export function nodeConcerns(nodes: Iterable<Node>): readonly Concern[] {
-  const groups = new Map<string, { readonly concern: Concern; readonly node: Node }[]>();
+export function nodeIssues(nodes: Iterable<Node>): readonly Issue[] {
+  const groups = new Map<string, { readonly concern: Issue; readonly node: Node }[]>();
   for (const node of nodes)
-    for (const concern of concernsOf(node)) {
+    for (const concern of issuesOf(node)) {
       const key = `${concern.kind} ${node.Datacenter}`;
       const group = groups.get(key) ?? [];
       group.push({ concern, node });
@@ -25,19 +25,19 @@ export function nodeConcerns(nodes: Iterable<Node>): readonly Concern[] {
   );
 }
 
-function concernsOf(node: Node): Concern[] {
+function issuesOf(node: Node): Issue[] {
   const found = [standing(node), eligibility(node), ...drivers(node)];
   return found.filter((concern) => concern !== undefined);
 }
 
-const ofNode = (node: Node): Pick<Concern, 'object' | 'id' | 'name' | 'command'> => ({
+const ofNode = (node: Node): Pick<Issue, 'object' | 'id' | 'name' | 'command'> => ({
   object: 'node',
   id: node.ID,
   name: node.Name,
   command: `serai node status ${node.ID.slice(0, 8)}`,
 });
 
-function standing(node: Node): Concern | undefined {
+function standing(node: Node): Issue | undefined {
   const sinceMs = node.StatusUpdatedAt * 1000;
   if (node.Status === 'down')
     return {
@@ -62,7 +62,7 @@ function standing(node: Node): Concern | undefined {
   return undefined;
 }
 
-function eligibility(node: Node): Concern | undefined {
+function eligibility(node: Node): Issue | undefined {
   if (node.Status !== 'ready') return undefined;
   const { DrainStrategy: drain, LastDrain: last } = node;
   if (drain) {
@@ -96,7 +96,7 @@ function eligibility(node: Node): Concern | undefined {
 }
 
 /** Reports drivers that are detected but unhealthy. */
-function drivers(node: Node): Concern[] {
+function drivers(node: Node): Issue[] {
   if (node.Status !== 'ready') return [];
   return Object.entries(node.Drivers ?? {})
     .filter(([, { Detected, Healthy }]) => Detected && !Healthy)
@@ -105,7 +105,7 @@ function drivers(node: Node): Concern[] {
       kind: 'node-driver',
       severity: 'medium',
       what: `Driver ${name} on node ${node.Name} is unhealthy`,
-      why: shortened(HealthDescription || 'no reason was reported'),
+      why: truncateMessage(HealthDescription || 'no reason was reported'),
       next: `check ${name} on that machine`,
       sinceMs: Date.parse(UpdateTime),
     }));
@@ -119,7 +119,7 @@ const manyAre: Readonly<Record<string, string>> = {
   'node-driver': 'have an unhealthy driver',
 };
 
-function together(group: readonly { readonly concern: Concern; readonly node: Node }[]): Concern[] {
+function together(group: readonly { readonly concern: Issue; readonly node: Node }[]): Issue[] {
   const [first] = group;
   if (!first) return [];
   const { concern, node } = first;

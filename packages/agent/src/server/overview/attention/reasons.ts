@@ -6,13 +6,13 @@ import { runToCompletion } from '#base';
 import { explainCapacity, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
-import { changeText, whyText } from '../placement/words.ts';
+import { describePlacementFix, explainPlacementFailure } from '../placement/words.ts';
 import type { DetailSource } from './concern.ts';
 
 /** How long the explanation of a placement failure is cached, in milliseconds. */
-const keptMs = 5_000;
+const cacheTtlMs = 5_000;
 /** Maximum number of cached placement explanations. The oldest is evicted first. */
-const maxKept = 200;
+const maxCached = 200;
 
 interface Reason {
   readonly why: string;
@@ -20,9 +20,9 @@ interface Reason {
 }
 
 /** Explains why task groups can't be placed. Results are cached briefly, since each one scans every node. */
-export class Reasons {
+export class PlacementExplainer {
   readonly #context: Pick<CoreContext, 'clock' | 'random' | 'store'>;
-  readonly #kept = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
+  readonly #cache = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
   #fleet = newFleet();
 
   constructor(context: Pick<CoreContext, 'clock' | 'random' | 'store'>) {
@@ -38,15 +38,15 @@ export class Reasons {
       placement: (namespace, jobId, group) => {
         const job = state.job(namespace, jobId);
         const key = JSON.stringify([namespace, jobId, group, showsNodes]);
-        const known = this.#kept.get(key);
+        const known = this.#cache.get(key);
         const nowMs = this.#context.clock.monotonicMs();
         if (!job) return { why: '', next: '' };
-        if (known?.job === job && nowMs - known.atMs < keptMs) return known.reason;
+        if (known?.job === job && nowMs - known.atMs < cacheTtlMs) return known.reason;
         const reason = this.#find(state, { job, group, showsNodes });
-        this.#kept.delete(key);
-        this.#kept.set(key, { job, atMs: nowMs, reason });
-        const [oldest] = this.#kept.keys();
-        if (this.#kept.size > maxKept && oldest !== undefined) this.#kept.delete(oldest);
+        this.#cache.delete(key);
+        this.#cache.set(key, { job, atMs: nowMs, reason });
+        const [oldest] = this.#cache.keys();
+        if (this.#cache.size > maxCached && oldest !== undefined) this.#cache.delete(oldest);
         return reason;
       },
     };
@@ -64,8 +64,8 @@ export class Reasons {
     this.#fleet.rest();
     const [way] = room.ways;
     return {
-      why: whyText(room) || 'capacity is available now: it will be placed shortly',
-      next: way ? changeText(way, showsNodes) : 'add a node that meets its requirements',
+      why: explainPlacementFailure(room) || 'capacity is available now: it will be placed shortly',
+      next: way ? describePlacementFix(way, showsNodes) : 'add a node that meets its requirements',
     };
   }
 }

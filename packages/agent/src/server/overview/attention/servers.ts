@@ -3,7 +3,7 @@
 
 import { shellQuote } from '#base';
 import type { Peer } from '../../cluster/peers.ts';
-import type { Concern } from './concern.ts';
+import type { Issue } from './concern.ts';
 
 /** The status of the region's servers, as the attention checks inspect it. */
 export interface ServersView {
@@ -16,13 +16,13 @@ export interface ServersView {
 }
 
 /** Reports failed servers and this server's health conditions. */
-export function serverConcerns({ self, others, troubles, since }: ServersView): readonly Concern[] {
+export function serverIssues({ self, others, troubles, since }: ServersView): readonly Issue[] {
   const failed = others.filter(({ status }) => status === 'failed');
   const all = others.length + 1;
   const spare = all - failed.length - (Math.floor(all / 2) + 1);
   return [
     ...failed.map(
-      ({ id, name }): Concern => ({
+      ({ id, name }): Issue => ({
         kind: 'server-failed',
         object: 'server',
         severity: 'high',
@@ -39,7 +39,7 @@ export function serverConcerns({ self, others, troubles, since }: ServersView): 
       }),
     ),
     ...troubles.map(
-      ({ Stops, Text }): Concern => ({
+      ({ Stops, Text }): Issue => ({
         kind: 'server-trouble',
         object: 'server',
         severity: Stops ? 'high' : 'medium',

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { make, RecentCall, Resources } from '@serai/api';
 import { type AuditedCall, noAuditor, RecentCalls } from '#audit';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
-import { changesOf } from './changes.ts';
+import { changeTimeline } from './changes.ts';
 
 test('one line of time: what differs from the version before, and who it was', async (t) => {
   const cluster = await TestCluster.start(t);
@@ -39,7 +39,7 @@ test('one line of time: what differs from the version before, and who it was', a
     call({ Operation: 'token.one-time' }),
     call({ Operation: 'agent.keyring-list' }),
   ];
-  const all = changesOf(cluster.state, { sinceMs: 0, jobId: '', namespace: '*', calls });
+  const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: '', namespace: '*', calls });
   const texts = all.map(({ Kind, Object: name, What, Who }) => `${Kind} ${name}: ${What} by ${Who}`);
   assert.ok(texts.includes('policy reader: saved by root'));
   assert.ok(texts.some((text) => text.startsWith('node ')));
@@ -52,7 +52,7 @@ test('one line of time: what differs from the version before, and who it was', a
   assert.match(newest, /MemoryMB 256 → 512/);
   assert.ok(!newest.includes('PASSWORD web'), 'values of variables are told to nobody');
   assert.equal(first, 'job web: version 0: new by ');
-  const ofJob = changesOf(cluster.state, { sinceMs: 0, jobId: 'web', namespace: 'default', calls });
+  const ofJob = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: 'default', calls });
   assert.deepEqual(new Set(ofJob.map(({ Kind }) => Kind)), new Set(['job']));
 });
 

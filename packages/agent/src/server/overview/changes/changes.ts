@@ -16,7 +16,7 @@ const maxFields = 3;
 const describedBytes = 256 * 1024;
 
 /** The filters for the change timeline, and the recent calls to include. */
-export interface ChangesWanted {
+export interface ChangesQuery {
   readonly sinceMs: number;
   /** Empty for all changes. */
   readonly jobId: string;
@@ -25,7 +25,7 @@ export interface ChangesWanted {
 }
 
 /** Returns the timeline of recent changes, newest first. */
-export function changesOf(state: StateReader, wanted: ChangesWanted): readonly Change[] {
+export function changeTimeline(state: StateReader, wanted: ChangesQuery): readonly Change[] {
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
   return [...versions(state, wanted), ...scalings(state, wanted), ...calls(state, wanted), ...ofTables]
     .sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0))
@@ -34,7 +34,7 @@ export function changesOf(state: StateReader, wanted: ChangesWanted): readonly C
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
-function isWanted({ jobId, namespace }: ChangesWanted, of: { Namespace: string; JobID: string }): boolean {
+function isWanted({ jobId, namespace }: ChangesQuery, of: { Namespace: string; JobID: string }): boolean {
   return (jobId === '' || of.JobID === jobId) && (namespace === '*' || of.Namespace === namespace);
 }
 
@@ -42,7 +42,7 @@ function who({ TokenName, AccessorID }: Pick<RecentCall, 'TokenName' | 'Accessor
   return TokenName || (AccessorID === 'anonymous' ? '' : AccessorID.slice(0, 8));
 }
 
-function versions(state: StateReader, wanted: ChangesWanted): Change[] {
+function versions(state: StateReader, wanted: ChangesQuery): Change[] {
   const registered = wanted.calls.filter(
     ({ Operation, Error: error }) => error === '' && /^job\.(register|revert|update)$/.test(Operation),
   );
@@ -114,7 +114,7 @@ function changedFields(diff: JobDiff): string[] {
 
 const short = (text: string): string => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
 
-function scalings(state: StateReader, wanted: ChangesWanted): Change[] {
+function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
   return [...state.list('scalingEvents')]
     .filter((events) => isWanted(wanted, events))
     .flatMap(({ Namespace, JobID, ScalingEvents }) =>
@@ -139,7 +139,7 @@ function scalings(state: StateReader, wanted: ChangesWanted): Change[] {
     );
 }
 
-function nodeEvents(state: StateReader, { sinceMs }: ChangesWanted): Change[] {
+function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
   const found: Change[] = [];
   for (const { Name, Events, LastDrain } of state.nodes())
     for (const { Timestamp, Message, Subsystem } of Events ?? []) {
@@ -164,7 +164,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesWanted): Change[] {
 const notChanges =
   /^(job\.(register|revert|update|plan|validate|scale|parse|evaluate)|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|fs\.|search\.)/;
 
-const deeds: Readonly<Record<string, string>> = {
+const verbs: Readonly<Record<string, string>> = {
   put: 'saved',
   create: 'created',
   delete: 'deleted',
@@ -172,7 +172,7 @@ const deeds: Readonly<Record<string, string>> = {
 };
 
 /** Returns the changes that only the recent calls record. */
-function calls(state: StateReader, wanted: ChangesWanted): Change[] {
+function calls(state: StateReader, wanted: ChangesQuery): Change[] {
   return wanted.calls
     .filter(
       ({ Time, Error: error, Operation, Object: JobID, Namespace }) =>
@@ -189,7 +189,7 @@ function calls(state: StateReader, wanted: ChangesWanted): Change[] {
         Operation: call.Operation,
         Namespace: call.Namespace,
         Object: nameOf(state, kind, call.Object),
-        What: deeds[deed] ?? deed.replaceAll('-', ' '),
+        What: verbs[deed] ?? deed.replaceAll('-', ' '),
         Why: '',
         Who: who(call),
         AccessorID: call.AccessorID,

@@ -9,12 +9,12 @@ import {
   type RecentCall,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { Guard } from '../../authz/guard.ts';
+import type { AccessGuard } from '../../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt } from '../../core/query.ts';
+import { queryMetaAt } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
-import { changesOf } from './changes.ts';
-import { allCalls, ownCalls } from './recent.ts';
+import { changeTimeline } from './changes.ts';
+import { fetchRegionCalls, localRecentCalls } from './recent.ts';
 
 /** Default period of the change timeline, in milliseconds. */
 const usualMs = 24 * 3_600_000;
@@ -25,10 +25,10 @@ const maxCalls = 500;
 export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
   const sinceOf = (ns: number): number => (ns > 0 ? ns / 1e6 : context.clock.nowMs() - usualMs);
   return [
-    endpoint(Overview_ServerCalls, () => ({ Calls: ownCalls(context), ...metaAt(context.store.index) })),
+    endpoint(Overview_ServerCalls, () => ({ Calls: localRecentCalls(context), ...queryMetaAt(context.store.index) })),
     endpoint(Overview_Changes, async (args, { guard, signal }) => {
       const isVisible = visibleTo(guard);
-      const { calls } = await allCalls(context, { token: args.AuthToken, signal });
+      const { calls } = await fetchRegionCalls(context, { token: args.AuthToken, signal });
       const state = context.store.snapshot();
       const wanted = {
         sinceMs: sinceOf(args.Since),
@@ -38,12 +38,12 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
           isVisible({ Kind: Operation.split('.', 1)[0] ?? '', Namespace, Object: name }),
         ),
       };
-      return { Changes: changesOf(state, wanted).filter(isVisible), ...metaAt(state.index) };
+      return { Changes: changeTimeline(state, wanted).filter(isVisible), ...queryMetaAt(state.index) };
     }),
     endpoint(Overview_RecentCalls, async (args, { signal }) => {
-      const { calls, silent } = await allCalls(context, { token: args.AuthToken, signal });
+      const { calls, silent } = await fetchRegionCalls(context, { token: args.AuthToken, signal });
       const Calls = calls.filter(matcher(args, sinceOf(args.Since))).slice(0, maxCalls);
-      return { Recent: { Calls, Silent: [...silent] }, ...metaAt(context.store.index) };
+      return { Recent: { Calls, Silent: [...silent] }, ...queryMetaAt(context.store.index) };
     }),
   ];
 }
@@ -59,7 +59,7 @@ const ofJobs: ReadonlySet<string> = new Set([
 ]);
 
 /** Filters changes by the permission to list their objects. @throws AppError `denied` if the caller has none */
-function visibleTo(guard: Guard): (of: Pick<Change, 'Kind' | 'Namespace' | 'Object'>) => boolean {
+function visibleTo(guard: AccessGuard): (of: Pick<Change, 'Kind' | 'Namespace' | 'Object'>) => boolean {
   const manages = guard.allows({ on: 'management' });
   const seesNodes = guard.has('node:read');
   if (!manages && !seesNodes && !guard.has('read-job', '*')) guard.demand({ on: 'management' });

@@ -6,14 +6,14 @@ import { type LoggedCall, objectText } from '#audit';
 import type { OverviewContext } from '../context.ts';
 
 /** Timeout for fetching another server's recent calls, in milliseconds. */
-const askTimeoutMs = 3_000;
+const fetchTimeoutMs = 3_000;
 
 /** Returns this server's recent API calls. */
-export function ownCalls({ recentCalls, options }: OverviewContext): RecentCall[] {
-  return (recentCalls?.() ?? []).map((call) => shown(call, options.name));
+export function localRecentCalls({ recentCalls, options }: OverviewContext): RecentCall[] {
+  return (recentCalls?.() ?? []).map((call) => toApiCall(call, options.name));
 }
 
-function shown(call: LoggedCall, agent: string): RecentCall {
+function toApiCall(call: LoggedCall, agent: string): RecentCall {
   return {
     ID: call.id,
     Time: call.time,
@@ -31,7 +31,7 @@ function shown(call: LoggedCall, agent: string): RecentCall {
 }
 
 /** The recent API calls of all servers in the region. */
-export interface AllCalls {
+export interface RegionCalls {
   /** newest first */
   readonly calls: readonly RecentCall[];
   /** Names of the servers that did not respond. */
@@ -39,17 +39,17 @@ export interface AllCalls {
 }
 
 /** Fetches and merges the recent API calls of all servers in the region. */
-export async function allCalls(
+export async function fetchRegionCalls(
   context: OverviewContext,
   of: { readonly token: string; readonly signal: AbortSignal },
-): Promise<AllCalls> {
+): Promise<RegionCalls> {
   const args = make(Overview_ServerCalls.request, { Region: context.options.region, AuthToken: of.token });
   const silent: string[] = [];
   const answers = await Promise.all(
-    context.servers.neighbours.map((peer) =>
+    context.servers.livePeers.map((peer) =>
       context.calls
         .to(peer)
-        .call(Overview_ServerCalls, args, { signal: of.signal, timeoutMs: askTimeoutMs })
+        .call(Overview_ServerCalls, args, { signal: of.signal, timeoutMs: fetchTimeoutMs })
         .then(
           ({ Calls }) => Calls ?? [],
           () => {
@@ -60,6 +60,6 @@ export async function allCalls(
     ),
   );
   // Both servers record a forwarded call.
-  const known = new Map([...answers.flat(), ...ownCalls(context)].map((call) => [call.ID, call]));
+  const known = new Map([...answers.flat(), ...localRecentCalls(context)].map((call) => [call.ID, call]));
   return { calls: [...known.values()].sort((a, b) => (a.Time < b.Time ? 1 : -1)), silent };
 }

@@ -12,16 +12,16 @@ import { AppError, runCooperatively } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
-import type { Guard } from '../../authz/guard.ts';
+import type { AccessGuard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
-import { whyText } from '../placement/words.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { explainPlacementFailure } from '../placement/words.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
 type ImpactAction = (typeof actions)[number];
 
-interface Question {
+interface ImpactQuery {
   readonly state: StateSnapshot;
   readonly action: ImpactAction;
   readonly allocs: readonly Allocation[];
@@ -36,11 +36,11 @@ export function impactEndpoint(context: CoreContext): Endpoint {
   return endpoint(Overview_Impact, async (args, { guard }) => {
     if (!guard.has('node:read') && !guard.has('read-job', '*')) guard.demand({ on: 'management' });
     const state = context.store.snapshot();
-    const question = questionOf(state, args, guard);
-    const seen = guard.only(question.allocs, 'read-job');
+    const question = parseImpactQuery(state, args, guard);
+    const seen = guard.filterByCapability(question.allocs, 'read-job');
     const showsNodes = guard.has('node:read');
     const deps = { random: context.random, nowNs: () => context.clock.nowNs() };
-    const moving = seen.filter((alloc) => needsPlace(question, alloc));
+    const moving = seen.filter((alloc) => needsRescheduling(question, alloc));
     const { leaving } = question;
     const moves = await runCooperatively(simulateMoves({ state, deps, allocs: moving, leaving }));
     const moveOf = new Map(moves.map((move) => [move.alloc.ID, move]));
@@ -51,11 +51,11 @@ export function impactEndpoint(context: CoreContext): Endpoint {
       Services: servicesOf(state, seen),
       Hidden: question.allocs.length - seen.length,
     };
-    return { Impact, ...metaAt(state.index) };
+    return { Impact, ...queryMetaAt(state.index) };
   });
 }
 
-function questionOf(state: StateSnapshot, args: Args<typeof Overview_Impact>, guard: Guard): Question {
+function parseImpactQuery(state: StateSnapshot, args: Args<typeof Overview_Impact>, guard: AccessGuard): ImpactQuery {
   const action = actions.find((each) => each === args.Action);
   if (!action) throw new AppError('invalid', `action must be one of ${actions.join(', ')}`);
   const named = [args.NodeID, args.JobID, args.AllocID].filter((id) => id !== '');
@@ -88,12 +88,12 @@ function questionOf(state: StateSnapshot, args: Args<typeof Overview_Impact>, gu
 }
 
 /** Whether the allocation would be rescheduled. */
-function needsPlace({ action, isWhole }: Question, { Job: job }: Allocation): boolean {
+function needsRescheduling({ action, isWhole }: ImpactQuery, { Job: job }: Allocation): boolean {
   return action !== 'restart' && !isWhole && !isSystemLike(job?.Type ?? '');
 }
 
 function allocationOf(
-  question: Question,
+  question: ImpactQuery,
   alloc: Allocation,
   { move, showsNodes }: { readonly move: Move | undefined; readonly showsNodes: boolean },
 ): ImpactAllocation {
@@ -105,7 +105,7 @@ function allocationOf(
     return { ...base, Fate: 'ends', Why };
   }
   if (move.to) return { ...base, Fate: 'moves', To: showsNodes ? move.to.Name : '' };
-  return { ...base, Fate: 'waits', Why: move.room ? whyText(move.room) : 'its job no longer exists' };
+  return { ...base, Fate: 'waits', Why: move.room ? explainPlacementFailure(move.room) : 'its job no longer exists' };
 }
 
 /** Services that lose an instance, those without any left first. */

@@ -6,28 +6,28 @@ import { isPeriodicActive } from '#model';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
-import { JobBoard } from '../job-board.ts';
-import { type JobFacts, jobFacts, overviewAt } from './job-health.ts';
+import { PerJobCache } from '../job-board.ts';
+import { type JobHealth, jobHealth, jobOverviewAt } from './job-health.ts';
 import { pageOfJobs } from './job-page.ts';
-import { launchTimes, spanOf } from './launch-times.ts';
+import { launchTimes, parseLaunchPeriod } from './launch-times.ts';
 
 const tables = ['jobs', 'allocs', 'evals', 'deployments', 'jobSummaries'] as const;
 
 /** Returns the RPC endpoints for the job health list and upcoming periodic launches. */
 export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] {
-  const board = new JobBoard<JobFacts>(jobFacts, context);
+  const board = new PerJobCache<JobHealth>(jobHealth, context);
   return [
     endpoint(Job_Overview, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
         watch.table(...tables);
-        const isVisible = rpc.guard.listed();
-        const isWanted = ({ overview }: JobFacts): boolean =>
+        const isVisible = rpc.guard.listFilter();
+        const isWanted = ({ overview }: JobHealth): boolean =>
           overview.ParentID === args.Parent && overview.ID.startsWith(args.Prefix) && isVisible(overview);
         return {
           index: state.tableIndex(...tables),
           get value() {
             const nowMs = context.clock.nowMs();
-            const jobs = [...board.all()].filter(isWanted).map((facts) => overviewAt(facts, nowMs));
+            const jobs = [...board.all()].filter(isWanted).map((facts) => jobOverviewAt(facts, nowMs));
             return pageOfJobs(jobs, args);
           },
         };
@@ -36,8 +36,8 @@ export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] 
     endpoint(Job_LaunchTimes, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
         watch.table('jobs');
-        const span = spanOf(args, context.clock.nowMs());
-        const isVisible = rpc.guard.listed();
+        const span = parseLaunchPeriod(args, context.clock.nowMs());
+        const isVisible = rpc.guard.listFilter();
         const jobs = [...state.jobs()].filter(
           (job) => (args.JobID === '' || job.ID === args.JobID) && isPeriodicActive(job) && isVisible(job),
         );

@@ -19,7 +19,7 @@ const crashMs = 5 * 60_000;
 const manyRestarts = 2;
 
 /** The cached, time-independent part of a job's health overview. */
-export interface JobFacts {
+export interface JobHealth {
   readonly overview: JobOverview;
   readonly stopped: boolean;
   /** The last restart time of each running allocation that restarted repeatedly. */
@@ -30,7 +30,7 @@ export interface JobFacts {
 }
 
 /** Computes the time-independent part of a job's health overview. */
-export function jobFacts(state: StateReader, job: Job): JobFacts {
+export function jobHealth(state: StateReader, job: Job): JobHealth {
   const allocs = state
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => !alloc.Job || alloc.Job.CreateIndex === job.CreateIndex);
@@ -44,7 +44,7 @@ export function jobFacts(state: StateReader, job: Job): JobFacts {
   const done = job.Type === 'batch' ? completed : 0;
   return {
     overview: make(JobOverview, {
-      ...shown(job),
+      ...jobFields(job),
       Wanted: wanted,
       Running: running.length,
       Starting: live.length - running.length,
@@ -60,7 +60,7 @@ export function jobFacts(state: StateReader, job: Job): JobFacts {
   };
 }
 
-function shown(job: Job): Partial<JobOverview> {
+function jobFields(job: Job): Partial<JobOverview> {
   return {
     ID: job.ID,
     Namespace: job.Namespace,
@@ -147,14 +147,14 @@ function needsPromotion({ Status, TaskGroups }: Deployment): boolean {
 }
 
 /** Completes a job's cached health data with its crash count and state at the given time. */
-export function overviewAt(facts: JobFacts, nowMs: number): JobOverview {
+export function jobOverviewAt(facts: JobHealth, nowMs: number): JobOverview {
   const crashing = facts.restartedMs.filter((ms) => ms + crashMs > nowMs).length;
   const counts = { Running: facts.overview.Running - crashing, Crashing: crashing };
   return { ...facts.overview, ...counts, State: stateOf(facts, counts) };
 }
 
 function stateOf(
-  { overview, stopped, completed, lastLaunchFailed: failed }: JobFacts,
+  { overview, stopped, completed, lastLaunchFailed: failed }: JobHealth,
   { Running: running, Crashing: crashing }: Pick<JobOverview, 'Running' | 'Crashing'>,
 ): JobState {
   const { Starting: starting, Waiting: waiting, Failed: lost, Wanted: wanted } = overview;

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobOverview, make } from '@serai/api';
-import { type PageRequest, pageOfJobs } from './job-page.ts';
+import { type JobPageRequest, pageOfJobs } from './job-page.ts';
 
-const all: PageRequest = {
+const all: JobPageRequest = {
   Sort: '',
   Search: '',
   States: null,
@@ -57,7 +57,7 @@ test('the next page begins where it should when the job that it names is gone', 
 
 test('worst first, and each filter narrows', () => {
   const jobs = [job('a'), job('b', { State: 'failing' }), job('Web', { State: 'waiting', Type: 'batch' })];
-  const found = (of: Partial<PageRequest>): string[] =>
+  const found = (of: Partial<JobPageRequest>): string[] =>
     (pageOfJobs(jobs, { ...all, ...of }).Page.Jobs ?? []).map(({ ID }) => ID);
   assert.deepEqual(found({ Sort: 'state' }), ['b', 'Web', 'a']);
   assert.deepEqual(found({ Search: 'we' }), ['Web']);
@@ -71,7 +71,7 @@ test('worst first, and each filter narrows', () => {
 });
 
 test('what makes no sense is refused with what would', () => {
-  const ask = (of: Partial<PageRequest>) => () => pageOfJobs([job('a')], { ...all, ...of });
+  const ask = (of: Partial<JobPageRequest>) => () => pageOfJobs([job('a')], { ...all, ...of });
   assert.throws(ask({ Sort: 'size' }), /there is no sort "size": name, namespace/);
   assert.throws(ask({ Sort: 'constructor' }), /there is no sort/);
   assert.throws(ask({ States: ['ill'] }), /unknown state "ill": use one of failing/);

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { compileFilter } from '#model';
 
 /** The filter, sort and paging parameters of the job overview. */
-export interface PageRequest {
+export interface JobPageRequest {
   readonly Sort: string;
   readonly Search: string;
   readonly States: readonly string[] | null;
@@ -38,7 +38,7 @@ type Position = readonly [key: Key, namespace: string, id: string];
 /** Returns one page of the job overview, with totals by state. */
 export function pageOfJobs(
   jobs: Iterable<JobOverview>,
-  request: PageRequest,
+  request: JobPageRequest,
 ): { readonly Page: JobOverviewPage; readonly NextToken: string } {
   const by = request.Sort === '' ? 'changed' : request.Sort;
   const keyOf = Object.hasOwn(keys, by) ? keys[by] : undefined;
@@ -69,7 +69,7 @@ export function pageOfJobs(
   };
 }
 
-function filterOf({ Search, Filter }: PageRequest): (job: JobOverview) => boolean {
+function filterOf({ Search, Filter }: JobPageRequest): (job: JobOverview) => boolean {
   const text = Search.toLowerCase();
   const matches = Filter === '' ? undefined : compileFilter(Filter, Schema);
   return (job) =>

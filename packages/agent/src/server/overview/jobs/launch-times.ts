@@ -12,13 +12,13 @@ export const maxLaunchDays = 62;
 const dayMs = 86_400_000;
 
 /** The period of a launch times query, in Unix milliseconds. */
-export interface Span {
+export interface LaunchPeriod {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
 /** Parses a period given in Unix seconds. The default is one week from now. @throws AppError `invalid` */
-export function spanOf(given: { readonly From: number; readonly Until: number }, nowMs: number): Span {
+export function parseLaunchPeriod(given: { readonly From: number; readonly Until: number }, nowMs: number): LaunchPeriod {
   const fromMs = given.From > 0 ? given.From * 1000 : nowMs;
   const untilMs = given.Until > 0 ? given.Until * 1000 : fromMs + 7 * dayMs;
   if (untilMs < fromMs || untilMs - fromMs > maxLaunchDays * dayMs)
@@ -27,7 +27,7 @@ export function spanOf(given: { readonly From: number; readonly Until: number },
 }
 
 /** Lists a job's scheduled launches within a period. Returns undefined if it is not periodic. */
-export function launchTimes(job: Job, { fromMs, untilMs }: Span): JobLaunchTimes | undefined {
+export function launchTimes(job: Job, { fromMs, untilMs }: LaunchPeriod): JobLaunchTimes | undefined {
   const { Periodic: periodic } = job;
   if (!periodic) return undefined;
   const specs = cronSpecs(periodic);

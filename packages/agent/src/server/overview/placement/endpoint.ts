@@ -6,17 +6,17 @@ import { AppError, runCooperatively } from '#base';
 import { explainCapacity } from '#scheduler';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
 
 /** Maximum number of additional allocations that a placement query may test. */
-export const maxRoom = 1_000;
+export const maxAdditionalAllocs = 1_000;
 
 /** Returns the Job.Placement endpoint, which explains unplaced allocations and reports spare capacity. */
 export function placementEndpoint(context: CoreContext): Endpoint {
   return endpoint(Job_Placement, async (args, { guard }) => {
-    if (args.More < 0 || args.More > maxRoom)
-      throw new AppError('invalid', `more must be a number from 0 to ${maxRoom}`);
+    if (args.More < 0 || args.More > maxAdditionalAllocs)
+      throw new AppError('invalid', `more must be a number from 0 to ${maxAdditionalAllocs}`);
     const state = context.store.snapshot();
     const job = state.job(namespaceOf(args), args.JobID);
     if (!job) throw new AppError('not-found', 'job not found');
@@ -33,6 +33,6 @@ export function placementEndpoint(context: CoreContext): Endpoint {
       const room = await runCooperatively(explainCapacity({ state, deps, job, group, most: args.More }));
       Groups.push(groupPlacement({ job, group, state }, room, { showsNodes }));
     }
-    return { Groups, ...metaAt(state.index) };
+    return { Groups, ...queryMetaAt(state.index) };
   });
 }

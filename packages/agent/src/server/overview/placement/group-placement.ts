@@ -5,7 +5,7 @@ import type { GroupPlacement, Job, TaskGroup } from '@serai/api';
 import { isSystemLike, isTerminal } from '#model';
 import type { CapacityReport } from '#scheduler';
 import type { StateReader } from '#state';
-import { changeText, maxChanges, whyText } from './words.ts';
+import { describePlacementFix, maxSuggestedFixes, explainPlacementFailure } from './words.ts';
 
 /** Maximum number of placement obstacles listed, most frequent first. */
 const maxObstacles = 50;
@@ -19,7 +19,7 @@ export function groupPlacement(
   const placed = state
     .allocsByJob(job.Namespace, job.ID)
     .filter((alloc) => alloc.TaskGroup === group.Name && !isTerminal(alloc)).length;
-  const why = whyText(room);
+  const why = explainPlacementFailure(room);
   return {
     Group: group.Name,
     Count: isSystemLike(job.Type) ? placed + room.room : group.Count,
@@ -29,7 +29,7 @@ export function groupPlacement(
     Room: room.room,
     Datacenters: room.byDatacenter,
     Why: why,
-    Changes: why === '' ? null : room.ways.slice(0, maxChanges).map((way) => changeText(way, showsNodes)),
+    Changes: why === '' ? null : room.ways.slice(0, maxSuggestedFixes).map((way) => describePlacementFix(way, showsNodes)),
     Obstacles: room.obstacles
       .slice(0, maxObstacles)
       .map(({ kind, text, nodes, only }) => ({ Kind: kind, Text: text, Nodes: nodes, Only: only })),

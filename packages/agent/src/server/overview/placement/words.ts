@@ -6,10 +6,10 @@ import type { CapacityReport, PlacementRemedy, Shortage } from '#scheduler';
 /** Maximum number of constraints named in a placement explanation. */
 const maxRules = 3;
 /** Maximum number of suggested fixes for a placement failure. */
-export const maxChanges = 3;
+export const maxSuggestedFixes = 3;
 
 /** Formats an amount in MiB with a suitable unit, such as `512 MiB` or `2.1 GiB`. */
-export function mebibytes(amount: number): string {
+export function formatMebibytes(amount: number): string {
   const units = ['MiB', 'GiB', 'TiB'];
   let value = amount;
   let unit = 0;
@@ -23,7 +23,7 @@ export function mebibytes(amount: number): string {
 
 function sizeText(name: string, amount: number): string {
   if (name === 'cpu') return `${Math.floor(amount)} MHz`;
-  return name === 'cores' ? String(amount) : mebibytes(amount);
+  return name === 'cores' ? String(amount) : formatMebibytes(amount);
 }
 
 function amountText(name: string, amount: number): string {
@@ -34,7 +34,7 @@ function amountText(name: string, amount: number): string {
 const nodesText = (count: number): string => `${count} ${count === 1 ? 'node' : 'nodes'}`;
 
 /** Explains why another allocation of a group can't be placed, or returns '' if it can. */
-export function whyText(room: CapacityReport): string {
+export function explainPlacementFailure(room: CapacityReport): string {
   if (room.quota.length > 0) return `the namespace quota is exhausted: ${room.quota.join(', ')}`;
   if (room.nodes === 0) return 'there are no nodes yet';
   if (room.free > 0) return '';
@@ -76,7 +76,7 @@ function obstacleText(kind: PlacementRemedy['kind'], text: string, count: number
 }
 
 /** Describes a change that would let a group be placed. `named` is whether the caller may see node names. */
-export function changeText(way: PlacementRemedy, named: boolean): string {
+export function describePlacementFix(way: PlacementRemedy, named: boolean): string {
   const { kind, text, nodes, node, needed = 0, free = 0 } = way;
   const it = named && nodes === 1 ? `on ${node.Name}` : `on ${nodesText(nodes)}`;
   switch (kind) {

@@ -3,18 +3,18 @@
 
 import { Pki_Revoke, Pki_Rotate } from '@serai/api';
 import { AppError, Secret } from '#base';
-import { certificatesOf, holderOf, revokeHolder, revokeSerial, type Tx } from '#state';
+import { certificatesOf, findCertSubject, revokeCertSubject, revokeSerial, type Tx } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { changeNodeStatus } from '../../nodes/node-status.ts';
 import type { PkiContext } from '../context.ts';
-import { pkiOf } from './pki-of.ts';
+import { requirePki } from './pki-of.ts';
 
 /** Maximum stored length of a revocation reason, in characters. */
 const maxReason = 512;
 
 /** Returns the RPC endpoints that rotate the CA and revoke certificates. */
-export function authorityEndpoints(context: PkiContext): readonly Endpoint[] {
+export function caEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_Rotate, (args) => rotate(context, args)),
     endpoint(Pki_Revoke, (args) => revoke(context, args)),
@@ -22,7 +22,7 @@ export function authorityEndpoints(context: PkiContext): readonly Endpoint[] {
 }
 
 async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promise<Reply<typeof Pki_Rotate>> {
-  const { rotation } = pkiOf(context);
+  const { rotation } = requirePki(context);
   const { CertificatePEM: certificate, KeyPEM: key } = args;
   const modes = [args.Finish, args.Request, certificate !== ''].filter(Boolean).length;
   if (modes > 1) throw new AppError('invalid', 'specify only one of: finish, a request, a certificate');
@@ -37,13 +37,13 @@ async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promi
       ? rotation.begin()
       : key === ''
         ? rotation.complete(certificate)
-        : rotation.bring(certificate, new Secret(key));
+        : rotation.importCa(certificate, new Secret(key));
   const { rootId, index } = await done;
   return { ActiveRootID: rootId, RequestPEM: '', Index: index };
 }
 
 async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promise<Reply<typeof Pki_Revoke>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const { Serial, NodeID, Holder } = args;
   if ([Serial, NodeID, Holder].filter((each) => each !== '').length !== 1) {
     throw new AppError('invalid', 'specify exactly one of: a serial, a node, a holder as <role>/<name>');
@@ -59,9 +59,9 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
     const at = stamp();
     const why = { at: at.nowIso, reason };
     if (Serial !== '') return revokeSerial(tx, normalSerial(Serial), why);
-    if (!holderOf(tx, role, name) && certificatesOf(tx, role, name).length === 0)
+    if (!findCertSubject(tx, role, name) && certificatesOf(tx, role, name).length === 0)
       throw unknownHolder(role, name);
-    const revoked = revokeHolder(tx, role, name, why);
+    const revoked = revokeCertSubject(tx, role, name, why);
     if (role === 'client') expelNode(tx, name, at);
     return revoked;
   });

@@ -13,14 +13,14 @@ import {
 import { AppError } from '#base';
 import { requestedKey } from '#pki';
 import type { RpcContext } from '#rpc';
-import { authorities, clusterOf, liveHolders, type PkiAuthorityRow } from '#state';
+import { listCas, clusterMetadata, liveCertSubjects, type CaRow } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
-import { metaAt, query } from '../../core/query.ts';
+import { queryMetaAt, query } from '../../core/query.ts';
 import type { PkiContext } from '../context.ts';
-import { noNames } from '../holder-names.ts';
-import { maxWaitingShown, waitingHolders } from '../rotation.ts';
+import { noAltNames } from '../holder-names.ts';
+import { maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
-import { pkiOf } from './pki-of.ts';
+import { requirePki } from './pki-of.ts';
 
 /** Maximum lifetime of a CLI certificate, in milliseconds. */
 export const maxCliLifetimeMs = 30 * 86_400_000;
@@ -34,7 +34,7 @@ export function certificateEndpoints(context: PkiContext): readonly Endpoint[] {
     endpoint(Pki_IssueCli, (args, rpc) => issueCli(context, args, rpc)),
     endpoint(Pki_Bundle, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => {
-        const { options } = pkiOf(context);
+        const { options } = requirePki(context);
         const index = trustIndex(snapshot, watch);
         const nowMs = context.clock.nowMs();
         return { index, value: { Bundle: trustBundle(snapshot, { ...options, nowMs }) } };
@@ -57,7 +57,7 @@ async function renew(
   args: Args<typeof Pki_Renew>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Pki_Renew>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const certified = rpc.peer?.certified;
   if (!certified || certified.clusterId !== pki.clusterId || certified.region !== context.options.region) {
     throw new AppError(
@@ -68,7 +68,7 @@ async function renew(
   if (certified.role === 'cli') {
     throw new AppError('denied', 'CLI certificates are renewed over the HTTP API');
   }
-  const { issued, index } = await pki.issuing.issue({
+  const { issued, index } = await pki.issuer.issue({
     role: certified.role,
     holder: certified.holder,
     publicKey: await requestedKey(args.RequestPEM),
@@ -84,7 +84,7 @@ async function issueCli(
   args: Args<typeof Pki_IssueCli>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Pki_IssueCli>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const { Label: label } = args;
   if (!labelPattern.test(label)) {
     throw new AppError(
@@ -96,11 +96,11 @@ async function issueCli(
   if (lifetimeMs < 60_000 || lifetimeMs > maxCliLifetimeMs) {
     throw new AppError('invalid', 'the TTL of a CLI certificate must be between 1 minute and 30 days');
   }
-  const { issued, index } = await pki.issuing.issue({
+  const { issued, index } = await pki.issuer.issue({
     role: 'cli',
     holder: label,
     publicKey: await requestedKey(args.RequestPEM),
-    names: noNames,
+    names: noAltNames,
     remoteAddress: rpc.remoteAddress,
     lifetimeMs,
   });
@@ -113,20 +113,20 @@ function status(context: PkiContext): Reply<typeof Pki_Status> {
   const state = store.snapshot();
   const nowMs = clock.nowMs();
   const holders: Record<string, number> = {};
-  for (const { RootID } of liveHolders(state, nowMs)) holders[RootID] = (holders[RootID] ?? 0) + 1;
+  for (const { RootID } of liveCertSubjects(state, nowMs)) holders[RootID] = (holders[RootID] ?? 0) + 1;
   return {
     Enabled: pki !== undefined,
-    ClusterID: clusterOf(state)?.ClusterID ?? '',
-    Authorities: authorities(state).map(shown),
+    ClusterID: clusterMetadata(state)?.ClusterID ?? '',
+    Authorities: listCas(state).map(shown),
     LeafTTL: (pki?.options.leafLifetimeMs ?? 0) * 1e6,
     HoldersByRoot: holders,
-    Waiting: waitingHolders(state, nowMs).slice(0, maxWaitingShown),
-    ...metaAt(state.tableIndex('pkiAuthorities', 'pkiHolders')),
+    Waiting: subjectsOnOldRoots(state, nowMs).slice(0, maxWaitingShown),
+    ...queryMetaAt(state.tableIndex('pkiAuthorities', 'pkiHolders')),
   };
 }
 
 /** Removes the encrypted key and internal fields. */
-function shown(row: PkiAuthorityRow): PkiAuthority {
+function shown(row: CaRow): PkiAuthority {
   const { SealedKey: _, RootID: _root, Created: _created, ...authority } = row;
   return make(PkiAuthority, authority);
 }

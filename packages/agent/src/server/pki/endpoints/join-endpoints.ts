@@ -7,9 +7,9 @@ import { AppError, matchesGlob, Secret } from '#base';
 import { joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
-  holderOf,
+  findCertSubject,
   type JoinTokenRow,
-  type PkiHolder,
+  type CertSubjectRow,
   revokedError,
   type StateReader,
   useJoinToken,
@@ -17,7 +17,7 @@ import {
 import { serverAddresses } from '../../cluster/self.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import type { PkiContext } from '../context.ts';
-import { pkiOf } from './pki-of.ts';
+import { requirePki } from './pki-of.ts';
 
 /** A node id, or a server id. */
 const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;
@@ -55,7 +55,7 @@ async function claim(
   args: Args<typeof Join_Claim>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Join_Claim>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const { clock, store, options } = context;
   const state = store.snapshot();
   const token = state.get('joinTokens', args.TokenID);
@@ -76,7 +76,7 @@ async function claim(
     throw taken;
   }
   const nowMs = clock.nowMs();
-  const { issued, index } = await pki.issuing.issue({
+  const { issued, index } = await pki.issuer.issue({
     role,
     holder: args.Holder,
     publicKey,
@@ -141,7 +141,7 @@ function checkIdentity(
   state: StateReader,
   joiner: { readonly role: string; readonly holder: string; readonly keyId: string },
 ): AppError | undefined {
-  const known = holderOf(state, joiner.role, joiner.holder);
+  const known = findCertSubject(state, joiner.role, joiner.holder);
   if (!known) return undefined;
   if (known.Revoked !== zeroTime) return revokedError(joiner.role, joiner.holder);
   if (known.KeyID === '' || known.KeyID === joiner.keyId) return undefined;
@@ -156,10 +156,10 @@ async function rejoin(
   args: Args<typeof Join_Rejoin>,
   rpc: RpcContext,
 ): Promise<Reply<typeof Join_Rejoin>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const { Role: role, Holder: holder } = args;
   const state = context.store.snapshot();
-  const known = holderOf(state, role, holder);
+  const known = findCertSubject(state, role, holder);
   if (known && known.Revoked !== zeroTime) {
     logRejoin(context, { args, rpc, reason: 'revoked' });
     throw revokedError(role, holder);
@@ -178,7 +178,7 @@ async function rejoin(
       'this machine could not prove that it was a member: join again with a token ("serai join-token create")',
     );
   }
-  const { issued, index } = await pki.issuing.issue({
+  const { issued, index } = await pki.issuer.issue({
     role: known.Role === 'server' ? 'server' : 'client',
     holder,
     publicKey,
@@ -194,7 +194,7 @@ async function rejoin(
   return { Issued: issued, Servers: serverAddresses(context), Index: index };
 }
 
-const mayRejoin = ({ Role }: PkiHolder): boolean => Role === 'server' || Role === 'client';
+const mayRejoin = ({ Role }: CertSubjectRow): boolean => Role === 'server' || Role === 'client';
 
 function logRejoin(
   context: PkiContext,

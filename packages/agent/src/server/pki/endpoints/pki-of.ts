@@ -4,7 +4,7 @@ import type { PkiContext } from '../context.ts';
 import type { Pki } from '../pki.ts';
 
 /** Returns the built-in CA. @throws AppError `unsupported` if this server has none */
-export function pkiOf(context: PkiContext): Pki {
+export function requirePki(context: PkiContext): Pki {
   if (context.pki) return context.pki;
   throw new AppError(
     'unsupported',

@@ -16,8 +16,8 @@ import {
 import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
-import { clusterOf } from '#state';
-import { asCalled } from '../../cluster/pass-on.ts';
+import { clusterMetadata } from '#state';
+import { withOriginalCaller } from '../../cluster/pass-on.ts';
 import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../../core/endpoint.ts';
 import type { PkiContext } from '../context.ts';
 import { certificateEndpoints } from './certificate-endpoints.ts';
@@ -34,7 +34,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
     mustBeServer(context, rpc);
     const found = inner.find((each) => each.method === method);
     if (!found || !args.Request) throw new AppError('invalid', 'the forwarded envelope contains no request');
-    return (await found.handler(args.Request as never, asCalled(rpc, args.Caller))) as never;
+    return (await found.handler(args.Request as never, withOriginalCaller(rpc, args.Caller))) as never;
   };
   return [
     endpoint(ServerJoin_SealingKeys, (_args, rpc) => {
@@ -52,7 +52,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
         Gossip: alive.map(
           ({ address, port }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
         ),
-        State: await holders(context),
+        State: await etcdMembers(context),
       };
     }),
     endpoint(ServerJoin_State, (args, rpc) => joinState(context, args, rpc)),
@@ -63,7 +63,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
 }
 
 /** Lists the etcd members, or returns null if there is no quorum. */
-async function holders({
+async function etcdMembers({
   stateMembers,
   log,
 }: PkiContext): Promise<Reply<typeof ServerJoin_Welcome>['State']> {
@@ -109,7 +109,7 @@ const peerAddress = /^(https:\/\/[^\s,=]{1,255}|unix:\/\/[^\s,=/]{1,255}:[1-9]\d
 /** Requires a verified server certificate, even where other methods are open because names are not verified. */
 function mustBeServer(context: PkiContext, { peer }: RpcContext): void {
   const { options, store } = context;
-  const clusterId = clusterOf(store.snapshot())?.ClusterID;
+  const clusterId = clusterMetadata(store.snapshot())?.ClusterID;
   // Two clusters may have been given the same CA.
   const isOurs = !peer?.certified || clusterId === undefined || peer.certified.clusterId === clusterId;
   if (peer && isOurs && context.verifyNames() && hasRole(peer, 'server', options.region)) return;

@@ -14,9 +14,9 @@ import {
 } from '#pki';
 import { createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
-import { metaAt } from '../../core/query.ts';
+import { queryMetaAt } from '../../core/query.ts';
 import type { PkiContext } from '../context.ts';
-import { pkiOf } from './pki-of.ts';
+import { requirePki } from './pki-of.ts';
 
 /** Maximum number of machines that can join with one join token. */
 export const maxJoinTokenUses = 1_000;
@@ -24,7 +24,7 @@ export const maxJoinTokenUses = 1_000;
 const maxTextLength = 128;
 
 /** Returns the RPC endpoints that create, list and delete join tokens. */
-export function tokenEndpoints(context: PkiContext): readonly Endpoint[] {
+export function joinTokenEndpoints(context: PkiContext): readonly Endpoint[] {
   return [
     endpoint(Pki_CreateJoinToken, (args) => create(context, args)),
     endpoint(Pki_ListJoinTokens, () => {
@@ -33,7 +33,7 @@ export function tokenEndpoints(context: PkiContext): readonly Endpoint[] {
       const Tokens = [...snapshot.list('joinTokens')]
         .filter((each) => Date.parse(each.Expires) > nowMs)
         .map(stub);
-      return { Tokens, ...metaAt(snapshot.tableIndex('joinTokens')) };
+      return { Tokens, ...queryMetaAt(snapshot.tableIndex('joinTokens')) };
     }),
     endpoint(Pki_DeleteJoinToken, async ({ ID }) => {
       const { index } = await context.writes.write('delete join token', (tx) => deleteJoinToken(tx, ID));
@@ -47,7 +47,7 @@ async function create(
   context: PkiContext,
   args: Args<typeof Pki_CreateJoinToken>,
 ): Promise<Reply<typeof Pki_CreateJoinToken>> {
-  const pki = pkiOf(context);
+  const pki = requirePki(context);
   const { clock, random, writes, options } = context;
   const role = roleOf(args.Role);
   const ttlMs = args.TTL === 0 ? defaultJoinTokenTtlMs : args.TTL / 1e6;

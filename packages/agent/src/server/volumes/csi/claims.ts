@@ -22,7 +22,7 @@ import {
 import { deleteCsiClaim, publishCsiClaim, putCsiClaim, type StateReader } from '#state';
 import { callNode } from '../../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
 import { csiVolumeSecrets } from './volume-writes.ts';
@@ -73,7 +73,7 @@ export async function claimVolume(
       })
     : { PublishContext: null };
   return {
-    ...metaAt(index),
+    ...queryMetaAt(index),
     PublishContext,
     Volume: { ...row.Volume, MountOptions, Secrets },
     NodeExpandBytes: row.NodeBytes ?? 0,
@@ -99,7 +99,7 @@ export async function unpublishVolume(
   const given = Claim ?? make(CSIVolumeClaim, {});
   const state = context.store.snapshot();
   const Namespace = state.alloc(given.AllocationID)?.Namespace ?? namespaceOf(args);
-  const allowed = rpc.guard.own({ Namespace, NodeID: given.NodeID });
+  const allowed = rpc.guard.ifVisible({ Namespace, NodeID: given.NodeID });
   if (given.NodeID === '')
     throw new AppError('invalid', 'missing node: specify the node to detach the volume from');
   const row = allowed && state.csiVolume(Namespace, VolumeID);
@@ -107,7 +107,7 @@ export async function unpublishVolume(
   // A node may repeat the call, even after the volume was deregistered.
   if (!row) {
     if (isUser) throw new AppError('not-found', `volume not found: ${VolumeID}`);
-    return metaAt(context.store.index);
+    return queryMetaAt(context.store.index);
   }
   const claims = state
     .csiClaims(Namespace, VolumeID)
@@ -115,7 +115,7 @@ export async function unpublishVolume(
   if (isUser) refuseRunning(state, { claims, node: given.NodeID, volume: VolumeID });
   for (const claim of claims)
     await releaseClaim(context, { row, claim, isUnmounted: !isUser, signal: rpc.signal });
-  return metaAt(context.store.index);
+  return queryMetaAt(context.store.index);
 }
 
 function refuseRunning(

@@ -72,7 +72,7 @@ function listEndpoint(context: VolumeContext): Endpoint {
   return endpoint(CSIVolume_List, (args, rpc) =>
     query(context, { args, rpc }, (snapshot, watch) => {
       watch.table('csiVolumes', 'csiClaims', 'nodes');
-      const visible = rpc.guard.listed();
+      const visible = rpc.guard.listFilter();
       const plugins = csiPlugins(snapshot);
       const rows = [...snapshot.list('csiVolumes')]
         .filter((row) => visible(row) && row.ID.startsWith(args.Prefix))
@@ -132,8 +132,8 @@ function pluginEndpoints(context: VolumeContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('nodes', 'jobs');
         const plugin = csiPlugins(snapshot, args.ID).get(args.ID);
-        const visible = (allocs: Parameters<typeof rpc.guard.only>[0]): never =>
-          rpc.guard.only(allocs, 'read-job') as never;
+        const visible = (allocs: Parameters<typeof rpc.guard.filterByCapability>[0]): never =>
+          rpc.guard.filterByCapability(allocs, 'read-job') as never;
         const value = { Plugin: plugin ? csiPluginView(snapshot, plugin, visible) : null };
         return { index: snapshot.tableIndex('nodes', 'jobs'), value };
       }),

@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
 import { csiVolumeSecrets } from './volume-writes.ts';
@@ -30,7 +30,7 @@ export async function listExternal(
     signal,
     args: { MaxEntries: args.PerPage, StartingToken: args.NextToken },
   });
-  return { ...metaAt(context.store.index), Volumes: Entries ?? [], NextToken };
+  return { ...queryMetaAt(context.store.index), Volumes: Entries ?? [], NextToken };
 }
 
 /** Handles `CSIVolume.ListSnapshots`. */
@@ -46,7 +46,7 @@ export async function listSnapshots(
     args: { MaxEntries: args.PerPage, StartingToken: args.NextToken, Secrets: args.Secrets },
   });
   const Snapshots = (Entries ?? []).map((snapshot) => ({ ...snapshot, PluginID: pluginId, Secrets: null }));
-  return { ...metaAt(context.store.index), Snapshots, NextToken };
+  return { ...queryMetaAt(context.store.index), Snapshots, NextToken };
 }
 
 /** Handles `CSIVolume.CreateSnapshot`. */
@@ -75,7 +75,7 @@ export async function createSnapshots(
     });
     made.push({ ...wanted, ...answer, PluginID, Secrets: null });
   }
-  return { ...metaAt(context.store.index), Snapshots: made };
+  return { ...queryMetaAt(context.store.index), Snapshots: made };
 }
 
 /** Handles `CSIVolume.DeleteSnapshot`. */

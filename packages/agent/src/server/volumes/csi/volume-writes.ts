@@ -19,7 +19,7 @@ import { type CsiVolumeRow, formatErrors, validateCsiVolume } from '#model';
 import { deleteCsiVolume, putCsiVolume } from '#state';
 import { csiPlugins } from '#volumes';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { metaAt, namespaceOf } from '../../core/query.ts';
+import { queryMetaAt, namespaceOf } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
@@ -70,7 +70,7 @@ export async function createVolumes(
     const plugin = csiPlugins(state, volume.PluginID).get(volume.PluginID);
     made.push(csiVolumeView(state, stored.row, { plugin, visible: () => [] }));
   }
-  return { ...metaAt(index), Volumes: made };
+  return { ...queryMetaAt(index), Volumes: made };
 }
 
 interface Stored {

@@ -23,7 +23,7 @@ export function putOneTimeToken(
 }
 
 /** A consumed one-time token and the ACL token that it stood for. */
-export interface Exchanged {
+export interface OneTimeTokenExchange {
   readonly oneTime: OneTimeTokenRow;
   readonly token: AclTokenRow;
 }
@@ -32,7 +32,7 @@ export interface Exchanged {
  * Consumes a one-time token. Returns undefined if it is unknown, used or expired, or if its ACL token is gone or
  * expired.
  */
-export function takeOneTimeToken(tx: Tx, secretHash: string, nowMs: number): Exchanged | undefined {
+export function takeOneTimeToken(tx: Tx, secretHash: string, nowMs: number): OneTimeTokenExchange | undefined {
   const oneTime = tx.get('aclOneTimeTokens', secretHash);
   if (!oneTime) return undefined;
   tx.delete('aclOneTimeTokens', secretHash);

@@ -17,7 +17,7 @@ import { AppError } from '#base';
 import { builtInNodePools } from '../../defaults.ts';
 import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow } from '../../tables/acl-rows.ts';
-import type { Rows } from '../../tables/rows.ts';
+import type { TableRows } from '../../tables/rows.ts';
 import type { Tx } from '../../tx.ts';
 import { deleteNamespaces, deleteNodePools, upsertNamespaces, upsertNodePools } from '../configuration.ts';
 import { deleteQuotas, upsertQuotas } from '../quota.ts';
@@ -134,11 +134,11 @@ function replace<N extends Replicated>(
   tx: Tx,
   table: N,
   of: {
-    readonly here: readonly Rows[N][];
-    readonly from: readonly Rows[N][];
-    readonly key: (row: Rows[N]) => string;
+    readonly here: readonly TableRows[N][];
+    readonly from: readonly TableRows[N][];
+    readonly key: (row: TableRows[N]) => string;
     /** Overrides the write, for rows with dependent state. */
-    readonly put?: (row: Rows[N]) => void;
+    readonly put?: (row: TableRows[N]) => void;
     /** @throws AppError `conflict` when it is in use: then it stays */
     readonly remove?: (key: string) => void;
   },

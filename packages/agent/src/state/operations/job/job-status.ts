@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { moveChild } from './job-summary.ts';
 
 /** Computes a job's current status from its allocations and evaluations. */
-export function statusOf(tx: Tx, job: Job, options: { collected?: boolean } = {}): Job['Status'] {
+export function computeJobStatus(tx: Tx, job: Job, options: { collected?: boolean } = {}): Job['Status'] {
   const key = jobKey(job.Namespace, job.ID);
   return deriveJobStatus(job, tx.eachByIndex('allocs', 'job', key), tx.eachByIndex('evals', 'job', key), {
     evalsDeleted: options.collected ?? false,
@@ -44,7 +44,7 @@ export class TouchedJobs {
 }
 
 function refreshStatus(tx: Tx, job: Job, options: { collected?: boolean }): void {
-  const status = statusOf(tx, job, options);
+  const status = computeJobStatus(tx, job, options);
   if (status === job.Status) return;
   tx.put('jobs', { ...job, Status: status, ModifyIndex: tx.index });
   countChild(tx, job, { from: job.Status, to: status });

@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
-import { countChild, statusOf } from './job-status.ts';
+import { countChild, computeJobStatus } from './job-status.ts';
 import { ensureSummary } from './job-summary.ts';
 import { pruneSubmissions, pruneVersions } from './job-version.ts';
 import { forgetPeriodicLaunch, syncPeriodicLaunch } from './periodic-launch.ts';
@@ -40,7 +40,7 @@ export function upsertJob(tx: Tx, input: UpsertJob): Job {
   if (existing?.JobModifyIndex === tx.index) tx.defer();
   checkIndex(existing, input.enforceIndex);
   const job = numbered(tx, existing, input);
-  const stored = { ...job, Status: statusOf(tx, job) };
+  const stored = { ...job, Status: computeJobStatus(tx, job) };
   tx.put('jobs', stored);
   if (!existing || !input.keepVersion) tx.put('jobVersions', jobVersionOf(stored));
   ensureSummary(tx, stored);

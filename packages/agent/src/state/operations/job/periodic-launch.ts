@@ -5,7 +5,7 @@ import type { Job } from '@serai/api';
 import { cronSpecs, isPeriodicActive } from '#model';
 import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
-import { isoOf } from '../timestamp.ts';
+import { nsToIso } from '../timestamp.ts';
 
 /** Records that all launches of a periodic job due up to `launch` (RFC 3339) were made or deliberately skipped. */
 export function recordPeriodicLaunch(tx: Tx, job: Pick<Job, 'Namespace' | 'ID'>, launch: string): void {
@@ -30,7 +30,7 @@ export function syncPeriodicLaunch(tx: Tx, existing: Job | undefined, job: Job):
   }
   const known = tx.periodicLaunch(job.Namespace, job.ID) !== undefined;
   if (!known || scheduleOf(existing) !== scheduleOf(job)) {
-    recordPeriodicLaunch(tx, job, isoOf(job.SubmitTime));
+    recordPeriodicLaunch(tx, job, nsToIso(job.SubmitTime));
   }
 }
 

@@ -4,8 +4,8 @@
 import { type PkiCertificate, zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
-import { holderKey } from '../../tables/keys.ts';
-import type { PkiCertificateRow, PkiHolder } from '../../tables/pki-rows.ts';
+import { certSubjectKey } from '../../tables/keys.ts';
+import type { PkiCertificateRow, CertSubjectRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** A newly issued certificate, with the details to record about its subject. */
@@ -18,12 +18,12 @@ export interface IssuedLeaf {
 }
 
 /** Finds the record of a certificate subject by role and name. */
-export const holderOf = (state: StateReader, role: string, holder: string): PkiHolder | undefined =>
-  state.get('pkiHolders', holderKey(role, holder));
+export const findCertSubject = (state: StateReader, role: string, holder: string): CertSubjectRow | undefined =>
+  state.get('pkiHolders', certSubjectKey(role, holder));
 
 /** Returns the record of a certificate subject, if there is one. @throws AppError `denied` if it was revoked */
-export function checkHolder(state: StateReader, role: string, holder: string): PkiHolder | undefined {
-  const known = holderOf(state, role, holder);
+export function checkCertSubject(state: StateReader, role: string, holder: string): CertSubjectRow | undefined {
+  const known = findCertSubject(state, role, holder);
   if (known && known.Revoked !== zeroTime) throw revokedError(role, holder);
   return known;
 }
@@ -44,11 +44,11 @@ export function revokedError(role: string, holder: string): AppError {
 export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   const { certificate } = issued;
   const { Role, Holder } = certificate;
-  const known = checkHolder(tx, Role, Holder);
+  const known = checkCertSubject(tx, Role, Holder);
   const indexes = { CreateIndex: tx.index, ModifyIndex: tx.index };
   tx.put('pkiCertificates', { ...certificate, Revoked: zeroTime, RevokedReason: '', ...indexes });
   tx.put('pkiHolders', {
-    ID: holderKey(Role, Holder),
+    ID: certSubjectKey(Role, Holder),
     Role,
     Holder,
     Region: certificate.Region,
@@ -73,10 +73,10 @@ export const certificatesOf = (
   state: StateReader,
   role: string,
   holder: string,
-): readonly PkiCertificateRow[] => state.byIndex('pkiCertificates', 'holder', holderKey(role, holder));
+): readonly PkiCertificateRow[] => state.byIndex('pkiCertificates', 'holder', certSubjectKey(role, holder));
 
 /** Iterates over the certificate subjects that are not revoked and whose newest certificate has not expired. */
-export function* liveHolders(state: StateReader, nowMs: number): Generator<PkiHolder> {
+export function* liveCertSubjects(state: StateReader, nowMs: number): Generator<CertSubjectRow> {
   for (const holder of state.list('pkiHolders')) {
     if (holder.Revoked === zeroTime && Date.parse(holder.NotAfter) > nowMs) yield holder;
   }

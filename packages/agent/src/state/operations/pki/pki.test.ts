@@ -8,9 +8,9 @@ import { GatedEngine, VirtualClock } from '#testing';
 import { StateStore } from '../../store.ts';
 import type { Tx } from '../../tx.ts';
 import { WriteLoop } from '../../write-loop.ts';
-import { checkHolder, holderOf, recordCertificate } from './certificate.ts';
+import { checkCertSubject, findCertSubject, recordCertificate } from './certificate.ts';
 import { createJoinTokenRow, useJoinToken } from './join-token.ts';
-import { expirePki, holderKeptMs, revokedNow, revokeHolder, revokeSerial } from './revocation.ts';
+import { expirePki, rejoinWindowMs, currentRevocations, revokeCertSubject, revokeSerial } from './revocation.ts';
 
 async function state(): Promise<{ store: StateStore; write<T>(operation: (tx: Tx) => T): Promise<T> }> {
   const clock = new VirtualClock();
@@ -79,11 +79,11 @@ test('a revoked holder gets nothing more; who holds what is not revoked goes on'
   const { store, write } = await state();
   await write(issue('A'));
   await write(issue('B', { keyId: 'k2' }));
-  assert.deepEqual(await write((tx) => revokeHolder(tx, 'client', 'n1', why)), ['A', 'B']);
+  assert.deepEqual(await write((tx) => revokeCertSubject(tx, 'client', 'n1', why)), ['A', 'B']);
   await assert.rejects(write(issue('C')), /client n1 was revoked/);
-  assert.throws(() => checkHolder(store.snapshot(), 'client', 'n1'), { code: 'denied' });
-  assert.deepEqual(revokedNow(store.snapshot(), 1), { serials: ['A', 'B'], holders: ['client/n1'] });
-  assert.deepEqual(revokedNow(store.snapshot(), 1_000), { serials: [], holders: [] }, 'expired by itself');
+  assert.throws(() => checkCertSubject(store.snapshot(), 'client', 'n1'), { code: 'denied' });
+  assert.deepEqual(currentRevocations(store.snapshot(), 1), { serials: ['A', 'B'], holders: ['client/n1'] });
+  assert.deepEqual(currentRevocations(store.snapshot(), 1_000), { serials: [], holders: [] }, 'expired by itself');
 });
 
 test('a revoked serial takes the trust in its key, but not in a newer one', async () => {
@@ -91,9 +91,9 @@ test('a revoked serial takes the trust in its key, but not in a newer one', asyn
   await write(issue('A'));
   await write(issue('B', { keyId: 'k2' }));
   await write((tx) => revokeSerial(tx, 'A', why));
-  assert.equal(holderOf(store.snapshot(), 'client', 'n1')?.KeyID, 'k2');
+  assert.equal(findCertSubject(store.snapshot(), 'client', 'n1')?.KeyID, 'k2');
   await write((tx) => revokeSerial(tx, 'B', why));
-  const holder = holderOf(store.snapshot(), 'client', 'n1');
+  const holder = findCertSubject(store.snapshot(), 'client', 'n1');
   assert.deepEqual([holder?.KeyID, holder?.Revoked], ['', zeroTime]);
   await assert.rejects(
     write((tx) => revokeSerial(tx, 'C', why)),
@@ -106,7 +106,7 @@ test('certificates go when they expire, their holders long after', async () => {
   await write(issue('A'));
   assert.equal(await write((tx) => expirePki(tx, 999)), 0);
   assert.equal(await write((tx) => expirePki(tx, 1_000)), 1);
-  assert.ok(holderOf(store.snapshot(), 'client', 'n1'));
-  assert.equal(await write((tx) => expirePki(tx, 1_000 + holderKeptMs)), 1);
-  assert.equal(holderOf(store.snapshot(), 'client', 'n1'), undefined);
+  assert.ok(findCertSubject(store.snapshot(), 'client', 'n1'));
+  assert.equal(await write((tx) => expirePki(tx, 1_000 + rejoinWindowMs)), 1);
+  assert.equal(findCertSubject(store.snapshot(), 'client', 'n1'), undefined);
 });

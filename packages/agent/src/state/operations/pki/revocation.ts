@@ -4,15 +4,15 @@
 import { zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
-import { holderKey } from '../../tables/keys.ts';
+import { certSubjectKey } from '../../tables/keys.ts';
 import type { PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
-import { certificatesOf, holderOf } from './certificate.ts';
+import { certificatesOf, findCertSubject } from './certificate.ts';
 
 /**
  * Time in milliseconds (90 days) after its certificate expires during which a machine can still rejoin with its key.
  */
-export const holderKeptMs = 90 * 86_400_000;
+export const rejoinWindowMs = 90 * 86_400_000;
 /** Maximum number of expired PKI rows that one garbage collection deletes. The rest waits for the next. */
 export const maxExpiredRows = 500;
 
@@ -36,7 +36,7 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
     );
   }
   markCertificate(tx, certificate, why);
-  const holder = holderOf(tx, certificate.Role, certificate.Holder);
+  const holder = findCertSubject(tx, certificate.Role, certificate.Holder);
   if (holder && holder.KeyID === certificate.KeyID) {
     tx.put('pkiHolders', { ...holder, KeyID: '', ModifyIndex: tx.index });
   }
@@ -46,10 +46,10 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
 /**
  * Revokes all of a subject's certificates and denies it new ones. Returns the revoked serials.
  */
-export function revokeHolder(tx: Tx, role: string, holder: string, why: Revocation): string[] {
+export function revokeCertSubject(tx: Tx, role: string, holder: string, why: Revocation): string[] {
   const open = certificatesOf(tx, role, holder).filter(({ Revoked }) => Revoked === zeroTime);
   for (const certificate of open) markCertificate(tx, certificate, why);
-  const known = holderOf(tx, role, holder);
+  const known = findCertSubject(tx, role, holder);
   if (known?.Revoked === zeroTime) {
     tx.put('pkiHolders', {
       ...known,
@@ -72,14 +72,14 @@ function markCertificate(tx: Tx, certificate: PkiCertificateRow, why: Revocation
 }
 
 /** The revoked certificate serials and subjects. */
-export interface Revoked {
+export interface RevocationList {
   readonly serials: readonly string[];
   /** `<role>/<holder>` */
   readonly holders: readonly string[];
 }
 
 /** Returns the current revocation list. Expired entries are omitted, since they are invalid anyway. */
-export function revokedNow(state: StateReader, nowMs: number): Revoked {
+export function currentRevocations(state: StateReader, nowMs: number): RevocationList {
   const live = ({ NotAfter }: { readonly NotAfter: string }): boolean => Date.parse(NotAfter) > nowMs;
   return {
     serials: state
@@ -112,7 +112,7 @@ export function expirePki(tx: Tx, nowMs: number): number {
     if (Date.parse(Expires) <= nowMs || UsesLeft <= 0) take(expired.tokens, ID);
   }
   for (const { Role, Holder, NotAfter } of tx.list('pkiHolders')) {
-    if (Date.parse(NotAfter) + holderKeptMs <= nowMs) take(expired.holders, holderKey(Role, Holder));
+    if (Date.parse(NotAfter) + rejoinWindowMs <= nowMs) take(expired.holders, certSubjectKey(Role, Holder));
   }
   for (const key of expired.certificates) tx.delete('pkiCertificates', key);
   for (const key of expired.tokens) tx.delete('joinTokens', key);

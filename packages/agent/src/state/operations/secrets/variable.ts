@@ -9,7 +9,7 @@ import type { VariableLockRow, VariableRow } from '../../tables/secret-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** The namespace and path that identify a variable. */
-export interface VariablePlace {
+export interface VariableRef {
   readonly namespace: string;
   readonly path: string;
 }
@@ -22,7 +22,7 @@ export type VariableOutcome =
   | { readonly kind: 'conflict'; readonly row: VariableRow | undefined };
 
 /** Finds a stored variable, which is still encrypted. */
-export const variableOf = (state: StateReader, { namespace, path }: VariablePlace): VariableRow | undefined =>
+export const findVariable = (state: StateReader, { namespace, path }: VariableRef): VariableRow | undefined =>
   state.get('variables', variableKey(namespace, path));
 
 /** The preconditions of a variable write. */
@@ -36,10 +36,10 @@ export interface VariableCheck {
 /** Looks up the variable and checks the preconditions. */
 function checked(
   tx: Tx,
-  place: VariablePlace,
+  place: VariableRef,
   { checkIndex, lockId }: VariableCheck,
 ): { readonly existing: VariableRow | undefined; readonly conflict: boolean } {
-  const existing = variableOf(tx, place);
+  const existing = findVariable(tx, place);
   if (existing?.ModifyIndex === tx.index) tx.defer();
   const changed = checkIndex !== undefined && checkIndex !== (existing?.ModifyIndex ?? 0);
   const locked = existing?.Lock ? existing.Lock.ID !== lockId : lockId !== '';
@@ -49,7 +49,7 @@ function checked(
 /** Creates or updates a variable with encrypted items, unless a precondition fails. */
 export function setVariable(
   tx: Tx,
-  place: VariablePlace,
+  place: VariableRef,
   write: VariableCheck & { readonly sealed: string; readonly nowNs: number },
 ): VariableOutcome {
   if (!tx.namespace(place.namespace)) throw noNamespace(place.namespace);
@@ -59,7 +59,7 @@ export function setVariable(
 }
 
 /** Deletes a variable, unless a precondition fails. */
-export function deleteVariable(tx: Tx, place: VariablePlace, check: VariableCheck): VariableOutcome {
+export function deleteVariable(tx: Tx, place: VariableRef, check: VariableCheck): VariableOutcome {
   const { existing, conflict } = checked(tx, place, check);
   if (conflict) return { kind: 'conflict', row: existing };
   tx.delete('variables', variableKey(place.namespace, place.path));
@@ -68,7 +68,7 @@ export function deleteVariable(tx: Tx, place: VariablePlace, check: VariableChec
 
 function put(
   tx: Tx,
-  { namespace, path }: VariablePlace,
+  { namespace, path }: VariableRef,
   existing: VariableRow | undefined,
   change: { readonly sealed: string; readonly nowNs: number } & Partial<
     Pick<VariableRow, 'Lock' | 'LockDelayUntil'>
@@ -95,7 +95,7 @@ function put(
  */
 export function lockVariable(
   tx: Tx,
-  place: VariablePlace,
+  place: VariableRef,
   write: {
     readonly lock: VariableLockRow;
     readonly sealed: string;
@@ -104,7 +104,7 @@ export function lockVariable(
   },
 ): VariableOutcome {
   if (!tx.namespace(place.namespace)) throw noNamespace(place.namespace);
-  const existing = variableOf(tx, place);
+  const existing = findVariable(tx, place);
   if (existing?.ModifyIndex === tx.index) tx.defer();
   if (existing?.Lock || (existing?.LockDelayUntil ?? 0) > write.nowNs / 1e6) {
     return { kind: 'conflict', row: existing };
@@ -120,10 +120,10 @@ export function lockVariable(
  */
 export function unlockVariable(
   tx: Tx,
-  place: VariablePlace,
+  place: VariableRef,
   by: { readonly lockId: string; readonly nowNs: number; readonly lost: boolean },
 ): VariableOutcome {
-  const existing = variableOf(tx, place);
+  const existing = findVariable(tx, place);
   if (existing?.ModifyIndex === tx.index) tx.defer();
   if (!existing?.Lock || existing.Lock.ID !== by.lockId) return { kind: 'conflict', row: existing };
   const LockDelayUntil = by.lost ? Math.ceil((by.nowNs + existing.Lock.LockDelay) / 1e6) : 0;

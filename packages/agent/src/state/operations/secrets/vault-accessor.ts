@@ -23,7 +23,7 @@ export function deleteVaultAccessors(tx: Tx, accessors: readonly string[]): void
 }
 
 /** Whether a task's Vault token should be revoked, because its allocation is terminal or its node is gone or lost. */
-export function isVaultTokenOver(state: StateReader, { AllocID, NodeID }: VaultAccessorRow): boolean {
+export function shouldRevokeVaultToken(state: StateReader, { AllocID, NodeID }: VaultAccessorRow): boolean {
   const alloc = state.alloc(AllocID);
   const node = state.node(NodeID);
   return !alloc || isClientTerminal(alloc) || !node || node.Status === 'down';

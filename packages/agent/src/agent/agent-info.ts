@@ -87,7 +87,7 @@ function knownServers(parts: AgentInfoSources): readonly string[] {
 function serverHealth(server: Server | undefined): { ok: boolean; message?: string } {
   const knows = server && (server.context.isLeader() || server.context.servers.contact.known !== undefined);
   if (!knows) return { ok: false, message: 'No cluster leader' };
-  const { troubles } = server.context.fitness;
+  const { troubles } = server.context.selfCheck;
   const message = troubles.map(({ Text }) => Text).join('; ') || 'ok';
   return { ok: !troubles.some(({ Stops }) => Stops), message };
 }

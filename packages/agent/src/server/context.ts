@@ -49,7 +49,7 @@ export interface ServerContext
   readonly options: ServerOptions;
   readonly pki: PkiContext['pki'];
   /** Ends open calls whose caller has lost the permission for them. */
-  readonly holds: Reauthorizer;
+  readonly reauthorizer: Reauthorizer;
   readonly auditor: Auditor;
   readonly rates: TokenRateLimiter;
 }

@@ -130,7 +130,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
           guard.enter();
           context.rates.check(of, guard);
           const reply = waits(args)
-            ? await context.holds.run(guard, rpc.signal, async (signal) =>
+            ? await context.reauthorizer.run(guard, rpc.signal, async (signal) =>
                 handler(args, { ...rpc, signal, guard }),
               )
             : await handler(args, { ...rpc, guard });
@@ -152,7 +152,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
       const answer = async (guard: AccessGuard, running?: () => void): Promise<void> => {
         guard.enter();
         context.rates.check(of, guard);
-        await context.holds.run(guard, rpc.signal, async (signal) => {
+        await context.reauthorizer.run(guard, rpc.signal, async (signal) => {
           await handler(args, guardedStream(stream, guard, running), { ...rpc, signal, guard });
         });
       };
@@ -234,7 +234,7 @@ function peerError(context: ServerContext, { method, args, rpc }: IncomingCall):
     nodeOf: (allocId: string) => context.store.snapshot().alloc(allocId)?.NodeID,
   };
   if (peer && context.verifyNames()) return peerCertificateError({ ...call, peer }, rules);
-  return context.authority.enabled && rpc.origin === 'network' ? nodeSecretError(call, rules) : undefined;
+  return context.authorizer.enabled && rpc.origin === 'network' ? nodeSecretError(call, rules) : undefined;
 }
 
 function checkRegion(context: ServerContext, args: unknown): void {

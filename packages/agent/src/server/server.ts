@@ -143,7 +143,7 @@ export class Server {
 
   async #start(): Promise<void> {
     const { engine } = this.#deps;
-    const { store, writes, servers, fitness, vaults } = this.#context;
+    const { store, writes, servers, selfCheck, vaults } = this.#context;
     this.#parts.onStop('engine', () => engine.close());
     await store.load(await engine.open());
     this.#deps.checkState?.(store.snapshot().tables, 'stored');
@@ -154,7 +154,7 @@ export class Server {
     else await this.#startSealed();
     if (this.#listener) await this.#parts.start('rpc listener', this.#listener);
     await this.#parts.start('vaults', vaults);
-    await this.#parts.start('fitness', fitness);
+    await this.#parts.start('self-check', selfCheck);
     await this.#parts.start('other servers', servers);
     this.#parts.onStop('leadership', () => this.#leadership.stop());
     await this.#leadership.start();
@@ -201,7 +201,7 @@ export class Server {
     store.onCommit(({ index, operations, reset, snapshot }) =>
       reset ? events?.reset() : events?.publish(index, operations, snapshot),
     );
-    const authority = new RegionAuthorizer({
+    const authorizer = new RegionAuthorizer({
       store,
       clock,
       identities: options.acl.enabled ? storedCallerLookup() : undefined,
@@ -238,16 +238,16 @@ export class Server {
       }),
       locks: new VariableLocks({ clock, onLost: (lock) => this.#leader.onLockLost(lock) }),
       sessions: new SessionTimers({ clock, onExpired: (id) => this.#leader.onSessionExpired(id) }),
-      authority,
-      catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authority, keyring }),
-      holds: new Reauthorizer({ authority, clock }),
-      refusals: new DenialLog({ clock, random }),
+      authorizer,
+      catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authorizer, keyring }),
+      reauthorizer: new Reauthorizer({ authorizer, clock }),
+      denials: new DenialLog({ clock, random }),
       auditor: this.#deps.auditor ?? noAuditor,
       rates: new TokenRateLimiter(options.limits.rates, { clock, metrics }),
       nodes,
       calls,
       servers: new RegionServers(options, { ...shared, peers, stopping: this.#stopping.signal }),
-      fitness: new SelfCheck({ engine, clock, log, machine }),
+      selfCheck: new SelfCheck({ engine, clock, log, machine }),
       events,
       clock,
       random,

@@ -222,7 +222,7 @@ async function startCatalog(
   const parts = {
     ...{ ...base, rpc },
     nodeId: () => client?.nodeId ?? server?.context.options.serverId ?? '',
-    regionHasAcls: () => server?.context.authority.enabled ?? late.authenticator?.enabled ?? true,
+    regionHasAcls: () => server?.context.authorizer.enabled ?? late.authenticator?.enabled ?? true,
     ownToken: async () =>
       client
         ? await client.secret(new AbortController().signal)

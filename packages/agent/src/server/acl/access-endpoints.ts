@@ -36,7 +36,7 @@ export function accessEndpoints(context: AclContext): readonly Endpoint[] {
       });
       const { acl, id, name, policies = [], roles = [], global = false, expiresMs } = caller;
       return {
-        Enabled: context.authority.enabled,
+        Enabled: context.authorizer.enabled,
         AccessorID: id === anonymousId ? '' : id,
         Name: name,
         Management: acl.management,
@@ -48,7 +48,7 @@ export function accessEndpoints(context: AclContext): readonly Endpoint[] {
       };
     }),
     endpoint(ACL_GetRefusal, async (args, { signal }) => {
-      const refusal = context.refusals.find(args.RequestID);
+      const refusal = context.denials.find(args.RequestID);
       const Refusal = refusal ? toApiDenial(refusal) : await findDenialOnOtherServers(context, args, signal);
       return { Refusal, ...queryMetaAt(context.store.index) };
     }),

@@ -9,8 +9,8 @@ import type { Keyring } from '../keyring/keyring.ts';
 
 /** Dependencies of the ACL endpoints and ACL replication. */
 export interface AclContext extends CoreContext {
-  readonly authority: RegionAuthorizer;
-  readonly refusals: DenialLog;
+  readonly authorizer: RegionAuthorizer;
+  readonly denials: DenialLog;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
   readonly keyring: Keyring;

@@ -51,7 +51,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
         rawExecWarnings(
           context.store.snapshot(),
           'This token',
-          context.authority.byAccessor(AccessorID)?.policies ?? [],
+          context.authorizer.byAccessor(AccessorID)?.policies ?? [],
         ),
       );
       return { Tokens, Index: index, ...(Warnings.length > 0 && { Warnings }) };

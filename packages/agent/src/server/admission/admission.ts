@@ -72,7 +72,7 @@ async function aboutSubmitted(
   { store, vaults }: AdmissionContext,
   of: { readonly submitted: Job; readonly job: Job; readonly submitter: Submitter },
 ): Promise<RuleInput> {
-  const vaultRights = await lookUpVaultTokens(vaults, of.job, of.submitted.VaultToken);
+  const vaultLookups = await lookUpVaultTokens(vaults, of.job, of.submitted.VaultToken);
   return { state: () => store.snapshot(), submitter: of.submitter, vaultLookups };
 }
 

@@ -20,7 +20,7 @@ export interface AgentRequest {
 export function authorizeAgentRequest(context: GuardDependencies, request: AgentRequest): Caller {
   const { token, right, operation, namespace, remoteAddress } = request;
   if (right === '') {
-    const caller = context.authority.resolve(token);
+    const caller = context.authorizer.resolve(token);
     // Node secrets are not user credentials and are denied below.
     if (caller.kind !== 'node') return caller;
   }

@@ -152,7 +152,7 @@ test('a refusal is explained to who knows its id', async (t) => {
     () => assert.fail('answered'),
     (failure: unknown) => AppError.from(failure),
   );
-  const found = cluster.server.context.refusals.find(String(error.context['requestId']));
+  const found = cluster.server.context.denials.find(String(error.context['requestId']));
   assert.equal(found?.method, 'Node.List');
   assert.deepEqual(found?.caller, { kind: 'token', id: 'of-web', name: 'web' });
   assert.match(found?.decision.needed ?? '', /node/);

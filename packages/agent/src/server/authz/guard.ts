@@ -25,8 +25,8 @@ export interface GuardedCall {
 
 /** Services that an `AccessGuard` needs. */
 export interface GuardDependencies {
-  readonly authority: RegionAuthorizer;
-  readonly refusals: DenialLog;
+  readonly authorizer: RegionAuthorizer;
+  readonly denials: DenialLog;
   readonly log: Logger;
 }
 
@@ -50,10 +50,10 @@ export class AccessGuard {
 
   /** The caller, resolved again if tokens or policies changed since the call began. */
   get caller(): Caller {
-    const { authority } = this.#deps;
-    if (!this.#caller || this.#version !== authority.version) {
-      this.#caller = authority.resolve(this.#call.token);
-      this.#version = authority.version;
+    const { authorizer } = this.#deps;
+    if (!this.#caller || this.#version !== authorizer.version) {
+      this.#caller = authorizer.resolve(this.#call.token);
+      this.#version = authorizer.version;
     }
     return this.#caller;
   }
@@ -89,7 +89,7 @@ export class AccessGuard {
       fromServer,
       method: { access },
     } = this.#call;
-    if (!this.#deps.authority.enabled || access.callers.includes('anyone')) return;
+    if (!this.#deps.authorizer.enabled || access.callers.includes('anyone')) return;
     if (!access.callers.includes('user')) {
       // Node secrets were checked earlier. A server without a certificate is anonymous: it may query which nodes are
       // connected where, and needs a token for anything else.
@@ -127,7 +127,7 @@ export class AccessGuard {
       (access.namespace === 'object' ||
         isCheckedByHandler(access.capability) ||
         (access.wildcard === true && namespace === '*'));
-    if (!mustAsk || this.#checked || !this.#deps.authority.enabled) return;
+    if (!mustAsk || this.#checked || !this.#deps.authorizer.enabled) return;
     this.#deps.log.error('an RPC method responded without checking permissions', { method: name });
     throw new AppError('internal', `${name} did not check the permissions of its caller: this is a bug`);
   }
@@ -250,7 +250,7 @@ export class AccessGuard {
     } = this.#call;
     const { kind, id, name, acl } = this.caller;
     const decision = acl.explain(action);
-    const refusal = this.#deps.refusals.add({
+    const refusal = this.#deps.denials.add({
       method,
       caller: { kind, id, name },
       remoteAddress: rpc.remoteAddress,

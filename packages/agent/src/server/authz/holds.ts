@@ -12,12 +12,12 @@ const workloadCheckMs = 1_000;
 
 /** Ends streams and blocking queries as soon as their caller loses permission. */
 export class Reauthorizer {
-  readonly #deps: { readonly authority: RegionAuthorizer; readonly clock: Clock };
+  readonly #deps: { readonly authorizer: RegionAuthorizer; readonly clock: Clock };
   readonly #open = new Set<() => void>();
 
-  constructor(dependencies: { readonly authority: RegionAuthorizer; readonly clock: Clock }) {
+  constructor(dependencies: { readonly authorizer: RegionAuthorizer; readonly clock: Clock }) {
     this.#deps = dependencies;
-    dependencies.authority.onChange(() => {
+    dependencies.authorizer.onChange(() => {
       for (const check of [...this.#open]) check();
     });
   }
@@ -28,7 +28,7 @@ export class Reauthorizer {
 
   /** Runs a call with a signal that also aborts when the caller loses permission. It then rejects with the denial. */
   async run<T>(guard: AccessGuard, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    if (!this.#deps.authority.enabled) return await call(signal);
+    if (!this.#deps.authorizer.enabled) return await call(signal);
     const ended = new AbortController();
     let timer: Timer | undefined;
     const check = (): void => {

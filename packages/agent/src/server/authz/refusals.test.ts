@@ -18,16 +18,16 @@ const refused = {
 } as const;
 
 test('the latest refusals are kept, each under an id of its own', () => {
-  const refusals = new DenialLog({ clock: new VirtualClock(), random: seededRandom(1) });
-  const ids = Array.from({ length: maxDenials + 1 }, () => refusals.add(refused).id);
+  const denials = new DenialLog({ clock: new VirtualClock(), random: seededRandom(1) });
+  const ids = Array.from({ length: maxDenials + 1 }, () => denials.add(refused).id);
   assert.equal(new Set(ids).size, ids.length);
-  assert.equal(refusals.find(ids[0] ?? ''), undefined);
-  assert.equal(refusals.find(ids[1] ?? '')?.caller.id, 'a1');
+  assert.equal(denials.find(ids[0] ?? ''), undefined);
+  assert.equal(denials.find(ids[1] ?? '')?.caller.id, 'a1');
 });
 
 test('a refusal is found whichever server is asked', async (t) => {
   const group = await ServerGroup.start(t, 3);
-  const { id: RequestID } = group.servers[1]?.server.context.refusals.add(refused) ?? { id: '' };
+  const { id: RequestID } = group.servers[1]?.server.context.denials.add(refused) ?? { id: '' };
   for (const server of group.servers) {
     const { Refusal } = await group.call(server, ACL_GetRefusal, { RequestID });
     assert.deepEqual([Refusal?.ID, Refusal?.Needed], [RequestID, 'read on node'], server.name);

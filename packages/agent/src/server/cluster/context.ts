@@ -13,7 +13,7 @@ import type { StateMembers } from './state-members.ts';
 export interface ClusterContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: SelfCheck;
+  readonly selfCheck: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

@@ -253,9 +253,9 @@ export class RegionServers {
   /** Returns the authoritative region if the call must go there. */
   #authoritativeRegionFor(method: RpcMethod, args: unknown): string | undefined {
     const { acl, region } = this.#self;
-    const authority = acl?.enabled ? (acl.authoritativeRegion ?? '') : '';
-    if (authority === '' || authority === region) return undefined;
-    return changesGlobalAcl(method, args, this.#deps.store.snapshot()) ? authority : undefined;
+    const authoritative = acl?.enabled ? (acl.authoritativeRegion ?? '') : '';
+    if (authoritative === '' || authoritative === region) return undefined;
+    return changesGlobalAcl(method, args, this.#deps.store.snapshot()) ? authoritative : undefined;
   }
 
   /** Prepares a request for another region, replacing a web UI session secret with its token. */

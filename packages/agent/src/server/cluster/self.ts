@@ -13,7 +13,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { ClusterContext } from './context.ts';
 import { toAgentMember } from './gossip-view.ts';
 
-type Context = CoreContext & Pick<ClusterContext, 'fitness' | 'gossip' | 'servers'>;
+type Context = CoreContext & Pick<ClusterContext, 'selfCheck' | 'gossip' | 'servers'>;
 
 /** Returns the RPC addresses of the region's live servers, starting with this one. */
 export function serverAddresses(context: Context): string[] {
@@ -27,7 +27,7 @@ export async function raftStats(context: Context): Promise<ReplyOf<typeof Status
     LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
     LastTerm: lastLeader(context.store.snapshot())?.Term ?? 1,
     LastIndex: context.store.index,
-    Troubles: [...context.fitness.troubles],
+    Troubles: [...context.selfCheck.troubles],
   };
 }
 

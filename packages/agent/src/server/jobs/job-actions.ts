@@ -84,7 +84,7 @@ async function revert(
   // An old version may mount volumes that the caller could not submit.
   requireJobPermissions(guard, { job: wanted, override: false });
   const submitter = submitterOf(guard);
-  const vaultRights = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
+  const vaultLookups = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.

@@ -27,7 +27,7 @@ export interface LeaderContext extends CoreContext {
   readonly sessions: SessionTimers;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: SelfCheck;
+  readonly selfCheck: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

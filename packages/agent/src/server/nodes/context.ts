@@ -12,7 +12,7 @@ import type { IntroductionOptions } from './options.ts';
 /** Dependencies of the node endpoints. */
 export interface NodeContext extends CoreContext {
   readonly options: CoreOptions & { readonly introduction?: IntroductionOptions };
-  readonly authority: RegionAuthorizer;
+  readonly authorizer: RegionAuthorizer;
   readonly heartbeats: Heartbeats;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

@@ -73,7 +73,7 @@ export function checkIntroduction(
   }
   const { enforcement } = optionsOf(context);
   const isCertified = peer !== undefined && (enforcement !== 'strict' || context.pki !== undefined);
-  if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authority.enabled)) return;
+  if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authorizer.enabled)) return;
   const isLetIn = enforcement !== 'strict';
   context.metrics.incr('nomad.client.introduction_violation_num');
   context.log.warn(

@@ -157,12 +157,12 @@ function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): 
 /** What a client should run: ids and the index at which each was last changed by a server. */
 function clientAllocsEndpoint(context: CoreContext): Endpoint {
   const assigned = new ClientAllocIndex(context);
-  const gathering = new AllocUpdateBatcher(context);
+  const batcher = new AllocUpdateBatcher(context);
   return endpoint(Node_GetClientAllocs, async (args, rpc) => {
     if (args.NodeID === '') throw new AppError('invalid', 'missing node ID', { status: 500 });
     await claimMigratedNode(context, args.NodeID, args.SecretID);
     rejectForeignIndex(context.store.snapshot(), args.NodeID, args.MinQueryIndex);
-    await gathering.delay(args.NodeID, args.MinQueryIndex);
+    await batcher.delay(args.NodeID, args.MinQueryIndex);
     return query(context, { args, rpc }, (snapshot, watch) => {
       watch.assigned(args.NodeID).row('nodes', args.NodeID);
       const node = snapshot.node(args.NodeID);

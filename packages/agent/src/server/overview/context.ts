@@ -10,7 +10,7 @@ import type { CoreContext } from '../core/context.ts';
 export interface OverviewContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;
-  readonly fitness: SelfCheck;
+  readonly selfCheck: SelfCheck;
   /** Returns the calls that the agent remembers, newest first. */
   readonly recentCalls: (() => readonly LoggedCall[]) | undefined;
 }

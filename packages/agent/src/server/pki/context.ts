@@ -12,7 +12,7 @@ import type { Pki } from './pki.ts';
 /** Dependencies of the certificate and join endpoints. */
 export interface PkiContext extends CoreContext {
   readonly servers: RegionServers;
-  readonly fitness: SelfCheck;
+  readonly selfCheck: SelfCheck;
   /** Members of the managed etcd; undefined for a single server or an external etcd. */
   readonly stateMembers: StateMembers | undefined;
   /** Undefined when this server does not gossip. */

@@ -50,17 +50,17 @@ export class CertificateIssuer {
   readonly #options: PkiOptions;
   readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #vault: CaKeyStore;
+  readonly #keyStore: CaKeyStore;
 
   constructor(
     options: PkiOptions,
     place: PkiServerIdentity,
-    parts: { vault: CaKeyStore; dependencies: PkiDependencies },
+    parts: { keyStore: CaKeyStore; dependencies: PkiDependencies },
   ) {
     this.#options = options;
     this.#server = place;
     this.#dependencies = parts.dependencies;
-    this.#vault = parts.vault;
+    this.#keyStore = parts.keyStore;
   }
 
   /** Issues and records a certificate. @throws AppError `denied` if its subject is revoked */
@@ -79,7 +79,7 @@ export class CertificateIssuer {
     const signing = signingOf(snapshot);
     const clusterId = clusterMetadata(snapshot)?.ClusterID ?? '';
     const leaf = await issueLeaf(
-      this.#vault.open(signing),
+      this.#keyStore.open(signing),
       {
         identity: { clusterId, region, role: order.role, holder: order.holder },
         publicKey: order.publicKey,
@@ -144,7 +144,7 @@ export class CertificateIssuer {
   /** No leaf outlives its issuer, and a signing CA may have expired while all servers were off. */
   #longestLived(snapshot: StateSnapshot): Issuer {
     const root = activeCa(snapshot, 'root');
-    return this.#vault.open(root && root.SealedKey !== '' ? root : signingOf(snapshot));
+    return this.#keyStore.open(root && root.SealedKey !== '' ? root : signingOf(snapshot));
   }
 }
 

@@ -39,7 +39,7 @@ export class ServerCertificate {
   readonly #options: PkiOptions & { readonly rules: TlsRules };
   readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #issuing: CertificateIssuer;
+  readonly #issuer: CertificateIssuer;
   readonly #tasks: TaskSet;
   #key: KeyObject | undefined;
   #timer: Timer | undefined;
@@ -52,14 +52,14 @@ export class ServerCertificate {
     options: PkiOptions & { readonly rules: TlsRules },
     place: PkiServerIdentity,
     parts: {
-      readonly issuing: CertificateIssuer;
+      readonly issuer: CertificateIssuer;
       readonly tasks: TaskSet;
       readonly dependencies: PkiDependencies;
     },
   ) {
     this.#options = options;
     this.#server = place;
-    this.#issuing = parts.issuing;
+    this.#issuer = parts.issuer;
     this.#tasks = parts.tasks;
     this.#dependencies = parts.dependencies;
   }
@@ -171,7 +171,7 @@ export class ServerCertificate {
       });
       return await this.#begin(CertificatePEM);
     }
-    const { issued } = await this.#issuing.issue({
+    const { issued } = await this.#issuer.issue({
       role: 'server',
       holder: serverId,
       publicKey: createPublicKey(this.#key),
@@ -187,7 +187,7 @@ export class ServerCertificate {
     const { log } = this.#dependencies;
     const { dnsNames, ipAddresses, rules } = this.#options;
     if (this.#isValid() && this.#isTrusted()) return;
-    const certificatePem = await this.#issuing.issueOwn({
+    const certificatePem = await this.#issuer.issueOwn({
       publicKey: createPublicKey(key),
       names: { dnsNames, ipAddresses },
       lifetimeMs: interimMs,
@@ -200,7 +200,7 @@ export class ServerCertificate {
   async #begin(certificatePem: string): Promise<void> {
     const [leaf] = readCertificates(certificatePem, 'own certificate');
     if (this.#key && leaf && this.#dependencies.leader?.statePeers) {
-      const forPeers = await this.#issuing.issueOwn({
+      const forPeers = await this.#issuer.issueOwn({
         publicKey: createPublicKey(this.#key),
         names: { dnsNames: altNames(leaf, 'DNS'), ipAddresses: altNames(leaf, 'IP Address') },
         lifetimeMs: etcdPeerLifetimeMs,

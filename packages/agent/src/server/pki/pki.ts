@@ -57,12 +57,12 @@ export class Pki {
   async start(): Promise<void> {
     const { store, clock, sealer } = this.#dependencies;
     await makePrivateDirectory(this.options.directory);
-    const vault = new CaKeyStore(sealer);
-    await this.#openAuthorities(vault);
-    const parts = { vault, dependencies: this.#dependencies };
-    const issuing = new CertificateIssuer(this.options, this.server, parts);
+    const keyStore = new CaKeyStore(sealer);
+    await this.#openAuthorities(keyStore);
+    const parts = { keyStore, dependencies: this.#dependencies };
+    const issuer = new CertificateIssuer(this.options, this.server, parts);
     const rotation = new CaRotation(this.server, parts);
-    this.#running = { issuer, rotation, own: this.#makeOwn(issuing) };
+    this.#running = { issuer, rotation, own: this.#makeOwn(issuer) };
     this.#refuseRevoked();
     const { leader } = this.#dependencies;
     // It may have expired while the servers were off.
@@ -140,23 +140,23 @@ export class Pki {
     return this.#running;
   }
 
-  #makeOwn(issuing: CertificateIssuer): ServerCertificate | undefined {
+  #makeOwn(issuer: CertificateIssuer): ServerCertificate | undefined {
     const { rules } = this.options;
     if (!rules) return undefined;
     const options = { ...this.options, rules };
     return new ServerCertificate(options, this.server, {
-      issuing,
+      issuer,
       tasks: this.#tasks,
       dependencies: this.#dependencies,
     });
   }
 
   /** Creates the cluster ID, root and signing CA on first start. Otherwise checks that the key can be decrypted. */
-  async #openAuthorities(vault: CaKeyStore): Promise<void> {
+  async #openAuthorities(keyStore: CaKeyStore): Promise<void> {
     const { store, writes, clock, random, log } = this.#dependencies;
     const known = activeCa(store.snapshot(), 'signing');
     if (known) {
-      vault.open(known);
+      keyStore.open(known);
       return;
     }
     const made = { id: random.uuid(), nowNs: clock.nowNs() };
@@ -166,8 +166,8 @@ export class Pki {
     const root = await createRoot(names, sources);
     const signing = await createIntermediate(root, names, sources);
     const nowIso = clock.nowIso();
-    const rootRow = vault.row(root, { kind: 'root', nowIso });
-    const rows = [rootRow, vault.row(signing, { kind: 'signing', rootId: rootRow.ID, nowIso })];
+    const rootRow = keyStore.row(root, { kind: 'root', nowIso });
+    const rows = [rootRow, keyStore.row(signing, { kind: 'signing', rootId: rootRow.ID, nowIso })];
     await writes.write('create CA', (tx) => bootstrapCas(tx, rows));
     log.info('CA created', { cluster_id: cluster.ClusterID, root_id: rootRow.ID, expires: rootRow.NotAfter });
   }

@@ -51,14 +51,14 @@ export interface CaRotationResult {
 export class CaRotation {
   readonly #server: PkiServerIdentity;
   readonly #dependencies: PkiDependencies;
-  readonly #vault: CaKeyStore;
+  readonly #keyStore: CaKeyStore;
   /** Serializes steps, since each first reads the active CA. */
   #running: Promise<unknown> = Promise.resolve();
 
-  constructor(place: PkiServerIdentity, parts: { vault: CaKeyStore; dependencies: PkiDependencies }) {
+  constructor(place: PkiServerIdentity, parts: { keyStore: CaKeyStore; dependencies: PkiDependencies }) {
     this.#server = place;
     this.#dependencies = parts.dependencies;
-    this.#vault = parts.vault;
+    this.#keyStore = parts.keyStore;
   }
 
   /** Starts a rotation to a newly generated root. */
@@ -72,8 +72,8 @@ export class CaRotation {
   /** Starts a rotation to an imported root or intermediate with its key. */
   importCa(certificatePem: string, keyPem: Secret): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
-      const brought = this.#read(certificatePem);
-      return await this.#importCa(brought, readKey(keyPem));
+      const imported = this.#read(certificatePem);
+      return await this.#importCa(imported, readKey(keyPem));
     });
   }
 
@@ -82,10 +82,10 @@ export class CaRotation {
     return this.#inOrder(async () => {
       const { store, writes, clock } = this.#dependencies;
       const waiting = listCas(store.snapshot()).find(({ State }) => State === 'pending');
-      const key = waiting ? this.#vault.open(waiting).key : newKey();
+      const key = waiting ? this.#keyStore.open(waiting).key : newKey();
       const request = await certificateRequest(key, signingName(this.#names()));
       if (!waiting) {
-        const row = this.#vault.pending(key, clock.nowIso());
+        const row = this.#keyStore.pending(key, clock.nowIso());
         await writes.write('request CA', (tx) =>
           tx.put('pkiAuthorities', { ...row, CreateIndex: tx.index, ModifyIndex: tx.index }),
         );
@@ -97,14 +97,14 @@ export class CaRotation {
   /** Activates the externally signed certificate for the pending CSR. */
   complete(certificatePem: string): Promise<CaRotationResult> {
     return this.#inOrder(async () => {
-      const brought = this.#read(certificatePem);
-      const [signing] = brought.signing;
+      const imported = this.#read(certificatePem);
+      const [signing] = imported.signing;
       const pending = listCas(this.#dependencies.store.snapshot()).filter(
         ({ State }) => State === 'pending',
       );
-      const keys = pending.map((row) => this.#vault.open(row).key);
+      const keys = pending.map((row) => this.#keyStore.open(row).key);
       const key = keys.find((each) => signing?.checkPrivateKey(each));
-      if (key) return await this.#importCa(brought, key);
+      if (key) return await this.#importCa(imported, key);
       throw new AppError(
         'invalid',
         pending.length === 0
@@ -123,8 +123,8 @@ export class CaRotation {
       if (signing?.SignedBy === signer.name && clock.nowMs() < halfMs) return;
       const key = newKey();
       const name = signingName(this.#names());
-      const brought = this.#read(await signer.sign(await certificateRequest(key, name), name));
-      await this.#importCa(brought, key, signer.name);
+      const imported = this.#read(await signer.sign(await certificateRequest(key, name), name));
+      await this.#importCa(imported, key, signer.name);
     });
   }
 
@@ -163,10 +163,10 @@ export class CaRotation {
       const isOld = nowMs >= (from + to) / 2 && to < Date.parse(root.NotAfter);
       // A time before the root's creation means that this clock is wrong.
       if (!(isEarly || isOld) || nowMs < Date.parse(root.Created) - backdateMs) return;
-      const issuer = this.#vault.open(root);
+      const issuer = this.#keyStore.open(root);
       if (!(await mayIssueCas(issuer.certificatePem))) return;
       const made = await createIntermediate(issuer, this.#names(), this.#sources());
-      const row = this.#vault.row(made, { kind: 'signing', rootId: root.ID, nowIso: clock.nowIso() });
+      const row = this.#keyStore.row(made, { kind: 'signing', rootId: root.ID, nowIso: clock.nowIso() });
       const { result } = await writes.write('replace signing CA', (tx) =>
         replaceSigningCa(tx, row, signing.ID),
       );
@@ -185,23 +185,23 @@ export class CaRotation {
     return parseImportedCa(certificatePem, { region: this.#server.region, nowMs: clock.nowMs() });
   }
 
-  async #importCa(brought: ImportedCa, key: KeyObject, signedBy?: string): Promise<CaRotationResult> {
-    const signingPem = pemOf(brought.signing);
-    const rootPem = pemOf([brought.root]);
-    const [signing] = brought.signing;
+  async #importCa(imported: ImportedCa, key: KeyObject, signedBy?: string): Promise<CaRotationResult> {
+    const signingPem = pemOf(imported.signing);
+    const rootPem = pemOf([imported.root]);
+    const [signing] = imported.signing;
     if (!signing?.checkPrivateKey(key)) {
       throw new AppError('invalid', 'the key does not belong to the CA certificate');
     }
-    if (brought.isRoot && (await mayIssueCas(rootPem))) {
+    if (imported.isRoot && (await mayIssueCas(rootPem))) {
       return await this.#activate(await this.#withSigning({ certificatePem: rootPem, key }));
     }
     const nowIso = this.#dependencies.clock.nowIso();
-    const rootKey = brought.isRoot ? key : undefined;
-    const root = this.#vault.row(
+    const rootKey = imported.isRoot ? key : undefined;
+    const root = this.#keyStore.row(
       { certificatePem: rootPem, key: rootKey },
       { kind: 'root', nowIso, crossSignedPem: await this.#crossSigned(rootPem) },
     );
-    const row = this.#vault.row(
+    const row = this.#keyStore.row(
       { certificatePem: signingPem, key },
       { kind: 'signing', rootId: root.ID, nowIso },
     );
@@ -224,15 +224,15 @@ export class CaRotation {
     const signing = await createIntermediate(root, this.#names(), this.#sources());
     const nowIso = clock.nowIso();
     const crossSignedPem = await this.#crossSigned(root.certificatePem);
-    const row = this.#vault.row(root, { kind: 'root', nowIso, crossSignedPem });
-    return [row, this.#vault.row(signing, { kind: 'signing', rootId: row.ID, nowIso })];
+    const row = this.#keyStore.row(root, { kind: 'root', nowIso, crossSignedPem });
+    return [row, this.#keyStore.row(signing, { kind: 'signing', rootId: row.ID, nowIso })];
   }
 
   /** Cross-signs the new root with the old one. Returns '' if the old key is not stored. */
   async #crossSigned(rootPem: string): Promise<string> {
     const old = this.#activeRoot();
     if (!old || old.SealedKey === '') return '';
-    const issuer = this.#vault.open(old);
+    const issuer = this.#keyStore.open(old);
     if (!(await mayIssueCas(issuer.certificatePem, 1))) return '';
     return await crossSign({ certificatePem: rootPem }, issuer, this.#sources());
   }

@@ -14,15 +14,11 @@ import { anonymousId } from '../consul/acl/built-in.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 
 /** Collects the catalog's ACL state for the security audit: anonymous privileges, bootstrap and privileged tokens. */
-export function catalogFacts(
-  state: StateReader,
-  authority: CatalogTokenResolver,
-  nowMs: number,
-): CatalogFacts {
-  const { allowByDefault, initialManagement } = authority.options;
+export function catalogFacts(state: StateReader, resolver: CatalogAuthority, nowMs: number): CatalogFacts {
+  const { allowByDefault, initialManagement } = resolver.options;
   const tokens = [...state.list('catalogTokens')].filter((token) => !isCatalogTokenExpired(token, nowMs));
   const isPrivileged = (token: CatalogTokenRow): boolean => {
-    const { authorizer } = authority.ofToken(state, token);
+    const { authorizer } = resolver.ofToken(state, token);
     return allows(authorizer.acl(), 'write') || (!allowByDefault && allows(authorizer.keyring(), 'read'));
   };
   const bootstrap = catalogGrant(state, 'bootstrap', '');
@@ -35,7 +31,7 @@ export function catalogFacts(
   const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
   const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
   return {
-    anonymousPrivileges: anonymous ? privilegesOf(authority.ofToken(state, anonymous).ruleSets) : [],
+    anonymousPrivileges: anonymous ? privilegesOf(resolver.ofToken(state, anonymous).ruleSets) : [],
     openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,
     privilegedTokens: tokens
       .filter((token) => token !== anonymous && !(isOpen && token === first) && isPrivileged(token))

@@ -10,7 +10,7 @@ import type { CoreContext } from '../core/context.ts';
 
 /** Dependencies of the posture endpoints. */
 export interface PostureContext extends CoreContext {
-  readonly authority: RegionAuthorizer;
+  readonly authorizer: RegionAuthorizer;
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

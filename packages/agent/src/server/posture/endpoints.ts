@@ -44,14 +44,14 @@ export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
 }
 
 function tenantFacts(
-  { authority, catalogTokenResolver, options, vaults, clock }: PostureContext,
+  { authorizer, catalogTokenResolver, options, vaults, clock }: PostureContext,
   state: StateReader,
 ): Pick<ClusterFacts, 'catalog' | 'identityVaults' | 'rawExecExposures'> {
   const identityVaults = vaults.all
     .filter(({ auth }) => auth.kind === 'identity')
     .map(({ name, server }) => ({ name, address: server.address }));
   // Without ACLs there are no tenants, and another check reports that.
-  if (!authority.enabled) return { identityVaults };
+  if (!authorizer.enabled) return { identityVaults };
   const nowMs = clock.nowMs();
   const catalog = options.catalog ? catalogFacts(state, catalogTokenResolver, nowMs) : undefined;
   return { identityVaults, catalog, rawExecExposures: rawExecExposures(state, nowMs) };

@@ -56,7 +56,7 @@ const anyToken: Decision = { allowed: true, needed: 'any token', rule: undefined
 
 /** Returns the caller to explain. Other tokens and the anonymous caller require a management token. */
 function subjectOf(
-  { authority, clock }: AclContext,
+  { authorizer, clock }: AclContext,
   { AccessorID: id }: Args<typeof ACL_Explain>,
   { guard }: ServerCall,
 ): Caller | undefined {
@@ -64,7 +64,7 @@ function subjectOf(
   const isOwn = id === '' || id === caller.id;
   if (!isOwn || caller.kind === 'anonymous') guard.demand({ on: 'management' });
   if (isOwn) return caller;
-  const other = authority.byAccessor(id);
+  const other = authorizer.byAccessor(id);
   if (other?.expiresMs !== undefined && other.expiresMs <= clock.nowMs())
     throw new AppError('invalid', `token ${id} has expired and has no permissions`);
   return other;

@@ -136,7 +136,7 @@ function whoMay(context: AclContext, state: StateSnapshot, { action, namespace }
   const Tokens: NonNullable<ACLWho['Tokens']>[number][] = [];
   let More = false;
   for (const { AccessorID, Name, Type, ExpirationTime } of state.list('aclTokens')) {
-    const caller = context.authority.byAccessor(AccessorID);
+    const caller = context.authorizer.byAccessor(AccessorID);
     if (!caller || (caller.expiresMs !== undefined && caller.expiresMs <= nowMs)) continue;
     const decision = decisionOf(caller.acl);
     if (!decision.allowed) continue;

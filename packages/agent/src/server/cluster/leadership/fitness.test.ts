@@ -27,10 +27,10 @@ test('a state that does not answer for some seconds is a trouble, until it answe
   let answers = true;
   const never = new Promise<never>(() => {});
   const engine = { shared: true, committedIndex: () => (answers ? Promise.resolve(1) : never) };
-  const fitness = new SelfCheck({ engine, clock, log: nullLogger, machine: () => [low] });
-  await fitness.start();
-  t.after(() => fitness.stop());
-  const texts = (): readonly string[] => fitness.troubles.map(({ Text }) => Text);
+  const selfCheck = new SelfCheck({ engine, clock, log: nullLogger, machine: () => [low] });
+  await selfCheck.start();
+  t.after(() => selfCheck.stop());
+  const texts = (): readonly string[] => selfCheck.troubles.map(({ Text }) => Text);
   for (let i = 0; i < 20; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), [low.Text]);
   answers = false;

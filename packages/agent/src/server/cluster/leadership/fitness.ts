@@ -35,7 +35,7 @@ export class SelfCheck {
 
   async start(): Promise<void> {
     this.#answeredMs = this.#deps.clock.monotonicMs();
-    if (this.#deps.engine.shared) this.#tasks.run('fitness', (signal) => this.#watchState(signal));
+    if (this.#deps.engine.shared) this.#tasks.run('self-check', (signal) => this.#watchState(signal));
   }
 
   async stop(): Promise<void> {

@@ -31,12 +31,12 @@ class Stage {
       shared: true,
       transferLeadership: async (to?: string) => this.given.push(to ?? '') > 0,
     } as Partial<SharedEngine> as SharedEngine,
-    fitness: this.#fitness(),
+    selfCheck: this.#selfCheck(),
     calls: { to: ({ address }) => this.#server(address) },
     servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
   });
 
-  #fitness(): { readonly troubles: readonly Trouble[] } {
+  #selfCheck(): { readonly troubles: readonly Trouble[] } {
     const stage = this;
     return {
       get troubles() {

@@ -15,7 +15,7 @@ const healthTimeoutMs = 1_000;
 
 /** Services that an automatic leadership transfer needs. */
 export interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
-  readonly fitness: Pick<ClusterContext['fitness'], 'troubles'>;
+  readonly selfCheck: Pick<ClusterContext['selfCheck'], 'troubles'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
   readonly servers: Pick<ClusterContext['servers'], 'livePeers'> & {
     readonly contact: Pick<ClusterContext['servers']['contact'], 'recentChanges'>;
@@ -35,8 +35,8 @@ export class LeadershipTransfer {
   }
 
   async check(signal: AbortSignal): Promise<void> {
-    const { fitness, engine, servers, clock, log } = this.#context;
-    const own = fitness.troubles;
+    const { selfCheck, engine, servers, clock, log } = this.#context;
+    const own = selfCheck.troubles;
     if (own.length === 0) {
       if (this.#logged !== '') log.info('this leader is healthy again');
       this.#logged = '';

@@ -72,7 +72,7 @@ export interface CatalogTokenResolverDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
   /** Resolves the region's own tokens, some of which are valid in the catalog too. */
-  readonly authority: RegionAuthorizer;
+  readonly authorizer: RegionAuthorizer;
   readonly keyring: Pick<Sealer, 'seal' | 'open'>;
 }
 
@@ -120,9 +120,9 @@ export class CatalogTokenResolver {
    * @returns whether the caller was authenticated. @throws AppError `denied`
    */
   authorizeBootstrap(token: string): boolean {
-    const { authority } = this.#deps;
-    if (!authority.enabled) return false;
-    if (managesRegion(authority, token)) return true;
+    const { authorizer } = this.#deps;
+    if (!authorizer.enabled) return false;
+    if (managesRegion(authorizer, token)) return true;
     throw new AppError(
       'denied',
       'Permission denied: the region has ACLs enabled, so bootstrapping the catalog requires a management token of the region',
@@ -131,8 +131,8 @@ export class CatalogTokenResolver {
 
   /** Whether the token is a management token of the region. Without ACLs in the region, every caller counts as one. */
   managesRegion(token: string): boolean {
-    const { authority } = this.#deps;
-    return !authority.enabled || managesRegion(authority, token);
+    const { authorizer } = this.#deps;
+    return !authorizer.enabled || managesRegion(authorizer, token);
   }
 
   /** Creates the token of this server's own agent, which has no node secret. */
@@ -194,7 +194,7 @@ export class CatalogTokenResolver {
   /** Resolves a token of the region: a management token manages the catalog, and an agent may update its node. */
   #ofRegion(state: StateReader, token: string): CatalogCaller {
     const node = state.nodeBySecret(token)?.Name ?? this.#serverOf(token);
-    if (node === undefined && !managesRegion(this.#deps.authority, token)) throw this.#notFound(state);
+    if (node === undefined && !managesRegion(this.#deps.authorizer, token)) throw this.#notFound(state);
     const ruleSets = node === undefined ? [] : [agentPermissions(node)];
     const authorizer = this.#compile(ruleSets);
     return { accessorId: '', management: node === undefined, ruleSets, authorizer, token: undefined };
@@ -229,7 +229,7 @@ export class CatalogTokenResolver {
 
   /** The error for an unknown token. It suggests a bootstrap only where no token can exist yet. */
   #notFound(state: StateReader): AppError {
-    const isReady = this.#deps.authority.enabled || catalogGrant(state, 'bootstrap', '') !== undefined;
+    const isReady = this.#deps.authorizer.enabled || catalogGrant(state, 'bootstrap', '') !== undefined;
     const first =
       'ACL system must be bootstrapped before making any requests that require authorization: ACL not found';
     return new AppError('denied', isReady ? 'ACL not found' : first);
@@ -244,10 +244,10 @@ export class CatalogTokenResolver {
 }
 
 /** Whether a token is a management token of the region. Without ACLs in the region, none is. */
-function managesRegion(authority: RegionAuthorizer, token: string): boolean {
-  if (!authority.enabled) return false;
+function managesRegion(authorizer: RegionAuthorizer, token: string): boolean {
+  if (!authorizer.enabled) return false;
   try {
-    return authority.resolve(token).acl.management;
+    return authorizer.resolve(token).acl.management;
   } catch {
     return false;
   }

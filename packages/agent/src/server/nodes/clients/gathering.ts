@@ -33,7 +33,7 @@ export class AllocUpdateBatcher {
   readonly #backpressure: AllocUpdateBackpressure;
   /** By node: the index of the last update that must not wait. */
   readonly #urgent = new Map<string, number>();
-  readonly #waiting = new Map<string, { allocs: number; readonly tell: () => void }>();
+  readonly #waiting = new Map<string, { allocs: number; readonly notify: () => void }>();
   /** of the newest placement of a large group, on the monotonic clock */
   #placedMs = Number.NEGATIVE_INFINITY;
 
@@ -54,7 +54,7 @@ export class AllocUpdateBatcher {
           if (waiting) waiting.allocs += 1;
         } else {
           this.#urgent.set(after.NodeID, index);
-          waiting?.tell();
+          waiting?.notify();
         }
       }
       if (hasLarge) this.#placedMs = dependencies.clock.monotonicMs();
@@ -69,15 +69,15 @@ export class AllocUpdateBatcher {
     // Read the state rather than the broker, since followers also serve clients.
     const backlog = store.snapshot().countByIndex('evals', 'open', 'pending');
     if (backlog < minBatchBacklog) return undefined;
-    this.#waiting.get(nodeId)?.tell();
+    this.#waiting.get(nodeId)?.notify();
     return new Promise((resolve) => {
-      const tell = (): void => {
+      const notify = (): void => {
         timer.cancel();
         this.#backpressure.remove(client);
         this.#waiting.delete(nodeId);
         resolve();
       };
-      const client = { allocs: 0, tell };
+      const client = { allocs: 0, notify };
       const waitMs = (Math.min(maxBatchDelayMs, backlog * batchDelayMsPerEval) * (1 + random.float())) / 2;
       const timer = clock.after(waitMs - (waitMs % stepMs), () => this.#backpressure.add(client));
       this.#waiting.set(nodeId, client);

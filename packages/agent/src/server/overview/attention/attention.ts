@@ -12,35 +12,35 @@ const maxDetails = 25;
 
 /** The inputs for building one caller's attention list. */
 export interface AttentionInput {
-  readonly concerns: Iterable<Issue>;
+  readonly issues: Iterable<Issue>;
   readonly hidden: Attention['Hidden'];
   readonly nowMs: number;
   readonly details: DetailSource;
 }
 
 /** Merges and sorts the current issues and returns them as the Overview.Attention response. */
-export function attentionOf({ concerns, hidden, nowMs, details }: AttentionInput): Attention {
-  const due = folded(concerns, nowMs).sort(compareIssues);
+export function attentionOf({ issues, hidden, nowMs, details }: AttentionInput): Attention {
+  const due = folded(issues, nowMs).sort(compareIssues);
   const Totals = Object.fromEntries(
-    severities.map((severity) => [severity, due.filter((concern) => concern.severity === severity).length]),
+    severities.map((severity) => [severity, due.filter((issue) => issue.severity === severity).length]),
   );
   const Items = due
     .slice(0, maxItems)
     .map(
-      (concern, at): AttentionItem =>
-        toAttentionItem(at < maxDetails && concern.detail ? { ...concern, ...concern.detail(details) } : concern),
+      (issue, at): AttentionItem =>
+        toAttentionItem(at < maxDetails && issue.detail ? { ...issue, ...issue.detail(details) } : issue),
     );
-  return { Items, Totals, QuietSince: quietSince(concerns, nowMs), Hidden: hidden };
+  return { Items, Totals, QuietSince: quietSince(issues, nowMs), Hidden: hidden };
 }
 
 /** Merges equal issues, such as those of a periodic job's many launches. */
-function folded(concerns: Iterable<Issue>, nowMs: number): Issue[] {
+function folded(issues: Iterable<Issue>, nowMs: number): Issue[] {
   const byObject = new Map<string, Issue>();
-  for (const concern of concerns) {
-    if (!isIssueActive(concern, nowMs)) continue;
-    const key = JSON.stringify([concern.kind, concern.object, concern.namespace, concern.id, concern.what]);
+  for (const issue of issues) {
+    if (!isIssueActive(issue, nowMs)) continue;
+    const key = JSON.stringify([issue.kind, issue.object, issue.namespace, issue.id, issue.what]);
     const known = byObject.get(key);
-    byObject.set(key, known ? joined(known, concern) : concern);
+    byObject.set(key, known ? joined(known, issue) : issue);
   }
   return [...byObject.values()];
 }
@@ -51,9 +51,9 @@ function joined(a: Issue, b: Issue): Issue {
 }
 
 /** Returns when the most recent resolved issue began. */
-function quietSince(concerns: Iterable<Issue>, nowMs: number): string {
+function quietSince(issues: Iterable<Issue>, nowMs: number): string {
   let last = 0;
-  for (const { goneMs = 0, sinceMs } of concerns)
+  for (const { goneMs = 0, sinceMs } of issues)
     if (goneMs > 0 && goneMs <= nowMs) last = Math.max(last, sinceMs);
   return last > 0 ? new Date(last).toISOString() : zeroTime;
 }

@@ -55,20 +55,20 @@ const iso = (ms: number | undefined): string =>
   ms === undefined || !(ms > 0) ? zeroTime : new Date(ms).toISOString();
 
 /** Converts an attention issue to its API form. */
-export function toAttentionItem(concern: Issue): AttentionItem {
+export function toAttentionItem(issue: Issue): AttentionItem {
   return make(Schema, {
-    Kind: concern.kind,
-    Severity: concern.severity,
-    Object: concern.object,
-    Namespace: concern.namespace ?? '',
-    ID: concern.id,
-    Name: concern.name,
-    What: concern.what,
-    Why: concern.why,
-    Next: concern.next,
-    Command: concern.command ?? '',
-    Since: iso(concern.sinceMs),
-    Until: iso(concern.untilMs),
-    Count: concern.count ?? 1,
+    Kind: issue.kind,
+    Severity: issue.severity,
+    Object: issue.object,
+    Namespace: issue.namespace ?? '',
+    ID: issue.id,
+    Name: issue.name,
+    What: issue.what,
+    Why: issue.why,
+    Next: issue.next,
+    Command: issue.command ?? '',
+    Since: iso(issue.sinceMs),
+    Until: iso(issue.untilMs),
+    Count: issue.count ?? 1,
   });
 }

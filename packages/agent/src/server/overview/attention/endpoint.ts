@@ -20,7 +20,7 @@ interface Category {
   readonly name: string;
   /** The permission needed to list these objects. */
   readonly needs: Requirement;
-  readonly concerns: (state: StateSnapshot) => readonly Issue[];
+  readonly issues: (state: StateSnapshot) => readonly Issue[];
 }
 
 const jobs: Pick<Category, 'name' | 'needs'> = { name: 'jobs', needs: 'read-job' };
@@ -50,13 +50,13 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
           const { guard } = rpc;
           const seen = parts.filter(({ needs }) => guard.has(needs));
           const hidden = parts.filter((part) => !seen.includes(part));
-          if (!guard.has(jobs.needs)) hidden.unshift({ ...jobs, concerns: () => [] });
+          if (!guard.has(jobs.needs)) hidden.unshift({ ...jobs, issues: () => [] });
           // Deny a caller that may see no category at all.
           if (hidden.length > parts.length) guard.demand({ on: 'management' });
           const Attention = attentionOf({
-            concerns: [
+            issues: [
               ...visibleJobs(board.all(), guard, args.Namespace),
-              ...seen.flatMap(({ concerns }) => concerns(state)),
+              ...seen.flatMap(({ issues }) => issues(state)),
             ],
             hidden: hidden.map(({ name, needs }) => ({ Part: name, Needed: requirementText(needs) })),
             nowMs: context.clock.nowMs(),
@@ -76,7 +76,7 @@ function issuesOf(...of: Parameters<typeof jobIssues>): readonly Issue[] | undef
 }
 
 function visibleJobs(
-  concerns: Iterable<readonly Issue[]>,
+  issues: Iterable<readonly Issue[]>,
   guard: AccessGuard,
   wanted: string,
 ): readonly Issue[] {
@@ -87,27 +87,27 @@ function visibleJobs(
     known.set(namespace, visible);
     return visible;
   };
-  return [...concerns].flat().filter(isVisible);
+  return [...issues].flat().filter(isVisible);
 }
 
 /** The categories other than jobs. Most are cached until their tables change. */
 function otherParts(context: OverviewContext): readonly Category[] {
   return [
-    { name: 'nodes', needs: 'node:read', concerns: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes') },
+    { name: 'nodes', needs: 'node:read', issues: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes') },
     {
       name: 'certificates',
       needs: 'operator:read',
-      concerns: cachedByTables(certificateIssues, 'pkiAuthorities', 'pkiHolders', 'pkiCertificates'),
+      issues: cachedByTables(certificateIssues, 'pkiAuthorities', 'pkiHolders', 'pkiCertificates'),
     },
-    { name: 'tokens', needs: 'management', concerns: cachedByTables(tokenIssues, 'aclTokens') },
+    { name: 'tokens', needs: 'management', issues: cachedByTables(tokenIssues, 'aclTokens') },
     {
       name: 'servers',
       needs: 'agent:read',
-      concerns: () =>
+      issues: () =>
         serverIssues({
           self: { id: context.options.serverId, name: context.options.name },
           others: context.servers.members,
-          troubles: context.fitness.troubles,
+          troubles: context.selfCheck.troubles,
           since: (id) => context.servers.stableSince(id),
         }),
     },
@@ -118,11 +118,11 @@ function cachedByTables(
   find: (state: StateSnapshot) => readonly Issue[],
   ...of: readonly (keyof StateSnapshot['tables'])[]
 ): Category['concerns'] {
-  let known: { readonly tables: readonly unknown[]; readonly concerns: readonly Issue[] } | undefined;
+  let known: { readonly tables: readonly unknown[]; readonly issues: readonly Issue[] } | undefined;
   return (state) => {
     const now = of.map((name) => state.tables[name]);
     if (!known?.tables.every((table, at) => table === now[at]))
-      known = { tables: now, concerns: find(state) };
-    return known.concerns;
+      known = { tables: now, issues: find(state) };
+    return known.issues;
   };
 }

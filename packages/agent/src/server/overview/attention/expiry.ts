@@ -24,7 +24,7 @@ export function tokenIssues(state: StateReader): readonly Issue[] {
     const createdMs = Date.parse(token.CreateTime);
     if (!(untilMs - createdMs > longLivedMs)) return [];
     const name = token.Name || token.AccessorID.slice(0, 8);
-    const concern: Issue = {
+    const issue: Issue = {
       kind: 'token-expires',
       object: 'token',
       severity: 'low',
@@ -39,7 +39,7 @@ export function tokenIssues(state: StateReader): readonly Issue[] {
       fromMs: untilMs - tokenWarningMs,
       goneMs: untilMs,
     };
-    return [concern];
+    return [issue];
   });
 }
 

@@ -36,7 +36,7 @@ export function jobIssues(state: StateReader, job: Job): readonly Issue[] {
     slowStartIssue(view),
     evaluationIssue(view),
     ...deploymentIssues(view),
-  ].filter((concern) => concern !== undefined);
+  ].filter((issue) => issue !== undefined);
   return found.filter(({ kind }) => !isCoveredBy(kind, found));
 }
 

@@ -12,22 +12,22 @@ const maxNames = 5;
 
 /** Reports nodes that are down, disconnected, draining, ineligible or have an unhealthy driver. */
 export function nodeIssues(nodes: Iterable<Node>): readonly Issue[] {
-  const groups = new Map<string, { readonly concern: Issue; readonly node: Node }[]>();
+  const groups = new Map<string, { readonly issue: Issue; readonly node: Node }[]>();
   for (const node of nodes)
-    for (const concern of issuesOf(node)) {
-      const key = `${concern.kind} ${node.Datacenter}`;
+    for (const issue of issuesOf(node)) {
+      const key = `${issue.kind} ${node.Datacenter}`;
       const group = groups.get(key) ?? [];
-      group.push({ concern, node });
+      group.push({ issue, node });
       groups.set(key, group);
     }
   return [...groups.values()].flatMap((group) =>
-    group.length > maxSingle ? together(group) : group.map(({ concern }) => concern),
+    group.length > maxSingle ? together(group) : group.map(({ issue }) => issue),
   );
 }
 
 function issuesOf(node: Node): Issue[] {
   const found = [standing(node), eligibility(node), ...drivers(node)];
-  return found.filter((concern) => concern !== undefined);
+  return found.filter((issue) => issue !== undefined);
 }
 
 const ofNode = (node: Node): Pick<Issue, 'object' | 'id' | 'name' | 'command'> => ({
@@ -119,23 +119,23 @@ const manyAre: Readonly<Record<string, string>> = {
   'node-driver': 'have an unhealthy driver',
 };
 
-function together(group: readonly { readonly concern: Issue; readonly node: Node }[]): Issue[] {
+function together(group: readonly { readonly issue: Issue; readonly node: Node }[]): Issue[] {
   const [first] = group;
   if (!first) return [];
-  const { concern, node } = first;
+  const { issue, node } = first;
   const { Datacenter } = node;
   const names = group.slice(0, maxNames).map(({ node: { Name } }) => Name);
   const more = group.length - names.length;
-  const since = group.map((each) => each.concern.sinceMs).filter((ms) => ms > 0);
+  const since = group.map((each) => each.issue.sinceMs).filter((ms) => ms > 0);
   return [
     {
-      ...concern,
+      ...issue,
       object: 'datacenter',
       id: Datacenter,
       name: Datacenter,
-      severity: severities.find((severity) => severity === concern.severity) ?? 'medium',
-      what: `${group.length} nodes of datacenter ${Datacenter} ${manyAre[concern.kind] ?? 'need attention'}`,
-      why: `${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}; the first: ${concern.why}`,
+      severity: severities.find((severity) => severity === issue.severity) ?? 'medium',
+      what: `${group.length} nodes of datacenter ${Datacenter} ${manyAre[issue.kind] ?? 'need attention'}`,
+      why: `${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}; the first: ${issue.why}`,
       command: 'serai node status',
       sinceMs: since.length > 0 ? Math.min(...since) : 0,
       count: group.length,

@@ -4,7 +4,7 @@
 import type { Auditor } from '#audit';
 import type { AclContext } from './acl/context.ts';
 import type { AllocContext } from './allocs/context.ts';
-import type { Reauthorizer } from './authz/holds.ts';
+import type { Reauthorizer } from './authz/reauthorizer.ts';
 import type { TokenRateLimiter } from './authz/token-rates.ts';
 import type { ClusterContext } from './cluster/context.ts';
 import type { CatalogContext } from './consul/context.ts';

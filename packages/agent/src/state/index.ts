@@ -54,7 +54,7 @@ export {
 } from './operations/job/scaling.ts';
 export * from './operations/leader.ts';
 export * from './operations/node.ts';
-export * from './operations/pki/authority.ts';
+export * from './operations/pki/ca.ts';
 export * from './operations/pki/certificate.ts';
 export * from './operations/pki/join-token.ts';
 export * from './operations/pki/revocation.ts';

@@ -12,9 +12,9 @@ import { describeAction } from '#acl';
 import { AppError } from '#base';
 import { authorizeAgentRequest } from '../authz/authorize.ts';
 import { anonymousId } from '../authz/caller.ts';
-import type { Denial } from '../authz/refusals.ts';
+import type { Denial } from '../authz/denials.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import type { AclContext } from './context.ts';
 
 /** Maximum recorded length of an operation name, in characters. */

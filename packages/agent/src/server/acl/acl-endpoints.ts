@@ -5,7 +5,7 @@ import type { Endpoint } from '../core/endpoint.ts';
 import { aclBootstrapEndpoint } from './bootstrap-endpoint.ts';
 import type { AclContext } from './context.ts';
 import { explainEndpoint } from './explain/explain-endpoint.ts';
-import { permissionCheckEndpoints } from './explain/may-endpoints.ts';
+import { permissionCheckEndpoints } from './explain/permission-check-endpoints.ts';
 import { authMethodEndpoints } from './login/auth-method-endpoints.ts';
 import { bindingRuleEndpoints } from './login/binding-rule-endpoints.ts';
 import { loginEndpoints } from './login/login-endpoints.ts';

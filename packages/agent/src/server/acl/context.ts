@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { RegionAuthorizer } from '../authz/authorizer.ts';
-import type { DenialLog } from '../authz/refusals.ts';
+import type { DenialLog } from '../authz/denials.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';

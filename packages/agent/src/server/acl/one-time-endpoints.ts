@@ -7,7 +7,7 @@ import { openWithSecret, sealWithSecret } from '../authz/sealed-secret.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
-import { permissionDeniedError, callerGrants } from './holder.ts';
+import { callerGrants, permissionDeniedError } from './caller-grants.ts';
 import { currentRoles, toApiToken } from './token.ts';
 
 /** Lifetime of a one-time token, in milliseconds. */

@@ -19,8 +19,8 @@ import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from './acl-endpoint.ts';
-import { callerGrants } from './holder.ts';
+import { aclEndpoint, requireAclObjects, throwIfAclObjectInvalid } from './acl-endpoint.ts';
+import { callerGrants } from './caller-grants.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { rulesJson } from './rules-json.ts';
 

@@ -5,7 +5,7 @@ import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable } from '#model';
 import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
 import { isTokenExpired, rolesOf, type StateReader } from '#state';
-import { AclCache } from '../authz/policy-rights.ts';
+import { AclCache } from '../authz/acl-cache.ts';
 
 type Reach = Omit<RawExecExposure, 'submitters'>;
 

@@ -25,7 +25,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
-import { permissionDeniedError, callerGrants } from './holder.ts';
+import { callerGrants, permissionDeniedError } from './caller-grants.ts';
 
 /** Maximum lifetime of a web UI session, in milliseconds. */
 export const sessionTtlMs = 12 * 3_600_000;
@@ -77,7 +77,8 @@ export function sessionEndpoints(context: CoreContext): readonly Endpoint[] {
       const state = store.snapshot();
       const row = args.ID === '' ? findSession(state, args.AuthToken) : byId(state, args.ID);
       const { management, token } = callerGrants(state, rpc);
-      if (!management && (!token || (row && row.AccessorID !== token.AccessorID))) throw permissionDeniedError();
+      if (!management && (!token || (row && row.AccessorID !== token.AccessorID)))
+        throw permissionDeniedError();
       if (!row) throw new AppError('not-found', 'session not found');
       const { index } = await loop.write('end session', (tx) => endBrowserSession(tx, row.SecretHash));
       return { Index: index };

@@ -25,8 +25,8 @@ import { findSession } from '../authz/session-secret.ts';
 import type { Endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { aclEndpoint, requireAclObjects } from './acl-endpoint.ts';
+import { callerGrants } from './caller-grants.ts';
 import type { AclContext } from './context.ts';
-import { callerGrants } from './holder.ts';
 import { rawExecWarnings } from './raw-exec.ts';
 import { admitToken, currentRoles, readableTokenSecret, toApiToken } from './token.ts';
 

@@ -18,7 +18,7 @@ import { anonymousId } from '../authz/caller.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
-import { type VaultTokenLookups, lookUpVaultTokens } from './vault-rights.ts';
+import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';
 
 interface AdmissionContext extends Pick<CoreContext, 'store' | 'options' | 'log' | 'clock'> {
   readonly vaults: VaultClusters;
@@ -33,7 +33,10 @@ const anonymousSubmitter: Submitter = { accessorId: anonymousId, overrides: fals
 export async function admitSpecification(
   context: AdmissionContext,
   submitted: Job,
-  { namespace, submitter = anonymousSubmitter }: { readonly namespace: string; readonly submitter?: Submitter },
+  {
+    namespace,
+    submitter = anonymousSubmitter,
+  }: { readonly namespace: string; readonly submitter?: Submitter },
 ): Promise<{ job: Job; warnings: readonly string[] }> {
   const tooLong = groupCountError(submitted);
   if (tooLong !== undefined) throw new AppError('invalid', tooLong, { status: 500 });

@@ -6,7 +6,7 @@ import type { SlicedWork } from '#base';
 import type { StateReader } from '#state';
 import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
-import type { VaultTokenLookups } from './vault-rights.ts';
+import type { VaultTokenLookups } from './vault-token-lookup.ts';
 
 /** The result of one job admission rule. */
 export interface AdmissionResult {

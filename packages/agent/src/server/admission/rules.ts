@@ -5,7 +5,6 @@ import type { AdmissionRule } from './rule.ts';
 import { clientsRule } from './rules/clients.ts';
 import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
 import { identityRule } from './rules/identity.ts';
-import { unchangedTypeRule } from './rules/kept-kind.ts';
 import { multiregionRule } from './rules/multiregion.ts';
 import { namespaceRule } from './rules/namespace.ts';
 import { nodePoolRule } from './rules/node-pool.ts';
@@ -14,6 +13,7 @@ import { reservedServiceRule } from './rules/reserved-service.ts';
 import { sentinelRule } from './rules/sentinel.ts';
 import { specificationRule } from './rules/specification.ts';
 import { totalCountRule } from './rules/total-count.ts';
+import { unchangedTypeRule } from './rules/unchanged-type.ts';
 import { vaultRule } from './rules/vault.ts';
 
 /** All job admission rules, in the order in which their errors are reported. */

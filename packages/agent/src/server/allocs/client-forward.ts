@@ -35,7 +35,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
-import { requireExecPermissions } from '../jobs/job-rights.ts';
+import { requireExecPermissions } from '../jobs/job-permissions.ts';
 import type { AllocContext } from './context.ts';
 
 /** Returns the RPC endpoints that forward a call to a client node. */

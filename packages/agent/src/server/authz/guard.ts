@@ -8,8 +8,8 @@ import { AppError, type Logger } from '#base';
 import type { RpcContext } from '#rpc';
 import type { RegionAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
-import { permissionDenied, type DenialLog } from './refusals.ts';
-import { missingPermission, isCheckedByHandler, permissionsUsed } from './requirement.ts';
+import { type DenialLog, permissionDenied } from './denials.ts';
+import { isCheckedByHandler, missingPermission, permissionsUsed } from './requirement.ts';
 
 /** The call that an `AccessGuard` authorizes. */
 export interface GuardedCall {
@@ -176,7 +176,8 @@ export class AccessGuard {
       this.#remember(() => this.require(capability, namespace));
       return object;
     }
-    if (missingPermission(acl, capability, this.#call.namespace)) throw this.#deny(refused ?? this.#missingHere());
+    if (missingPermission(acl, capability, this.#call.namespace))
+      throw this.#deny(refused ?? this.#missingHere());
     return undefined;
   }
 

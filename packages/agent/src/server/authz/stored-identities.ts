@@ -3,9 +3,9 @@
 
 import { managementAcl } from '#acl';
 import { type AclTokenRow, rolesOf, type StateReader } from '#state';
+import { AclCache } from './acl-cache.ts';
 import type { CallerLookup } from './authorizer.ts';
-import { type Caller, anonymousCaller } from './caller.ts';
-import { AclCache } from './policy-rights.ts';
+import { anonymousCaller, type Caller } from './caller.ts';
 
 /** The policy that applies to requests without a token. */
 const anonymousPolicy = 'anonymous';

@@ -4,7 +4,7 @@ import type { AgentTlsStatus } from '@serai/api';
 import type { AgentDiagnostics } from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import type { ServerGossip } from './gossip-view.ts';
-import type { SelfCheck } from './leadership/fitness.ts';
+import type { SelfCheck } from './leadership/self-check.ts';
 import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
 import type { StateMembers } from './state-members.ts';

@@ -19,13 +19,13 @@ import { type StateStore, wasNotWritten } from '#state';
 import type { IncomingCall } from '../authz/incoming-call.ts';
 import { tokenForSession } from '../authz/session-secret.ts';
 import type { CoreOptions } from '../core/options.ts';
+import { forwardedCall } from './forwarding.ts';
 import { changesGlobalAcl } from './global-changes.ts';
 import { LeaderContact } from './leadership/leader-contact.ts';
-import { forwardedCall } from './pass-on.ts';
 import { isPeerGone, type Peer, type Peers } from './peers.ts';
 import { pipeStreams } from './pipe.ts';
-import { routingTargetOf } from './place.ts';
 import { noLeaderError, ReadIndex, readIndexTimeoutMs } from './read-index.ts';
+import { routingTargetOf } from './routing-target.ts';
 import type { ServerCalls } from './server-calls.ts';
 
 /** How long a call waits for a leader, in milliseconds. */
@@ -165,7 +165,9 @@ export class RegionServers {
     signal: AbortSignal,
   ): Promise<ReplyOf<M>> {
     const passed = { ...(args as object), PassedOn: true } as RequestOf<M>;
-    return await this.#callAnyServerOf(region, (peer) => this.#deps.calls.to(peer).call(method, passed, { signal }));
+    return await this.#callAnyServerOf(region, (peer) =>
+      this.#deps.calls.to(peer).call(method, passed, { signal }),
+    );
   }
 
   async dispatchStream(

@@ -8,8 +8,8 @@
 
 import type { Evaluation } from '@serai/api';
 import { AppError, type Clock, type Metrics, type Random, type Timer } from '#base';
-import { ReadyEvals } from './lanes/lanes.ts';
-import { PriorityQueue } from './lanes/priority-queue.ts';
+import { PriorityQueue } from './queues/priority-queue.ts';
+import { ReadyEvals } from './queues/ready-evals.ts';
 
 /** Timeouts and the delivery limit of the evaluation broker. */
 export interface EvalBrokerOptions {
@@ -174,7 +174,11 @@ export class EvalBroker {
    * Waits for the next evaluation in one of these queues. Resolves to undefined if the broker is disabled or the signal
    * aborts. With `quick`, only small evaluations are delivered.
    */
-  dequeue(queues: readonly string[], signal?: AbortSignal, only?: 'quick'): Promise<EvalDelivery | undefined> {
+  dequeue(
+    queues: readonly string[],
+    signal?: AbortSignal,
+    only?: 'quick',
+  ): Promise<EvalDelivery | undefined> {
     const now = this.#take(queues, only);
     if (now || !this.#enabled || signal?.aborted) return Promise.resolve(now);
     return new Promise((resolve) => {

@@ -14,14 +14,14 @@ import {
 } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
-import { lookUpVaultTokens } from '../admission/vault-rights.ts';
+import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireJobPermissions, submitterOf } from './job-rights.ts';
+import { requireJobPermissions, submitterOf } from './job-permissions.ts';
 import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
@@ -90,7 +90,9 @@ async function revert(
     // An old version must not bring back server-issued Vault tokens, which would bypass the permission check.
     const target = withVaultLogins(context, revertTarget(tx, args));
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
-    const evals = jobNeedsEvaluation(target) ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)] : [];
+    const evals = jobNeedsEvaluation(target)
+      ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
+      : [];
     const job = upsertJob(tx, {
       job: { ...target, Stable: false, Stop: false, VersionTag: null, SubmitTime: at.nowNs },
       submission: tx.jobSubmission(namespace, args.JobID, args.JobVersion) ?? null,

@@ -15,7 +15,7 @@ import { stampNow } from '../core/stamp.ts';
 import { newEvaluation } from '../evals/evaluations.ts';
 import { allocListStub } from '../lists/alloc-stub.ts';
 import type { JobContext } from './context.ts';
-import { requireJobPermissions, submitterOf } from './job-rights.ts';
+import { requireJobPermissions, submitterOf } from './job-permissions.ts';
 import { nextLaunchMs } from './launch/periodic-schedule.ts';
 
 /** Returns the Job.Plan endpoint, which previews what registering a job would do. */

@@ -17,11 +17,11 @@ import { admitSpecification, checkJob } from '../admission/admission.ts';
 import { checkEvalPriority, checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireJobPermissions, submitterOf } from './job-rights.ts';
+import { requireJobPermissions, submitterOf } from './job-permissions.ts';
 
 /** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {

@@ -32,7 +32,7 @@ import { namespaceOf, query } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireSentinelOverride, submitterOf } from './job-rights.ts';
+import { requireSentinelOverride, submitterOf } from './job-permissions.ts';
 import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints for job scaling and scaling policies. */
@@ -135,7 +135,9 @@ function scaleGroup(
     const scaled = withCount(job, group.Name, args.Count);
     options.admit(scaled);
     checkCount(tx, { job, group, count: args.Count });
-    const evals = jobNeedsEvaluation(job) ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)] : [];
+    const evals = jobNeedsEvaluation(job)
+      ? [jobEvaluation(scaled, { triggeredBy: 'job-scaling' }, stamp)]
+      : [];
     evalId = evals[0]?.ID ?? '';
     stored = upsertJob(tx, {
       job: { ...scaled, SubmitTime: stamp.nowNs },

@@ -15,10 +15,10 @@ import {
   type StateSnapshot,
   silentNodes,
 } from '#state';
-import { replicateFromAuthoritativeRegion } from '../acl/regions/authority-region.ts';
+import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
 import { cleanUpDeadServers } from '../cluster/dead-servers.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
-import { LeadershipTransfer } from '../cluster/leadership/hand-over.ts';
+import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
 import { stampFor } from '../core/stamp.ts';

@@ -8,8 +8,8 @@ import { isTerminalEval } from '#model';
 import { type EvalOutcome, type Fleet, newFleet, processEval } from '#scheduler';
 import { upsertEvals } from '#state';
 import { type EvalDelivery, failedQueue } from '../evals/eval-broker.ts';
-import { isQuickEval } from '../evals/lanes/eval-size.ts';
-import type { PlanSerializer } from '../evals/lanes/planning-order.ts';
+import { isQuickEval } from '../evals/queues/eval-size.ts';
+import type { PlanSerializer } from '../evals/queues/plan-serializer.ts';
 import type { LeaderContext } from './context.ts';
 import { submitPlan } from './plan/plan-applier.ts';
 

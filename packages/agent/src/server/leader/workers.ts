@@ -3,7 +3,7 @@
 
 import type { SchedulerWorkers, SchedulerWorkersConfig } from '@serai/api';
 import { AppError, type TaskSet } from '#base';
-import { PlanSerializer } from '../evals/lanes/planning-order.ts';
+import { PlanSerializer } from '../evals/queues/plan-serializer.ts';
 import type { LeaderContext } from './context.ts';
 import { SchedulerWorker } from './worker.ts';
 
@@ -39,7 +39,8 @@ export class WorkerPool {
       worker.start(tasks, `${number}`);
       return worker;
     });
-    this.#quick = this.#count > 0 ? new SchedulerWorker(this.#context, this.#schedulers, this.#order) : undefined;
+    this.#quick =
+      this.#count > 0 ? new SchedulerWorker(this.#context, this.#schedulers, this.#order) : undefined;
     this.#quick?.start(tasks, 'quick', 'quick');
   }
 

@@ -7,7 +7,7 @@ import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { encodeRowStream } from '#engine';
 import { type StateSnapshot, storedRows, Tx, type VariableRow } from '#state';
-import { tokenRowFromNomad } from '../acl/regions/nomad-authority.ts';
+import { tokenRowFromNomad } from '../acl/regions/nomad-replication.ts';
 import { withEncryptedSecrets } from '../acl/regions/replicated-secrets.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
 import type { ImportContext } from './context.ts';

@@ -18,9 +18,9 @@ import type { CoreContext } from '../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { checkIdPrefix, query, ReplyCache, totalOf } from '../core/query.ts';
 import { idOf, nodeOrders } from '../lists/orders.ts';
-import { ClientAllocIndex } from './clients/assigned-index.ts';
+import { ClientAllocIndex } from './clients/client-alloc-index.ts';
 import { claimMigratedNode, rejectForeignIndex } from './clients/foreign-node.ts';
-import { AllocUpdateBatcher } from './clients/gathering.ts';
+import { AllocUpdateBatcher } from './clients/update-batcher.ts';
 
 /** Returns the RPC endpoints that read nodes and their allocations. */
 export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {

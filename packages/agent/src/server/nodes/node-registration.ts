@@ -8,10 +8,10 @@ import type { RpcContext } from '#rpc';
 import { type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
+import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agent.ts';
 import { claimMigratedNode, rejectForeignNode } from './clients/foreign-node.ts';
-import { isDifferentAgent, rejectDuplicateAgent } from './clients/second-agent.ts';
 import type { NodeContext } from './context.ts';
-import { transitionNeedsEvaluation, nodeEvaluations, changesPlacement } from './node-evaluations.ts';
+import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
 import { changeNodeStatus } from './node-status.ts';
@@ -96,7 +96,9 @@ export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
   };
   const changesOffer = existing !== undefined && node.Status === 'ready' && changesPlacement(existing, node);
   const evals =
-    changesOffer || transitionNeedsEvaluation(existing?.Status, node.Status) ? nodeEvaluations(tx, node, stamp) : [];
+    changesOffer || transitionNeedsEvaluation(existing?.Status, node.Status)
+      ? nodeEvaluations(tx, node, stamp)
+      : [];
   upsertNode(tx, { node, evals, nowIso: stamp.nowIso });
   return evals;
 }

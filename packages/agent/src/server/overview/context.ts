@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { LoggedCall } from '#audit';
-import type { SelfCheck } from '../cluster/leadership/fitness.ts';
+import type { SelfCheck } from '../cluster/leadership/self-check.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';

@@ -2,7 +2,7 @@
 
 import type { JoinLimiter } from '#rpc';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
-import type { SelfCheck } from '../cluster/leadership/fitness.ts';
+import type { SelfCheck } from '../cluster/leadership/self-check.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
 import type { CoreContext } from '../core/context.ts';

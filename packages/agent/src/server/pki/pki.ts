@@ -8,19 +8,19 @@ import { makePrivateDirectory } from '#secrets';
 import {
   activeCa,
   bootstrapCas,
+  type CaRow,
   clusterMetadata,
   ensureCluster,
   expirePki,
-  rejoinWindowMs,
   maxExpiredRows,
-  type CaRow,
   type RowChange,
+  rejoinWindowMs,
 } from '#state';
-import { CertificateIssuer } from './issuing.ts';
-import { CaKeyStore } from './key-vault.ts';
+import { CaKeyStore } from './ca-key-store.ts';
+import { CertificateIssuer } from './issuer.ts';
 import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
-import { ServerCertificate } from './own-certificate.ts';
 import { CaRotation } from './rotation.ts';
+import { ServerCertificate } from './server-certificate.ts';
 import { trustBundle } from './trust-bundle.ts';
 
 /** Interval for removing expired certificates and join tokens, in milliseconds. */

@@ -17,19 +17,19 @@ import {
 import {
   activateCas,
   activeCa,
-  listCas,
+  type CaRow,
   clusterMetadata,
+  listCas,
   liveCertSubjects,
   type NewCaRow,
-  type CaRow,
   replaceSigningCa,
   retireOldRoots,
   type StateReader,
   trustedRoots,
 } from '#state';
 import type { CaSigner } from '#vault';
-import { type ImportedCa, pemOf, parseImportedCa } from './brought-ca.ts';
-import type { CaKeyStore } from './key-vault.ts';
+import type { CaKeyStore } from './ca-key-store.ts';
+import { type ImportedCa, parseImportedCa, pemOf } from './imported-ca.ts';
 import type { PkiDependencies, PkiServerIdentity } from './options.ts';
 
 /** Maximum number of agents listed in the CA status as still using an old root. */
@@ -99,9 +99,7 @@ export class CaRotation {
     return this.#inOrder(async () => {
       const imported = this.#read(certificatePem);
       const [signing] = imported.signing;
-      const pending = listCas(this.#dependencies.store.snapshot()).filter(
-        ({ State }) => State === 'pending',
-      );
+      const pending = listCas(this.#dependencies.store.snapshot()).filter(({ State }) => State === 'pending');
       const keys = pending.map((row) => this.#keyStore.open(row).key);
       const key = keys.find((each) => signing?.checkPrivateKey(each));
       if (key) return await this.#importCa(imported, key);

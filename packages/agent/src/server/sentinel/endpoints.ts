@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { deleteSentinelPolicies, upsertSentinelPolicies } from '#state';
-import { parseSentinelPolicy } from '../admission/sentinel-judge.ts';
+import { parseSentinelPolicy } from '../admission/sentinel-policies.ts';
 import { contentHash } from '../core/content-hash.ts';
 import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';

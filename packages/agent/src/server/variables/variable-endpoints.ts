@@ -10,12 +10,12 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { namespaceIdToken, paginate, type Tokenizer } from '#model';
-import { type StateSnapshot, unlockVariable, type VariableRow, variableKey, findVariable } from '#state';
+import { findVariable, type StateSnapshot, unlockVariable, type VariableRow, variableKey } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
 import type { VariableContext } from './context.ts';
-import { variableMetadata, decryptVariable } from './opened-variable.ts';
+import { decryptVariable, variableMetadata } from './decrypt-variable.ts';
 import { applyVariable } from './variable-writes.ts';
 
 /** Returns the RPC endpoints that list, read and write variables and renew their locks. */

@@ -18,7 +18,7 @@ import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { variablePurpose } from '../keyring/sealed-fields.ts';
 import type { VariableContext } from './context.ts';
-import { decryptVariable } from './opened-variable.ts';
+import { decryptVariable } from './decrypt-variable.ts';
 
 type ApplyArgs = Args<typeof Variables_Apply>;
 

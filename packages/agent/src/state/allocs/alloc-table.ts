@@ -9,14 +9,14 @@ import {
   type IndexDefinition,
   type IndexRange,
   noRows,
-  type RowUpdate,
   type RowsByKey,
+  type RowUpdate,
   type Table,
 } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
 import { IndexBucket, type RowAt } from './bucket.ts';
-import { type IdIndex, inIdOrder, noIds, markIdDeleted, slotOf, withId } from './id-index.ts';
-import { SparseArray } from './slots.ts';
+import { type IdIndex, inIdOrder, markIdDeleted, noIds, slotOf, withId } from './id-index.ts';
+import { SparseArray } from './sparse-array.ts';
 
 type Definition = IndexDefinition<Allocation>;
 

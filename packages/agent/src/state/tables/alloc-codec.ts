@@ -12,8 +12,8 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { JsonByteWriter } from './json-bytes.ts';
-import { stripZeroFields, restoreZeroFields } from './packing.ts';
-import { ObjectMemo } from './recent.ts';
+import { ObjectMemo } from './object-memo.ts';
+import { restoreZeroFields, stripZeroFields } from './packing.ts';
 
 /**
  * Format version of a stored allocation, and the first element of its array. A higher number comes from a newer

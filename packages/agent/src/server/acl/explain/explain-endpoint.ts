@@ -6,10 +6,10 @@ import { type Acl, type Decision, parseAction } from '#acl';
 import { AppError } from '#base';
 import type { Caller } from '../../authz/caller.ts';
 import type { Args, Endpoint, ServerCall } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
-import { type RequiredActions, actionsForOperation } from './operation-needs.ts';
+import { actionsForOperation, type RequiredActions } from './operation-actions.ts';
 
 /** Maximum length of an action to explain, in characters. */
 const maxActionLength = 1_000;

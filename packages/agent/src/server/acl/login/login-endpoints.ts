@@ -19,8 +19,8 @@ import type { AclContext } from '../context.ts';
 import { admitToken, toApiToken } from '../token.ts';
 import { applyBindingRules, fillClaimTemplate } from './bindings.ts';
 import { type Claims, mapClaims } from './claims.ts';
-import { JwksCache } from './key-sets.ts';
-import { requireAuthMethodConfig, oidcAuthUrl, oidcClaims } from './oidc.ts';
+import { JwksCache } from './jwks-cache.ts';
+import { oidcAuthUrl, oidcClaims, requireAuthMethodConfig } from './oidc.ts';
 import { verifyJwt } from './verify-jwt.ts';
 
 /** Returns the RPC endpoints for JWT and OIDC login. */

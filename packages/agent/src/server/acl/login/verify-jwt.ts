@@ -7,7 +7,7 @@ import type { JWK } from 'jose';
 import type { Clock } from '#base';
 import { signingAlgorithms } from './auth-method-config.ts';
 import type { Claims } from './claims.ts';
-import type { JwksCache } from './key-sets.ts';
+import type { JwksCache } from './jwks-cache.ts';
 import { discoverOidcProvider } from './oidc.ts';
 
 /** Maximum length of a login JWT, in characters. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Task } from '@serai/api';
 import { defaultVaultCluster, readsVault } from '#vault';
-import type { AdmissionRule, AdmissionInput, AdmissionResult } from '../rule.ts';
-import type { VaultTokenLookup } from '../vault-rights.ts';
+import type { AdmissionInput, AdmissionResult, AdmissionRule } from '../rule.ts';
+import type { VaultTokenLookup } from '../vault-token-lookup.ts';
 
 /** Admission rule: tasks must use a configured Vault cluster, and only policies that the submitter holds. */
 export const vaultRule: AdmissionRule = {

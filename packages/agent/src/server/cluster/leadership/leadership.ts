@@ -10,7 +10,7 @@
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
 import { StateFollower, type StateStore, type WriteLoop } from '#state';
-import type { Unsealer } from '../unsealing.ts';
+import type { Unsealer } from '../unsealer.ts';
 
 /** Services that `Leadership` needs. */
 export interface LeadershipDependencies {

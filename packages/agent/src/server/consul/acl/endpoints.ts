@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { deleteCatalogToken } from '#state';
-import { JwksCache } from '../../acl/login/key-sets.ts';
+import { JwksCache } from '../../acl/login/jwks-cache.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';

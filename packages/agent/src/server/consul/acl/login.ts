@@ -13,7 +13,7 @@ import { AppError } from '#base';
 import { compileFilter } from '#model';
 import { catalogGrant, catalogGrantByName, catalogGrantsOf, type StateReader } from '#state';
 import { type MappedClaims, mapClaims } from '../../acl/login/claims.ts';
-import type { JwksCache } from '../../acl/login/key-sets.ts';
+import type { JwksCache } from '../../acl/login/jwks-cache.ts';
 import { verifyJwt } from '../../acl/login/verify-jwt.ts';
 import type { CatalogContext } from '../context.ts';
 import { jwtConfig } from './jwt-config.ts';

@@ -13,7 +13,7 @@ import { namespaceOf } from '../../core/query.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 import type { JobContext } from '../context.ts';
-import { submitterOf } from '../job-rights.ts';
+import { submitterOf } from '../job-permissions.ts';
 import { dispatchedChild } from './child-job.ts';
 import { checkDispatch, requireDispatchable } from './dispatch-check.ts';
 import { launchChild, launchErrors } from './periodic-launch.ts';

@@ -6,7 +6,7 @@ import { AppError, type TaskSet, type Timer } from '#base';
 import { jobKey, type RowChange, type StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { stampFor } from '../../core/stamp.ts';
-import { PriorityQueue } from '../../evals/lanes/priority-queue.ts';
+import { PriorityQueue } from '../../evals/queues/priority-queue.ts';
 import { launchDue } from './periodic-launch.ts';
 import { handledUntilMs, nextLaunchMs } from './periodic-schedule.ts';
 

@@ -3,7 +3,14 @@
 
 import type { Attention, AttentionItem } from '@serai/api';
 import { zeroTime } from '@serai/api';
-import { compareIssues, type Issue, type DetailSource, isIssueActive, toAttentionItem, severities } from './concern.ts';
+import {
+  compareIssues,
+  type DetailSource,
+  type Issue,
+  isIssueActive,
+  severities,
+  toAttentionItem,
+} from './issue.ts';
 
 /** Maximum number of issues in the attention list. The totals count all of them. */
 export const maxItems = 100;

@@ -3,8 +3,8 @@
 
 import type { Deployment, DeploymentState } from '@serai/api';
 import { shellQuote } from '#base';
-import type { Issue } from './concern.ts';
 import { lastFailure } from './failures.ts';
+import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
 
 /** Reports a job's current deployment if it failed, is unhealthy, is paused or awaits promotion. */

@@ -7,13 +7,13 @@ import type { AccessGuard } from '../../authz/guard.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
-import { PerJobCache } from '../job-board.ts';
+import { PerJobCache } from '../per-job-cache.ts';
 import { attentionOf } from './attention.ts';
-import type { Issue } from './concern.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
+import type { Issue } from './issue.ts';
 import { jobIssues } from './jobs.ts';
 import { nodeIssues } from './nodes.ts';
-import { PlacementExplainer } from './reasons.ts';
+import { PlacementExplainer } from './placement-explainer.ts';
 import { serverIssues } from './servers.ts';
 
 interface Category {
@@ -93,7 +93,11 @@ function visibleJobs(
 /** The categories other than jobs. Most are cached until their tables change. */
 function otherParts(context: OverviewContext): readonly Category[] {
   return [
-    { name: 'nodes', needs: 'node:read', issues: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes') },
+    {
+      name: 'nodes',
+      needs: 'node:read',
+      issues: cachedByTables((state) => nodeIssues(state.nodes()), 'nodes'),
+    },
     {
       name: 'certificates',
       needs: 'operator:read',
@@ -121,8 +125,7 @@ function cachedByTables(
   let known: { readonly tables: readonly unknown[]; readonly issues: readonly Issue[] } | undefined;
   return (state) => {
     const now = of.map((name) => state.tables[name]);
-    if (!known?.tables.every((table, at) => table === now[at]))
-      known = { tables: now, issues: find(state) };
+    if (!known?.tables.every((table, at) => table === now[at])) known = { tables: now, issues: find(state) };
     return known.issues;
   };
 }

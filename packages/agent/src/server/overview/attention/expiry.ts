@@ -4,7 +4,7 @@
 import type { PkiCertificate } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
-import type { Issue } from './concern.ts';
+import type { Issue } from './issue.ts';
 
 const dayMs = 86_400_000;
 /** Tokens with a shorter lifetime are meant to expire and are not reported. */

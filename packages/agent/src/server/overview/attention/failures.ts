@@ -3,7 +3,7 @@
 
 import type { Allocation, TaskEvent, TaskState } from '@serai/api';
 import { findTaskGroup } from '#model';
-import { formatMebibytes } from '../placement/words.ts';
+import { formatMebibytes } from '../placement/messages.ts';
 
 /** Maximum displayed length of a task failure message, in characters. */
 const maxMessage = 240;
@@ -52,7 +52,8 @@ function failureText(
   event: TaskEvent,
   { alloc, task }: { readonly alloc: Allocation; readonly task: string },
 ): string {
-  if (event.Type !== 'Terminated') return truncateMessage(event.DisplayMessage || event.Message || event.Type);
+  if (event.Type !== 'Terminated')
+    return truncateMessage(event.DisplayMessage || event.Message || event.Type);
   if (event.Details?.['oom_killed'] === 'true') {
     const own = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks?.find(
       ({ Name }) => Name === task,

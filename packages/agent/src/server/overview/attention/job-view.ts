@@ -4,7 +4,7 @@
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import type { StateReader } from '#state';
-import type { Issue } from './concern.ts';
+import type { Issue } from './issue.ts';
 
 /** A job and its allocations, as the attention checks inspect them. */
 export interface JobView {

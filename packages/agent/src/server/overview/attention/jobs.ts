@@ -5,9 +5,9 @@ import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import type { StateReader } from '#state';
-import type { Issue } from './concern.ts';
 import { deploymentIssues } from './deployments.ts';
-import { lastFailure, truncateMessage, type TaskFailure } from './failures.ts';
+import { lastFailure, type TaskFailure, truncateMessage } from './failures.ts';
+import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
 
 const minuteMs = 60_000;

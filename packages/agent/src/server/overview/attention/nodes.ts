@@ -2,8 +2,8 @@
 // Attention issues for nodes. Many nodes in the same state become one issue per datacenter, since they usually share a cause.
 
 import type { Node } from '@serai/api';
-import { type Issue, severities } from './concern.ts';
 import { truncateMessage } from './failures.ts';
+import { type Issue, severities } from './issue.ts';
 
 /** Maximum number of a datacenter's nodes in the same state that are reported individually. */
 const maxSingle = 3;

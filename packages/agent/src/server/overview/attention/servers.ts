@@ -3,7 +3,7 @@
 
 import { shellQuote } from '#base';
 import type { Peer } from '../../cluster/peers.ts';
-import type { Issue } from './concern.ts';
+import type { Issue } from './issue.ts';
 
 /** The status of the region's servers, as the attention checks inspect it. */
 export interface ServersView {

@@ -15,8 +15,8 @@ import type { StateSnapshot } from '#state';
 import type { AccessGuard } from '../../authz/guard.ts';
 import type { CoreContext } from '../../core/context.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
-import { explainPlacementFailure } from '../placement/words.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
+import { explainPlacementFailure } from '../placement/messages.ts';
 
 const actions = ['drain', 'stop', 'restart'] as const;
 type ImpactAction = (typeof actions)[number];
@@ -55,7 +55,11 @@ export function impactEndpoint(context: CoreContext): Endpoint {
   });
 }
 
-function parseImpactQuery(state: StateSnapshot, args: Args<typeof Overview_Impact>, guard: AccessGuard): ImpactQuery {
+function parseImpactQuery(
+  state: StateSnapshot,
+  args: Args<typeof Overview_Impact>,
+  guard: AccessGuard,
+): ImpactQuery {
   const action = actions.find((each) => each === args.Action);
   if (!action) throw new AppError('invalid', `action must be one of ${actions.join(', ')}`);
   const named = [args.NodeID, args.JobID, args.AllocID].filter((id) => id !== '');
@@ -105,7 +109,11 @@ function allocationOf(
     return { ...base, Fate: 'ends', Why };
   }
   if (move.to) return { ...base, Fate: 'moves', To: showsNodes ? move.to.Name : '' };
-  return { ...base, Fate: 'waits', Why: move.room ? explainPlacementFailure(move.room) : 'its job no longer exists' };
+  return {
+    ...base,
+    Fate: 'waits',
+    Why: move.room ? explainPlacementFailure(move.room) : 'its job no longer exists',
+  };
 }
 
 /** Services that lose an instance, those without any left first. */

@@ -6,7 +6,7 @@ import { isPeriodicActive } from '#model';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
-import { PerJobCache } from '../job-board.ts';
+import { PerJobCache } from '../per-job-cache.ts';
 import { type JobHealth, jobHealth, jobOverviewAt } from './job-health.ts';
 import { pageOfJobs } from './job-page.ts';
 import { launchTimes, parseLaunchPeriod } from './launch-times.ts';

@@ -5,7 +5,7 @@ import type { GroupPlacement, Job, TaskGroup } from '@serai/api';
 import { isSystemLike, isTerminal } from '#model';
 import type { CapacityReport } from '#scheduler';
 import type { StateReader } from '#state';
-import { describePlacementFix, maxSuggestedFixes, explainPlacementFailure } from './words.ts';
+import { describePlacementFix, explainPlacementFailure, maxSuggestedFixes } from './messages.ts';
 
 /** Maximum number of placement obstacles listed, most frequent first. */
 const maxObstacles = 50;
@@ -29,7 +29,10 @@ export function groupPlacement(
     Room: room.room,
     Datacenters: room.byDatacenter,
     Why: why,
-    Changes: why === '' ? null : room.ways.slice(0, maxSuggestedFixes).map((way) => describePlacementFix(way, showsNodes)),
+    Changes:
+      why === ''
+        ? null
+        : room.ways.slice(0, maxSuggestedFixes).map((way) => describePlacementFix(way, showsNodes)),
     Obstacles: room.obstacles
       .slice(0, maxObstacles)
       .map(({ kind, text, nodes, only }) => ({ Kind: kind, Text: text, Nodes: nodes, Only: only })),

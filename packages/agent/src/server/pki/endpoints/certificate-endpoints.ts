@@ -13,14 +13,14 @@ import {
 import { AppError } from '#base';
 import { requestedKey } from '#pki';
 import type { RpcContext } from '#rpc';
-import { listCas, clusterMetadata, liveCertSubjects, type CaRow } from '#state';
+import { type CaRow, clusterMetadata, listCas, liveCertSubjects } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
-import { queryMetaAt, query } from '../../core/query.ts';
+import { query, queryMetaAt } from '../../core/query.ts';
+import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
-import { noAltNames } from '../holder-names.ts';
 import { maxWaitingShown, subjectsOnOldRoots } from '../rotation.ts';
 import { trustBundle, trustIndex } from '../trust-bundle.ts';
-import { requirePki } from './pki-of.ts';
+import { requirePki } from './require-pki.ts';
 
 /** Maximum lifetime of a CLI certificate, in milliseconds. */
 export const maxCliLifetimeMs = 30 * 86_400_000;

@@ -7,9 +7,9 @@ import { AppError, matchesGlob, Secret } from '#base';
 import { joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
+  type CertSubjectRow,
   findCertSubject,
   type JoinTokenRow,
-  type CertSubjectRow,
   revokedError,
   type StateReader,
   useJoinToken,
@@ -17,7 +17,7 @@ import {
 import { serverAddresses } from '../../cluster/self.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import type { PkiContext } from '../context.ts';
-import { requirePki } from './pki-of.ts';
+import { requirePki } from './require-pki.ts';
 
 /** A node id, or a server id. */
 const idPattern = /^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$/;

@@ -17,7 +17,7 @@ import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
 import { clusterMetadata } from '#state';
-import { withOriginalCaller } from '../../cluster/pass-on.ts';
+import { withOriginalCaller } from '../../cluster/forwarding.ts';
 import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../../core/endpoint.ts';
 import type { PkiContext } from '../context.ts';
 import { certificateEndpoints } from './certificate-endpoints.ts';

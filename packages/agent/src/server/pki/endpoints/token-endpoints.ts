@@ -16,7 +16,7 @@ import { createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
 import type { PkiContext } from '../context.ts';
-import { requirePki } from './pki-of.ts';
+import { requirePki } from './require-pki.ts';
 
 /** Maximum number of machines that can join with one join token. */
 export const maxJoinTokenUses = 1_000;

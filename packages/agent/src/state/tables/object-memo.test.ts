@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ObjectMemo } from './recent.ts';
+import { ObjectMemo } from './object-memo.ts';
 
 test('what is made of an object is made once, until many others came', () => {
   let made = 0;

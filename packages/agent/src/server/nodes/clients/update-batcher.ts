@@ -7,7 +7,7 @@ import type { Allocation } from '@serai/api';
 import type { Random } from '#base';
 import { findTaskGroup } from '#model';
 import type { RowChange, StateStore } from '#state';
-import { AllocUpdateBackpressure, type BackpressureDependencies } from './pacing.ts';
+import { AllocUpdateBackpressure, type BackpressureDependencies } from './backpressure.ts';
 
 /** Longest delay before a client learns of new allocations of large jobs, in milliseconds. */
 export const maxBatchDelayMs = 10_000;

@@ -7,16 +7,16 @@ import { AppError } from '#base';
 import { type Issuer, issueLeaf, keyIdOf, type Role, readCertificates, roleName } from '#pki';
 import {
   activeCa,
+  type CaRow,
   checkCertSubject,
   clusterMetadata,
-  type CaRow,
   recordCertificate,
   type StateSnapshot,
   type Tx,
   trustedRoots,
 } from '#state';
-import { type SubjectAltNames, grantedAltNames } from './holder-names.ts';
-import type { CaKeyStore } from './key-vault.ts';
+import { grantedAltNames, type SubjectAltNames } from './alt-names.ts';
+import type { CaKeyStore } from './ca-key-store.ts';
 import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
 import { crossSignedPems, trustBundle } from './trust-bundle.ts';
 

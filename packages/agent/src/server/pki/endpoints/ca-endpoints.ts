@@ -8,7 +8,7 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpo
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { changeNodeStatus } from '../../nodes/node-status.ts';
 import type { PkiContext } from '../context.ts';
-import { requirePki } from './pki-of.ts';
+import { requirePki } from './require-pki.ts';
 
 /** Maximum stored length of a revocation reason, in characters. */
 const maxReason = 512;

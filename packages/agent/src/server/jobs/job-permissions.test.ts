@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DriverInfo, isolationAttribute, make } from '@serai/api';
 import type { Action } from '#acl';
 import { mockAlloc, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
-import { requireExecPermissions } from './job-rights.ts';
+import { requireExecPermissions } from './job-permissions.ts';
 
 /** What is asked for besides the right to start a program in a task of a driver that the node describes so. */
 function asked(attributes: Readonly<Record<string, string>> | undefined, taskName = 't'): readonly Action[] {

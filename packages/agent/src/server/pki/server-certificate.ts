@@ -22,12 +22,16 @@ import {
 } from '#pki';
 import { readPrivateFile } from '#secrets';
 import { activeCa, clusterMetadata, findCertSubject, trustedRoots } from '#state';
-import type { CertificateIssuer } from './issuing.ts';
+import type { CertificateIssuer } from './issuer.ts';
 import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
 import { crossSignedPems } from './trust-bundle.ts';
 
 /** File names of a server's own certificate, key and CA bundle. Clients use the same names. */
-export const serverCertificateFiles = { ca: 'ca.pem', certificate: 'certificate.pem', key: 'key.pem' } as const;
+export const serverCertificateFiles = {
+  ca: 'ca.pem',
+  certificate: 'certificate.pem',
+  key: 'key.pem',
+} as const;
 
 /** Time that agents get to learn of a new root that is not cross-signed, in milliseconds. */
 const unknownRootMs = 5_000;
@@ -266,7 +270,9 @@ export class ServerCertificate {
   /** Returns the stored certificate if it has half its lifetime left and matches the current settings. */
   async #stored(): Promise<{ readonly certificatePem: string } | undefined> {
     const { store, clock } = this.#dependencies;
-    const certificatePem = await readPrivateFile(join(this.#options.directory, serverCertificateFiles.certificate));
+    const certificatePem = await readPrivateFile(
+      join(this.#options.directory, serverCertificateFiles.certificate),
+    );
     if (certificatePem === undefined) return undefined;
     const snapshot = store.snapshot();
     const { rootId, caPem } = this.#trust();

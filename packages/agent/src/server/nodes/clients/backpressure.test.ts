@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { allocsPerRelease, maxBackpressureMs, AllocUpdateBackpressure, releaseIntervalMs } from './pacing.ts';
+import {
+  AllocUpdateBackpressure,
+  allocsPerRelease,
+  maxBackpressureMs,
+  releaseIntervalMs,
+} from './backpressure.ts';
 
 function setUp(isBehind: boolean) {
   const clock = new VirtualClock();

@@ -8,7 +8,7 @@ import { AppError, nullLogger } from '#base';
 import type { SharedEngine } from '#engine';
 import { FakeRpc, VirtualClock } from '#testing';
 import type { Peer } from '../peers.ts';
-import { LeadershipTransfer } from './hand-over.ts';
+import { LeadershipTransfer } from './transfer.ts';
 
 const full: Trouble = { Stops: true, Text: 'the disk is full' };
 const region = 'global';

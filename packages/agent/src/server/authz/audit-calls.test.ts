@@ -6,7 +6,7 @@ import { Allocations_Exec, Job_Register } from '@serai/api';
 import { managementAcl } from '#acl';
 import type { AuditedCall, AuditedOutcome, Auditor } from '#audit';
 import { AppError } from '#base';
-import { withAudit, auditDeniedCall } from './recorded.ts';
+import { auditDeniedCall, withAudit } from './audit-calls.ts';
 
 const guard = { caller: { kind: 'token', id: 'a1', name: 'ci', acl: managementAcl } } as const;
 const call = {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { allRoutes, needsOf } from '@serai/api';
 import { describeAction } from '#acl';
 import { operationName } from '#audit';
-import { type RequiredActions, actionsForOperation } from './operation-needs.ts';
+import { actionsForOperation, type RequiredActions } from './operation-actions.ts';
 
 function textOf(need: RequiredActions): string {
   if (need === undefined) return 'any token';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Evaluation, JobSummary, make, TaskGroupSummary } from '@serai/api';
 import { mockJob, mockTaskGroup } from '#testing';
 import { isQuickEval, maxQuickAllocs } from './eval-size.ts';
-import { ReadyEvals, maxQuickInRow } from './lanes.ts';
+import { maxQuickInRow, ReadyEvals } from './ready-evals.ts';
 
 let nextIndex = 1;
 const evaluation = (fields: Partial<Evaluation>): Evaluation => {

@@ -6,8 +6,8 @@ import { runToCompletion } from '#base';
 import { explainCapacity, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
-import { describePlacementFix, explainPlacementFailure } from '../placement/words.ts';
-import type { DetailSource } from './concern.ts';
+import { describePlacementFix, explainPlacementFailure } from '../placement/messages.ts';
+import type { DetailSource } from './issue.ts';
 
 /** How long the explanation of a placement failure is cached, in milliseconds. */
 const cacheTtlMs = 5_000;

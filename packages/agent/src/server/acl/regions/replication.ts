@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import { type GlobalAcl, replaceGlobalAcl } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import type { AclContext } from '../context.ts';
-import { type RegionCall, fetchGlobalAclFromNomad } from './nomad-authority.ts';
+import { fetchGlobalAclFromNomad, type RegionCall } from './nomad-replication.ts';
 import { withEncryptedSecrets } from './replicated-secrets.ts';
 
 type Context = CoreContext & Pick<AclContext, 'keyring' | 'servers'>;

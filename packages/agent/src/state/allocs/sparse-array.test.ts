@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { newEdit } from '../tree/tree.ts';
-import { SparseArray } from './slots.ts';
+import { SparseArray } from './sparse-array.ts';
 
 test('every version holds what was set in it, also beyond 32 bits', () => {
   const slot = fc.oneof(
@@ -16,7 +16,9 @@ test('every version holds what was set in it, also beyond 32 bits', () => {
   });
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), changes)), (batches) => {
-      const versions = [{ slots: new SparseArray<number>(), expected: new Map<number, number | undefined>() }];
+      const versions = [
+        { slots: new SparseArray<number>(), expected: new Map<number, number | undefined>() },
+      ];
       for (const [inOneEdit, own] of batches) {
         const last = versions.at(-1) ?? assert.fail();
         const edit = inOneEdit ? newEdit() : undefined;

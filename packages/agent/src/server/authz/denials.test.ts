@@ -6,7 +6,7 @@ import { ACL_GetRefusal } from '@serai/api';
 import { denyAll } from '#acl';
 import { seededRandom } from '#base';
 import { ServerGroup, VirtualClock } from '#testing';
-import { maxDenials, DenialLog } from './refusals.ts';
+import { DenialLog, maxDenials } from './denials.ts';
 
 const action = { on: 'node', access: 'read' } as const;
 const refused = {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deleteAllocs, updateAllocsFromClient } from '#state';
 import { mockAlloc, mockNode, TestState } from '#testing';
-import { ClientAllocIndex } from './assigned-index.ts';
+import { ClientAllocIndex } from './client-alloc-index.ts';
 
 const node = mockNode({ ID: 'node-1' });
 const alloc = mockAlloc({ ID: 'alloc-1', NodeID: node.ID });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '#testing';
-import { maxPlanningWaitMs, serialPlanningMs, PlanSerializer } from './planning-order.ts';
+import { maxPlanningWaitMs, PlanSerializer, serialPlanningMs } from './plan-serializer.ts';
 
 function setUp() {
   const clock = new VirtualClock();

@@ -5,7 +5,7 @@ import { make, Status_RaftStats, type Trouble } from '@serai/api';
 import { AppError } from '#base';
 import { isShared } from '#engine';
 import type { ClusterContext } from '../context.ts';
-import { healthierLeader, type LeaderCandidate } from './fitness.ts';
+import { healthierLeader, type LeaderCandidate } from './self-check.ts';
 import { leaderTimeoutMs } from './take-over.ts';
 
 /** Delay before a leadership transfer is retried, in milliseconds. */

@@ -5,7 +5,7 @@ import test from 'node:test';
 import type { Trouble } from '@serai/api';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
-import { healthierLeader, SelfCheck, etcdUnresponsiveMs } from './fitness.ts';
+import { etcdUnresponsiveMs, healthierLeader, SelfCheck } from './self-check.ts';
 
 const full: Trouble = { Stops: true, Text: 'the disk is full' };
 const low: Trouble = { Stops: false, Text: 'the disk is almost full' };
@@ -14,7 +14,11 @@ test('whoever is better off leads; where nobody is, the leader stays', () => {
   const others = (...troubles: readonly (readonly Trouble[])[]) =>
     troubles.map((each, i) => ({ id: `s${i + 2}`, troubles: each }));
   assert.equal(healthierLeader([full], others([low], [])), 's3');
-  assert.equal(healthierLeader([full], others([full], [low])), 's3', 'the best one, even when it is not well');
+  assert.equal(
+    healthierLeader([full], others([full], [low])),
+    's3',
+    'the best one, even when it is not well',
+  );
   assert.equal(healthierLeader([low], others([full], [])), 's3');
   assert.equal(healthierLeader([full], others([full, low], [full])), undefined, 'all are in the same state');
   assert.equal(healthierLeader([low], others([low], [full])), undefined);

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '#base';
 import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState, VirtualClock } from '#testing';
-import { AllocUpdateBatcher, batchDelayMsPerEval, maxBatchDelayMs, minBatchBacklog } from './gathering.ts';
+import {
+  AllocUpdateBatcher,
+  batchDelayMsPerEval,
+  maxBatchDelayMs,
+  minBatchBacklog,
+} from './update-batcher.ts';
 
 function setUp(backlog = minBatchBacklog) {
   const state = new TestState();

@@ -14,7 +14,7 @@ import {
   parseStoredKey,
   tableIndexesKey,
 } from './tables/codec.ts';
-import { type JobVersion, type TableRows, type TableName, tableNames } from './tables/rows.ts';
+import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 

@@ -37,7 +37,7 @@ import {
   submissionKey,
   submissionsPrefix,
 } from './tables/keys.ts';
-import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableRows, TableName } from './tables/rows.ts';
+import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableName, TableRows } from './tables/rows.ts';
 import { type TableSet, tableOf } from './tables/table.ts';
 
 /** The inclusive start and the direction of a listing in creation order. */
@@ -76,7 +76,10 @@ export abstract class StateReader {
   }
 
   /** Rows whose primary key starts with the prefix; from this key on (inclusive) when given. */
-  *list<N extends TableName>(table: N, options: { prefix?: string; from?: string } = {}): Generator<TableRows[N]> {
+  *list<N extends TableName>(
+    table: N,
+    options: { prefix?: string; from?: string } = {},
+  ): Generator<TableRows[N]> {
     const { prefix = '', from = '' } = options;
     const { rows } = tableOf(this.tables, table);
     const start = from > prefix ? from : undefined;

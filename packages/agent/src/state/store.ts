@@ -11,7 +11,7 @@ import { NodeChanges } from './node-changes.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import type { StoredBatch, StoredRows } from './state-engine.ts';
 import { decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
-import { type TableRows, type TableName, tableNames } from './tables/rows.ts';
+import { type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
@@ -255,7 +255,11 @@ export class StateStore {
     this.#notifyListeners(changes, operations, false);
   }
 
-  #notifyListeners(changes: readonly RowChange[], operations: readonly CommittedOperation[], reset: boolean): void {
+  #notifyListeners(
+    changes: readonly RowChange[],
+    operations: readonly CommittedOperation[],
+    reset: boolean,
+  ): void {
     if (this.#listeners.size === 0) return;
     const commit = { index: this.#current.index, changes, operations, reset, snapshot: this.#current };
     for (const listener of [...this.#listeners]) {

@@ -3,9 +3,9 @@
 
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
-import { encodeJson, encodeRow, cachingJobSerializer, storedKey, tableIndexesKey } from './tables/codec.ts';
+import { cachingJobSerializer, encodeJson, encodeRow, storedKey, tableIndexesKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
-import { type TableRows, type TableName, tableNames } from './tables/rows.ts';
+import { type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import type { TableSet } from './tables/table.ts';
 
 /** Rows that are written out in one turn of the event loop. */

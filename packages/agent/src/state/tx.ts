@@ -6,7 +6,7 @@ import { deepFreeze } from './freeze.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import { storedKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
-import type { TableRows, TableName } from './tables/rows.ts';
+import type { TableName, TableRows } from './tables/rows.ts';
 import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 

@@ -7,7 +7,7 @@ interface Parts {
   readonly log: Logger;
   readonly metrics: Metrics;
   /** Undefined unless a server is running. */
-  readonly server: { standBack(): Promise<void> } | undefined;
+  readonly server: { transferLeadership(): Promise<void> } | undefined;
 }
 
 /** Creates the agent's clock, which delays accepting clock jumps. `parts` is called only when a jump occurs. */
@@ -20,7 +20,7 @@ function jumped(stepMs: number, { log, metrics, server }: Parts): void {
   const by_seconds = Math.round(stepMs / 1_000);
   log.error('the system clock jumped: the new time is accepted if it holds for 5 minutes', { by_seconds });
   metrics.incr('serai.clock_jumps');
-  server?.standBack().catch((error: unknown) => {
+  server?.transferLeadership().catch((error: unknown) => {
     log.warn('failed to transfer leadership to another server', { error });
   });
 }

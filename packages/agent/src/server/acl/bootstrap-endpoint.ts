@@ -8,7 +8,7 @@ import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
-import { tokenContentHash, sealedTokenSecret, toApiToken } from './token.ts';
+import { sealedTokenSecret, toApiToken, tokenContentHash } from './token.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 

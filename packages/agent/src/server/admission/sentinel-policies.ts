@@ -31,7 +31,12 @@ export interface SentinelSubmission {
 }
 
 /** Evaluates every applicable Sentinel policy against a job, yielding after each. */
-export function* evaluateSentinelPolicies({ job, state, submitter, nowMs }: SentinelSubmission): SlicedWork<AdmissionResult> {
+export function* evaluateSentinelPolicies({
+  job,
+  state,
+  submitter,
+  nowMs,
+}: SentinelSubmission): SlicedWork<AdmissionResult> {
   const policies = [...state.list('sentinelPolicies')].filter(
     ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
   );

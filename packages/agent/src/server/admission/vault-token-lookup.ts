@@ -15,7 +15,11 @@ export type VaultTokenLookup =
 export type VaultTokenLookups = ReadonlyMap<string, VaultTokenLookup>;
 
 /** Looks up the submitter's token in each Vault cluster that the job uses and that requires one. */
-export async function lookUpVaultTokens(vaults: VaultClusters, job: Job, token: string): Promise<VaultTokenLookups> {
+export async function lookUpVaultTokens(
+  vaults: VaultClusters,
+  job: Job,
+  token: string,
+): Promise<VaultTokenLookups> {
   const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
   const used = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster || defaultVaultCluster] : [])));
   const found = new Map<string, VaultTokenLookup>();

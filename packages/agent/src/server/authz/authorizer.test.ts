@@ -139,10 +139,10 @@ test('who waits for a change is told when its token goes', async (t) => {
   const waiting = call(secret, Job_List, { MinQueryIndex: Index + 1_000, MaxQueryTime: 60e9 });
   const ended = assert.rejects(waiting, refused('ACL token not found'));
   await cluster.settle();
-  assert.equal(cluster.server.context.holds.size, 1);
+  assert.equal(cluster.server.context.reauthorizer.size, 1);
   await write((tx) => deleteAclTokens(tx, ['of-web']));
   await ended;
-  assert.equal(cluster.server.context.holds.size, 0);
+  assert.equal(cluster.server.context.reauthorizer.size, 0);
 });
 
 test('a refusal is explained to who knows its id', async (t) => {

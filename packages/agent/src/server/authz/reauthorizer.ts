@@ -27,7 +27,11 @@ export class Reauthorizer {
   }
 
   /** Runs a call with a signal that also aborts when the caller loses permission. It then rejects with the denial. */
-  async run<T>(guard: AccessGuard, signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async run<T>(
+    guard: AccessGuard,
+    signal: AbortSignal,
+    call: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     if (!this.#deps.authorizer.enabled) return await call(signal);
     const ended = new AbortController();
     let timer: Timer | undefined;

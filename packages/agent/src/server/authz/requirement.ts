@@ -54,7 +54,8 @@ export function permissionsUsed(acl: Acl, requirement: Requirement, namespace: s
     const action = actionForPermission(requirement, namespace);
     return action === undefined ? [] : [action];
   }
-  if ('allOf' in requirement) return requirement.allOf.flatMap((part) => permissionsUsed(acl, part, namespace));
+  if ('allOf' in requirement)
+    return requirement.allOf.flatMap((part) => permissionsUsed(acl, part, namespace));
   const part = requirement.anyOf.find((each) => missingPermission(acl, each, namespace) === undefined);
   return part === undefined ? [] : permissionsUsed(acl, part, namespace);
 }

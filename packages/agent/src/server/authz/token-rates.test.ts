@@ -11,7 +11,10 @@ import { TokenRateLimiter } from './token-rates.ts';
 const call = { method: Job_Register, rpc: { origin: 'network' } } as const;
 const token = { caller: { kind: 'token', id: 'a', name: '', acl: denyAll } } as const;
 const make = (exemptManagement = false): TokenRateLimiter =>
-  new TokenRateLimiter({ perToken: 1, exemptManagement }, { clock: new VirtualClock(), metrics: nullMetrics });
+  new TokenRateLimiter(
+    { perToken: 1, exemptManagement },
+    { clock: new VirtualClock(), metrics: nullMetrics },
+  );
 
 test('a token that comes in through other agents has its budget here, too', () => {
   const rates = make();

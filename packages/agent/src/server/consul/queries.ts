@@ -15,7 +15,7 @@ import { AppError } from '#base';
 import { allows, byDistance, checkTemplate, renderQuery, requirePermission } from '#consul';
 import { deleteQuery, findQuery, putQuery, type StateSnapshot } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { queryMetaAt, query } from '../core/query.ts';
+import { query, queryMetaAt } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { authorizerOf, visible } from './permissions.ts';

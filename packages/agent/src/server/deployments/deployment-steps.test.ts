@@ -17,10 +17,10 @@ import { mockAlloc, mockJob, mockTask, mockTaskGroup, TestState, VirtualClock } 
 import { stampNow } from '../core/stamp.ts';
 import {
   advanceDeployment,
+  type DeploymentStepOptions,
   failDeployment,
   failedByProgress,
   progressDeadlineMs,
-  type DeploymentStepOptions,
   withNewDeadlines,
 } from './deployment-steps.ts';
 

@@ -120,7 +120,11 @@ export interface DeploymentFailure {
  * Marks a deployment as failed. With `auto_revert`, it rolls the job back to the newest stable version, unless that has the
  * same specification and would fail in a loop. Returns the version that it rolled back to.
  */
-export function failDeployment(tx: Tx, failure: DeploymentFailure, options: DeploymentStepOptions): number | undefined {
+export function failDeployment(
+  tx: Tx,
+  failure: DeploymentFailure,
+  options: DeploymentStepOptions,
+): number | undefined {
   const { deployment } = failure;
   const { stamp } = options;
   const job = jobOf(tx, deployment);

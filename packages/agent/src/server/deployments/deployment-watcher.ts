@@ -8,10 +8,10 @@ import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import {
   advanceDeployment,
+  type DeploymentStepOptions,
   failDeployment,
   failedByProgress,
   progressDeadlineMs,
-  type DeploymentStepOptions,
 } from './deployment-steps.ts';
 
 interface Watched {

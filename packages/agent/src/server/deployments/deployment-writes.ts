@@ -101,7 +101,11 @@ async function change(
   };
 }
 
-function fail(context: CoreContext, args: Args<typeof Deployment_Fail>, guard: AccessGuard): Promise<UpdateResponse> {
+function fail(
+  context: CoreContext,
+  args: Args<typeof Deployment_Fail>,
+  guard: AccessGuard,
+): Promise<UpdateResponse> {
   return change(context, 'fail deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'fail' });
     return failNow(context, tx, { deployment, description: failedByUser, stamp });
@@ -129,7 +133,11 @@ function failNow(
   return { evalId, revertedTo };
 }
 
-function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard: AccessGuard): Promise<UpdateResponse> {
+function pause(
+  context: CoreContext,
+  args: Args<typeof Deployment_Pause>,
+  guard: AccessGuard,
+): Promise<UpdateResponse> {
   return change(context, 'pause deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: args.Pause ? 'pause' : 'resume' });
     const resumes = !args.Pause && deployment.Status === 'paused';
@@ -149,7 +157,11 @@ function pause(context: CoreContext, args: Args<typeof Deployment_Pause>, guard:
   });
 }
 
-function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, guard: AccessGuard): Promise<UpdateResponse> {
+function promote(
+  context: CoreContext,
+  args: Args<typeof Deployment_Promote>,
+  guard: AccessGuard,
+): Promise<UpdateResponse> {
   const groups = args.Groups ?? [];
   return change(context, 'promote deployment', (tx, stamp) => {
     const deployment = open(tx, guard, { id: args.DeploymentID, doing: 'promote' });
@@ -168,7 +180,11 @@ function promote(context: CoreContext, args: Args<typeof Deployment_Promote>, gu
 }
 
 /** Completes a deployment that is blocked on other regions. */
-function unblock(context: CoreContext, args: Args<typeof Deployment_Unblock>, guard: AccessGuard): Promise<UpdateResponse> {
+function unblock(
+  context: CoreContext,
+  args: Args<typeof Deployment_Unblock>,
+  guard: AccessGuard,
+): Promise<UpdateResponse> {
   return change(context, 'unblock deployment', (tx) => {
     const { ID, Status } = open(tx, guard, { id: args.DeploymentID, doing: 'unblock' });
     if (Status !== 'blocked') {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Event } from './event.ts';
-import { EventBuffer, maxBufferedEvents, type EventCursor } from './event-buffer.ts';
+import { EventBuffer, type EventCursor, maxBufferedEvents } from './event-buffer.ts';
 
 const one: Event = {
   topic: 'Job',

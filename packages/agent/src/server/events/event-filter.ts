@@ -59,7 +59,8 @@ function checkSizes(entries: readonly (readonly [string, readonly string[] | nul
   const keys = entries.reduce((sum, [, list]) => sum + (list?.length ?? 0), 0);
   if (entries.length > maxTopics)
     throw new AppError('invalid', `a subscription may name ${maxTopics} topics, not ${entries.length}`);
-  if (keys > maxTopicKeys) throw new AppError('invalid', `a subscription may name ${maxTopicKeys} keys, not ${keys}`);
+  if (keys > maxTopicKeys)
+    throw new AppError('invalid', `a subscription may name ${maxTopicKeys} keys, not ${keys}`);
 }
 
 function signatureOf(wanted: ReadonlyMap<string, ReadonlySet<string>>): string {

@@ -14,7 +14,7 @@ import {
 import { AppError } from '#base';
 import { type RootKeyRow, rootKeys } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
-import { queryMetaAt, query } from '../core/query.ts';
+import { query, queryMetaAt } from '../core/query.ts';
 import type { KeyringContext } from './context.ts';
 import { signIdentities } from './workload-identities.ts';
 

@@ -30,7 +30,13 @@ import {
   rotateRootKey,
 } from '#state';
 import type { KeyringDependencies, KeyringOptions } from './options.ts';
-import { applyResealed, hasLegacySealedFields, hasSealedFields, isKeyInUse, resealFields } from './sealed-fields.ts';
+import {
+  applyResealed,
+  hasLegacySealedFields,
+  hasSealedFields,
+  isKeyInUse,
+  resealFields,
+} from './sealed-fields.ts';
 
 /** Maximum number of fields re-encrypted in one write. */
 const fieldsPerWrite = 100;
@@ -65,7 +71,8 @@ export class Keyring implements Sealer {
     const { store } = this.#dependencies;
     await this.#load();
     this.#unsubscribe = store.onCommit(({ changes, reset }) => this.#onCommit(changes, reset));
-    if (hasLegacySealedFields(store.snapshot())) await this.#asLeader(async () => void (await this.#resealAll()));
+    if (hasLegacySealedFields(store.snapshot()))
+      await this.#asLeader(async () => void (await this.#resealAll()));
   }
 
   async stop(): Promise<void> {

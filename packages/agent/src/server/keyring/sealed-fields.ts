@@ -4,7 +4,7 @@
 
 import type { CsiVolumeRow } from '#model';
 import { rootKeyIdOf, type Sealer } from '#secrets';
-import type { CaRow, TableRows, StateReader, TableName, Tx, VariableRow } from '#state';
+import type { CaRow, StateReader, TableName, TableRows, Tx, VariableRow } from '#state';
 
 /** Describes a stored field that is encrypted with a root key. */
 export interface SealedField<N extends TableName = TableName> {

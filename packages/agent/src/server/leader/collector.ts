@@ -17,7 +17,7 @@ import {
 import type { CoreContext } from '../core/context.ts';
 import { stampFor } from '../core/stamp.ts';
 import { markAllocsLost } from '../nodes/node-status.ts';
-import { type GcCutoffs, type DeadJob, type Garbage, gatherGarbage, indexTimesOf } from './garbage.ts';
+import { type DeadJob, type Garbage, type GcCutoffs, gatherGarbage, indexTimesOf } from './garbage.ts';
 import { TimeTable } from './time-table.ts';
 
 /** Rows deleted by one write. */

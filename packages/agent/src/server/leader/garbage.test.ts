@@ -23,13 +23,13 @@ import {
   TestState,
 } from '#testing';
 import {
-  type GcCutoffs,
   findGarbage,
   type Garbage,
+  type GcCutoffs,
   gatherGarbage,
-  maxCollected,
-  isJobCollectable,
   indexTimesOf,
+  isJobCollectable,
+  maxCollected,
 } from './garbage.ts';
 
 const everything: GcCutoffs = {

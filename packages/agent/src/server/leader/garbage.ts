@@ -227,7 +227,8 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
     if (checked.has(alloc.NodeID)) continue;
     checked.add(alloc.NodeID);
     const status = state.node(alloc.NodeID)?.Status;
-    if (status === undefined || status === 'down') found.push(...unconfirmedStoppedAllocs(state, alloc.NodeID));
+    if (status === undefined || status === 'down')
+      found.push(...unconfirmedStoppedAllocs(state, alloc.NodeID));
   }
   return found;
 }

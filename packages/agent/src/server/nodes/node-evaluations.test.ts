@@ -18,10 +18,10 @@ import {
 import { type Stamp, stampNow } from '../core/stamp.ts';
 import {
   acceptsAllocs,
-  transitionNeedsEvaluation,
-  nodeEvaluations,
   changesPlacement,
+  nodeEvaluations,
   statusAfterMissedHeartbeat,
+  transitionNeedsEvaluation,
 } from './node-evaluations.ts';
 
 const minuteNs = 60e9;
@@ -112,8 +112,10 @@ test('which transitions need an evaluation', () => {
     ['ready', 'initializing'],
     ['down', 'down'],
   ] as const;
-  for (const [before, after] of yes) assert.ok(transitionNeedsEvaluation(before, after), `${before} → ${after}`);
-  for (const [before, after] of no) assert.ok(!transitionNeedsEvaluation(before, after), `${before} → ${after}`);
+  for (const [before, after] of yes)
+    assert.ok(transitionNeedsEvaluation(before, after), `${before} → ${after}`);
+  for (const [before, after] of no)
+    assert.ok(!transitionNeedsEvaluation(before, after), `${before} → ${after}`);
 });
 
 test('a node offers something else when class or resources differ, not when an equal copy registers', () => {

@@ -68,7 +68,11 @@ export function acceptsAllocs(node: Node): boolean {
 }
 
 /** Returns the status for a node that missed its heartbeat: `disconnected` if an allocation may still reconnect. */
-export function statusAfterMissedHeartbeat(state: StateReader, node: Node, nowMs: number): 'down' | 'disconnected' {
+export function statusAfterMissedHeartbeat(
+  state: StateReader,
+  node: Node,
+  nowMs: number,
+): 'down' | 'disconnected' {
   const waits = state.allocsByNode(node.ID).some((alloc) => mayReturn(alloc, nowMs));
   return waits ? 'disconnected' : 'down';
 }

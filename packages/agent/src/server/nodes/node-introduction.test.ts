@@ -9,7 +9,7 @@ import type { PeerIdentity } from '#pki';
 import { signToken } from '#secrets';
 import { type AclCluster, aclCluster, mockNode, TestCluster } from '#testing';
 import type { ServerContext } from '../context.ts';
-import { checkIntroduction, signIntroductionToken, introductionDefaults } from './node-introduction.ts';
+import { checkIntroduction, introductionDefaults, signIntroductionToken } from './node-introduction.ts';
 import type { IntroductionOptions } from './options.ts';
 
 const stranger = { origin: 'network', remoteAddress: '192.0.2.1' } as const;

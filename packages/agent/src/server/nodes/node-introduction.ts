@@ -45,7 +45,11 @@ export function introductionEndpoints(context: NodeContext): readonly Endpoint[]
 }
 
 /** Signs an introduction token for a new node. */
-export function signIntroductionToken(context: Signing, introduction: NodeIntroduction, ttlMs: number): string {
+export function signIntroductionToken(
+  context: Signing,
+  introduction: NodeIntroduction,
+  ttlMs: number,
+): string {
   const { keyring, clock, random, options } = context;
   const nowSeconds = Math.floor(clock.nowMs() / 1_000);
   const claims = {
@@ -73,7 +77,8 @@ export function checkIntroduction(
   }
   const { enforcement } = optionsOf(context);
   const isCertified = peer !== undefined && (enforcement !== 'strict' || context.pki !== undefined);
-  if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authorizer.enabled)) return;
+  if (isCertified || enforcement === 'none' || (enforcement === 'auto' && !context.authorizer.enabled))
+    return;
   const isLetIn = enforcement !== 'strict';
   context.metrics.incr('nomad.client.introduction_violation_num');
   context.log.warn(

@@ -5,7 +5,7 @@ import { type Allocation, allocStateField, type Evaluation } from '@serai/api';
 import { isClientTerminal, isServerTerminal } from '#model';
 import { type NodeEventInput, type StateReader, type Tx, updateNodeStatus, upsertPlanResults } from '#state';
 import type { Stamp } from '../core/stamp.ts';
-import { transitionNeedsEvaluation, nodeEvaluations } from './node-evaluations.ts';
+import { nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
 
 /** State operation that changes a node's status and returns the evaluations that it created. */
 export function changeNodeStatus(

@@ -6,7 +6,7 @@ import { zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import { type Issuer, keyIdOf, readCertificates, spkiId } from '#pki';
 import type { Sealer } from '#secrets';
-import type { NewCaRow, CaRow } from '#state';
+import type { CaRow, NewCaRow } from '#state';
 import { caKeyPurpose } from '../keyring/sealed-fields.ts';
 
 /** Length of a CA's ID in hex digits. */

@@ -3,8 +3,8 @@
 
 import type { TrustBundle } from '@serai/api';
 import {
-  clusterMetadata,
   type CaRow,
+  clusterMetadata,
   currentRevocations,
   type StateReader,
   trustedRoots,

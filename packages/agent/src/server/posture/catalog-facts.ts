@@ -14,7 +14,11 @@ import { anonymousId } from '../consul/acl/built-in.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 
 /** Collects the catalog's ACL state for the security audit: anonymous privileges, bootstrap and privileged tokens. */
-export function catalogFacts(state: StateReader, resolver: CatalogAuthority, nowMs: number): CatalogFacts {
+export function catalogFacts(
+  state: StateReader,
+  resolver: CatalogTokenResolver,
+  nowMs: number,
+): CatalogFacts {
   const { allowByDefault, initialManagement } = resolver.options;
   const tokens = [...state.list('catalogTokens')].filter((token) => !isCatalogTokenExpired(token, nowMs));
   const isPrivileged = (token: CatalogTokenRow): boolean => {

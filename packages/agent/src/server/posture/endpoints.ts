@@ -88,7 +88,11 @@ interface Target {
   readonly NodeID?: string;
 }
 
-async function queryAll(context: PostureContext, call: Call, targets: readonly Target[]): Promise<AgentResults> {
+async function queryAll(
+  context: PostureContext,
+  call: Call,
+  targets: readonly Target[],
+): Promise<AgentResults> {
   const agents: AgentFacts[] = [];
   const silent: { name: string; error: string }[] = [];
   const waiting = [...targets];
@@ -106,7 +110,11 @@ async function queryAll(context: PostureContext, call: Call, targets: readonly T
   return { agents, silent };
 }
 
-async function queryAgent(context: PostureContext, { args, rpc }: Call, target: Target): Promise<AgentFacts | null> {
+async function queryAgent(
+  context: PostureContext,
+  { args, rpc }: Call,
+  target: Target,
+): Promise<AgentFacts | null> {
   const { ServerID = '', NodeID = '' } = target;
   if (ServerID === context.options.serverId) return (await context.agentFacts?.(rpc.signal)) ?? null;
   const timeout = new AbortController();
@@ -116,7 +124,11 @@ async function queryAgent(context: PostureContext, { args, rpc }: Call, target: 
   try {
     const signal = AbortSignal.any([rpc.signal, timeout.signal]);
     const asked = { ...args, ServerID, NodeID, SecretID: '' };
-    const found = await callTargetAgent(context, { method: Posture_Agent, args: asked, rpc: { ...rpc, signal } });
+    const found = await callTargetAgent(context, {
+      method: Posture_Agent,
+      args: asked,
+      rpc: { ...rpc, signal },
+    });
     return (found?.reply as { readonly Facts: AgentFacts | null } | undefined)?.Facts ?? null;
   } finally {
     timer.cancel();

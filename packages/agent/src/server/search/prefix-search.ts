@@ -3,7 +3,7 @@
 
 import type { StateReader } from '#state';
 import type { SearchContext } from './search-contexts.ts';
-import type { SearchObject, SearchFilter } from './visibility.ts';
+import type { SearchFilter, SearchObject } from './visibility.ts';
 
 /** Maximum number of IDs per context in a prefix search. Beyond it the result is marked as truncated. */
 export const maxPrefixMatches = 20;

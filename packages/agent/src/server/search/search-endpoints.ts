@@ -6,11 +6,11 @@ import { AppError } from '#base';
 import type { TableName } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import type { SearchEndpointContext } from './context.ts';
 import { fuzzySearch } from './fuzzy-search.ts';
 import { prefixMatches } from './prefix-search.ts';
-import { type SearchContext, parseSearchContexts } from './search-contexts.ts';
+import { parseSearchContexts, type SearchContext } from './search-contexts.ts';
 import { searchableContexts, searchFilterFor } from './visibility.ts';
 
 /** Maximum length of a search term, in characters. Longer ones get a 400. */

@@ -26,7 +26,7 @@ import {
 } from '#testing';
 import { type FuzzyResults, fuzzySearch } from './fuzzy-search.ts';
 import { maxPrefixMatches, prefixMatches } from './prefix-search.ts';
-import { searchContexts, parseSearchContexts } from './search-contexts.ts';
+import { parseSearchContexts, searchContexts } from './search-contexts.ts';
 import { inNamespace } from './visibility.ts';
 
 const limits = { limitQuery: 20, limitResults: 100 };

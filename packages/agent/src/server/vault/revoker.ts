@@ -7,9 +7,9 @@ import { AppError, type TaskSet } from '#base';
 import { isClientTerminal } from '#model';
 import {
   deleteVaultAccessors,
-  shouldRevokeVaultToken,
   type RowChange,
   type StateSnapshot,
+  shouldRevokeVaultToken,
   type VaultAccessorRow,
 } from '#state';
 import type { VaultContext } from './context.ts';
@@ -53,7 +53,8 @@ export class VaultRevoker {
 
   restore(snapshot: StateSnapshot): void {
     this.#waiting.clear();
-    for (const row of snapshot.list('vaultAccessors')) if (shouldRevokeVaultToken(snapshot, row)) this.#add(row);
+    for (const row of snapshot.list('vaultAccessors'))
+      if (shouldRevokeVaultToken(snapshot, row)) this.#add(row);
     this.#kick();
   }
 

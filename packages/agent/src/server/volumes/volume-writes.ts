@@ -20,7 +20,7 @@ import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
 import { withHostVolumeState } from '#volumes';
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;
@@ -60,7 +60,11 @@ export async function upsertHostVolume(
     const { result, index } = await context.writes.write('register host volume', (tx) =>
       putHostVolume(tx, { ...volume, HostPath: answer.HostPath, CapacityBytes: answer.CapacityBytes }),
     );
-    return { ...queryMetaAt(index), Volume: withHostVolumeState(context.store.snapshot(), result), Warnings: '' };
+    return {
+      ...queryMetaAt(index),
+      Volume: withHostVolumeState(context.store.snapshot(), result),
+      Warnings: '',
+    };
   } catch (error) {
     await context.writes.write('give up host volume', (tx) =>
       before ? void putHostVolume(tx, before) : deleteHostVolume(tx, volume.ID),

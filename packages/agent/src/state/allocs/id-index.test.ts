@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hash32 } from '#base';
-import { noIds, markIdDeleted, slotOf, withId } from './id-index.ts';
+import { markIdDeleted, noIds, slotOf, withId } from './id-index.ts';
 
 test('ids with the same hash are told apart', () => {
   const seen = new Map<number, string>();

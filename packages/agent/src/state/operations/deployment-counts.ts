@@ -3,7 +3,7 @@
 
 import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
 import type { Tx } from '../tx.ts';
-import { isAfter, nsToIso, addNsToIso } from './timestamp.ts';
+import { addNsToIso, isAfter, nsToIso } from './timestamp.ts';
 
 /** undefined: the client has not said yet */
 function healthOf(alloc: Allocation | undefined): boolean | undefined {

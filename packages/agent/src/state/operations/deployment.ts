@@ -16,7 +16,7 @@ import { AllocWriter } from './alloc/alloc-writer.ts';
 import { upsertEvals } from './evaluation.ts';
 import { upsertJob } from './job/job.ts';
 import { setStable } from './job/job-version.ts';
-import { nsToIso, addNsToIso } from './timestamp.ts';
+import { addNsToIso, nsToIso } from './timestamp.ts';
 
 /** Whether a deployment is finished: failed, successful or canceled. */
 export function isTerminalDeployment({ Status }: Pick<Deployment, 'Status'>): boolean {

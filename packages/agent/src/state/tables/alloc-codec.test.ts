@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { Allocation, make, type Schema, zeroTime } from '@serai/api';
 import fc from 'fast-check';
 import { mockAlloc } from '#testing';
-import { encodeAlloc, allocFormatVersion, unpackAlloc } from './alloc-codec.ts';
+import { allocFormatVersion, encodeAlloc, unpackAlloc } from './alloc-codec.ts';
 import { decodeAlloc, encodeRow } from './codec.ts';
-import { stripZeroFields, restoreZeroFields } from './packing.ts';
+import { restoreZeroFields, stripZeroFields } from './packing.ts';
 
 /** Values of a schema, zero ones often. */
 function anyOf(schema: Schema, depth = 0): fc.Arbitrary<unknown> {

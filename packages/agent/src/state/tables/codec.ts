@@ -6,7 +6,7 @@ import type { Allocation, Job } from '@serai/api';
 import { AppError } from '#base';
 import { encodeAlloc, unpackAlloc } from './alloc-codec.ts';
 import { jobVersionKey } from './keys.ts';
-import { isTableName, type JobVersion, jobVersionOf, type TableRows, type TableName } from './rows.ts';
+import { isTableName, type JobVersion, jobVersionOf, type TableName, type TableRows } from './rows.ts';
 
 const separator = '/';
 
@@ -63,7 +63,11 @@ export function cachingJobSerializer(): (job: Job) => string {
 export type FindJobVersion = (key: string) => JobVersion | undefined;
 
 /** Decodes a stored row. `find` resolves an allocation's job version. */
-export function decodeRow<N extends TableName>(table: N, value: Uint8Array, find: FindJobVersion): TableRows[N] {
+export function decodeRow<N extends TableName>(
+  table: N,
+  value: Uint8Array,
+  find: FindJobVersion,
+): TableRows[N] {
   if (table === 'allocs') return linkAlloc(decodeAlloc(value), find) as TableRows[N];
   const parsed = parseJson(table, value);
   if (table === 'jobVersions') {

@@ -38,12 +38,12 @@ import {
   catalogGrantKey,
   catalogKey,
   catalogNodeKey,
+  certSubjectKey,
   clusterKey,
   csiClaimKey,
   csiVolumeKey,
   dispatchKey,
   gossipRotationKey,
-  certSubjectKey,
   jobKey,
   jobVersionKey,
   leaderKey,
@@ -54,8 +54,8 @@ import {
   submissionKey,
   variableKey,
 } from './keys.ts';
-import type { JoinTokenRow, CaRow, PkiCertificateRow, CertSubjectRow } from './pki-rows.ts';
-import type { TableRows, TableName } from './rows.ts';
+import type { CaRow, CertSubjectRow, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
+import type { TableName, TableRows } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** How a table derives a row's primary key and secondary index values. */

@@ -18,7 +18,9 @@ export function stripZeroFields(schema: Schema, value: unknown): unknown {
         ? packedList(schema.of(), value as readonly unknown[])
         : value;
     case 'map':
-      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), stripZeroFields) : value;
+      return schema.of && hasInside(schema.of())
+        ? eachValue(value as Fields, schema.of(), stripZeroFields)
+        : value;
     default:
       return value;
   }
@@ -34,10 +36,14 @@ export function restoreZeroFields(schema: Schema, value: unknown): unknown {
       return schema.of ? restoreZeroFields(schema.of(), value) : value;
     case 'list': {
       const of = schema.of?.();
-      return of && hasInside(of) ? (value as readonly unknown[]).map((item) => restoreZeroFields(of, item)) : value;
+      return of && hasInside(of)
+        ? (value as readonly unknown[]).map((item) => restoreZeroFields(of, item))
+        : value;
     }
     case 'map':
-      return schema.of && hasInside(schema.of()) ? eachValue(value as Fields, schema.of(), restoreZeroFields) : value;
+      return schema.of && hasInside(schema.of())
+        ? eachValue(value as Fields, schema.of(), restoreZeroFields)
+        : value;
     default:
       return value;
   }

@@ -42,13 +42,7 @@ import type {
   ServiceIndexRow,
   UserEventRow,
 } from './consul-rows.ts';
-import type {
-  ClusterMetadata,
-  JoinTokenRow,
-  CaRow,
-  PkiCertificateRow,
-  CertSubjectRow,
-} from './pki-rows.ts';
+import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** A registered version of a job. */

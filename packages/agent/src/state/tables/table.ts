@@ -5,7 +5,7 @@ import { AllocTable } from '../allocs/alloc-table.ts';
 import type { RowUpdate, Table } from '../tree/table.ts';
 import { TreeTable } from '../tree/tree-table.ts';
 import { indexesOf } from './definitions.ts';
-import { type TableRows, type TableName, tableNames } from './rows.ts';
+import { type TableName, type TableRows, tableNames } from './rows.ts';
 
 type Tables = { readonly [N in TableName]: Table<TableRows[N]> };
 

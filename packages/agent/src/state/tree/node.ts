@@ -67,7 +67,11 @@ export function newLeaf<T>(edit: Edit | undefined, { keys, ranks }: NodeKeys, va
 }
 
 /** Creates an inner B+tree node. */
-export function newInner<T>(edit: Edit | undefined, { keys, ranks }: NodeKeys, children: Node<T>[]): Inner<T> {
+export function newInner<T>(
+  edit: Edit | undefined,
+  { keys, ranks }: NodeKeys,
+  children: Node<T>[],
+): Inner<T> {
   return { edit, keys, ranks, children, flat: undefined };
 }
 

@@ -9,17 +9,17 @@ import {
   childFor,
   type Edit,
   type Inner,
-  newInner,
-  sortLeaf,
   keysBetween,
   type Leaf,
-  newLeaf,
   type Node,
+  newInner,
+  newLeaf,
   ownInner,
   ownLeaf,
   positionIn,
   replaceValue,
   searchKeys,
+  sortLeaf,
 } from './node.ts';
 
 export { type Edit, newEdit } from './node.ts';
@@ -75,7 +75,8 @@ export class Tree<T> {
     const insertion: Insertion<T> = { key, rank, value, edit, split: undefined, added: false };
     let root = insert(this.#root, insertion);
     const { split, added } = insertion;
-    if (split) root = newInner(edit, { keys: [split.from], ranks: [keyRank(split.from)] }, [root, split.node]);
+    if (split)
+      root = newInner(edit, { keys: [split.from], ranks: [keyRank(split.from)] }, [root, split.node]);
     return this.#become(root, this.#size + (added ? 1 : 0), edit);
   }
 

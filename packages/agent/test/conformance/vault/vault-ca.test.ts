@@ -41,8 +41,7 @@ test("Vault's PKI signs the region's CA", {
   t.after(() => clusters.stop());
   const { server } = await PkiServer.start(t);
   const { rotation } = must(server.context.pki, 'CA of the region');
-  const active = (kind: 'root' | 'signing') =>
-    must(activeCa(server.context.store.snapshot(), kind), kind);
+  const active = (kind: 'root' | 'signing') => must(activeCa(server.context.store.snapshot(), kind), kind);
   const before = active('root').ID;
 
   const signer = vaultSigner('/pki/', () => clusters, '6s');

@@ -13,7 +13,7 @@ import { type Acl, compileAcl, type Decision, type ParsedPolicy, parsePolicy } f
 import { AppError } from '#base';
 import type { StateSnapshot } from '#state';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { decideAction } from './explain-endpoint.ts';

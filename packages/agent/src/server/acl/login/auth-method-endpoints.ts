@@ -14,7 +14,7 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import { clientSecretPurpose } from '../../keyring/sealed-fields.ts';
-import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from '../acl-endpoint.ts';
+import { aclEndpoint, requireAclObjects, throwIfAclObjectInvalid } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
 import { tokenTtlRange } from '../token.ts';
 import { validateAuthMethodConfig } from './auth-method-config.ts';

@@ -15,7 +15,7 @@ import { contentHash } from '../../core/content-hash.ts';
 import type { CoreContext } from '../../core/context.ts';
 import type { Endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
-import { aclEndpoint, throwIfAclObjectInvalid, requireAclObjects } from '../acl-endpoint.ts';
+import { aclEndpoint, requireAclObjects, throwIfAclObjectInvalid } from '../acl-endpoint.ts';
 import { bindNameError } from './bindings.ts';
 
 /** Returns the RPC endpoints that read and write ACL binding rules. */
@@ -66,7 +66,11 @@ export function bindingRuleEndpoints(context: CoreContext): readonly Endpoint[] 
   ];
 }
 
-function prepareBindingRule({ clock, random, store }: CoreContext, rule: ACLBindingRule, at: number): ACLBindingRule {
+function prepareBindingRule(
+  { clock, random, store }: CoreContext,
+  rule: ACLBindingRule,
+  at: number,
+): ACLBindingRule {
   const existing = rule.ID === '' ? undefined : store.snapshot().get('aclBindingRules', rule.ID);
   if (rule.ID !== '' && !existing) throw new AppError('invalid', `cannot find binding rule ${rule.ID}`);
   // A rule stays with its method, so a change need not name it.

@@ -50,4 +50,5 @@ export function mapClaims(claims: Claims, { Config }: Pick<ACLAuthMethod, 'Confi
 }
 
 /** Returns an object's own property as a string, or undefined unless it is a string, number or boolean. */
-export const ownStringProperty = (values: object, name: string): string | undefined => textOf(own(values, name));
+export const ownStringProperty = (values: object, name: string): string | undefined =>
+  textOf(own(values, name));

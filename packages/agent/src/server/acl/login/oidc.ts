@@ -170,7 +170,11 @@ export async function oidcClaims(
   return { ...identity, ...more, iss: identity.iss, sub: identity.sub };
 }
 
-function openState(method: ACLAuthMethod, back: OidcCallback, { sealer, clock }: OidcDependencies): PendingLogin {
+function openState(
+  method: ACLAuthMethod,
+  back: OidcCallback,
+  { sealer, clock }: OidcDependencies,
+): PendingLogin {
   let begun: PendingLogin;
   try {
     begun = JSON.parse(sealer.open(back.state, purpose)) as PendingLogin;

@@ -17,7 +17,7 @@ import { AppError } from '#base';
 import { aclToken, attachedPolicies, authMethod, type StateReader } from '#state';
 import { anonymousId } from '../../authz/caller.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { queryMetaAt, query } from '../../core/query.ts';
+import { query, queryMetaAt } from '../../core/query.ts';
 import { authenticateWorkload } from '../../keyring/workload-identities.ts';
 import { aclEndpoint } from '../acl-endpoint.ts';
 import type { AclContext } from '../context.ts';
@@ -83,7 +83,9 @@ function replicationEndpoints(context: AclContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.table('aclAuthMethods');
         const found = (args.Names ?? []).flatMap((name) => authMethod(snapshot, name) ?? []);
-        const value = { AuthMethods: byKey(withDecryptedSecrets(found, context.keyring), ({ Name }) => Name) };
+        const value = {
+          AuthMethods: byKey(withDecryptedSecrets(found, context.keyring), ({ Name }) => Name),
+        };
         return { index: snapshot.tableIndex('aclAuthMethods'), value };
       }),
     ),

@@ -47,7 +47,9 @@ export async function fetchGlobalAclFromNomad(ask: RegionCall): Promise<Partial<
   return {
     policies: Names.length === 0 ? [] : all((await ask(ACL_GetPolicies, { Names })).Policies),
     tokens:
-      AccessorIDS.length === 0 ? [] : all((await ask(ACL_GetTokens, { AccessorIDS })).Tokens).map(tokenRowFromNomad),
+      AccessorIDS.length === 0
+        ? []
+        : all((await ask(ACL_GetTokens, { AccessorIDS })).Tokens).map(tokenRowFromNomad),
     roles: ACLRoleIDs.length === 0 ? [] : all((await ask(ACL_GetRolesByID, { ACLRoleIDs })).ACLRoles),
     authMethods:
       methodNames.length === 0

@@ -4,7 +4,7 @@ import { matchesAnyGlob } from '#base';
 import { deniedPrivilegeRequest, deviceKind, driverAdvice, isDriverUsable, privilegeRequests } from '#model';
 import { hasDevices } from '#scheduler';
 import type { StateReader } from '#state';
-import type { AdmissionRule, AdmissionResult } from '../rule.ts';
+import type { AdmissionResult, AdmissionRule } from '../rule.ts';
 
 /**
  * Admission rule: some client in the job's pool and datacenters must allow the privileges that its tasks request. A missing
@@ -32,7 +32,10 @@ export const clientsRule: AdmissionRule = {
 };
 
 /** Checks one task, stopping at the first suitable client. */
-function lookFor(task: Task, { job, state }: { readonly job: Job; readonly state: StateReader }): AdmissionResult {
+function lookFor(
+  task: Task,
+  { job, state }: { readonly job: Job; readonly state: StateReader },
+): AdmissionResult {
   const wishes = privilegeRequests(task);
   const others: Node[] = [];
   let denied:

@@ -2,7 +2,7 @@
 import type { Job } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { footprintError } from '#model';
-import type { AdmissionRule, AdmissionResult } from '../rule.ts';
+import type { AdmissionResult, AdmissionRule } from '../rule.ts';
 
 function* check(job: Job): SlicedWork<AdmissionResult> {
   const error = yield* footprintError(job);

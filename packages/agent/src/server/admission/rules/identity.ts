@@ -2,7 +2,7 @@
 import type { Task } from '@serai/api';
 import { reservedClaims, workloadIdentityName } from '#secrets';
 import { operatorClaims, vaultIdentityName } from '#vault';
-import type { AdmissionRule, AdmissionInput } from '../rule.ts';
+import type { AdmissionInput, AdmissionRule } from '../rule.ts';
 
 /** A job ID that acts as a pattern once Vault has put it into the path of a templated policy. */
 const vaultPattern = /\*|(^|\/)\+(\/|$)/;

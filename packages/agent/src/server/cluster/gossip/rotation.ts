@@ -33,7 +33,11 @@ export interface RotationTime {
 const wait: RotationStep = { kind: 'wait' };
 
 /** Decides the next step of a gossip key rotation. `row` is the most recent rotation. */
-export function nextRotationStep(row: GossipRotationRow, rings: MemberKeyrings, time: RotationTime): RotationStep {
+export function nextRotationStep(
+  row: GossipRotationRow,
+  rings: MemberKeyrings,
+  time: RotationTime,
+): RotationStep {
   if (rings.answered < rings.members || rings.problems.size > 0) return wait;
   const keys = [...rings.keys.keys()];
   if (row.DoneTime !== 0) {

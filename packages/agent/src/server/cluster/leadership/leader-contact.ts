@@ -115,7 +115,9 @@ export class LeaderContact {
 
   /** Milliseconds since the last contact with the leader, or undefined if there was none. */
   get silenceMs(): number | undefined {
-    return this.#lastContactMs === undefined ? undefined : this.#deps.clock.monotonicMs() - this.#lastContactMs;
+    return this.#lastContactMs === undefined
+      ? undefined
+      : this.#deps.clock.monotonicMs() - this.#lastContactMs;
   }
 
   /** The time since the last contact, for other servers. On the leader it is the time since etcd last responded. */

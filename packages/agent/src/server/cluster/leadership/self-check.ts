@@ -75,7 +75,10 @@ const severityOf = (troubles: readonly Trouble[]): number =>
   troubles.some(({ Stops }) => Stops) ? 2 : Math.min(1, troubles.length);
 
 /** Returns the ID of the healthiest other server, or undefined if none is healthier than this one. */
-export function healthierLeader(own: readonly Trouble[], others: readonly LeaderCandidate[]): string | undefined {
+export function healthierLeader(
+  own: readonly Trouble[],
+  others: readonly LeaderCandidate[],
+): string | undefined {
   const [best] = others.toSorted((a, b) => severityOf(a.troubles) - severityOf(b.troubles));
   return best && severityOf(best.troubles) < severityOf(own) ? best.id : undefined;
 }

@@ -39,7 +39,13 @@ export function leaderTimeoutMs(changes: number): number {
  * Whether this server may replace the leader. Another server must agree, since one server alone may just have a broken
  * link. There is no quorum check here, because no election succeeds without one.
  */
-export function mayReplaceLeader({ silentMs, others, unanswered, steadyMs, changes }: LeaderObservations): boolean {
+export function mayReplaceLeader({
+  silentMs,
+  others,
+  unanswered,
+  steadyMs,
+  changes,
+}: LeaderObservations): boolean {
   const least = leaderTimeoutMs(changes);
   if (silentMs < least || others.length === 0) return false;
   // The others probe at different moments.

@@ -8,10 +8,10 @@ import type { Stamp } from '../../core/stamp.ts';
 import { type DispatchRequest, dispatchedChild, periodicChild } from './child-job.ts';
 import {
   checkDispatch,
-  requireDispatchable,
   maxIdempotencyTokenLength,
   maxIdPrefixLength,
   maxPayloadBytes,
+  requireDispatchable,
 } from './dispatch-check.ts';
 
 const nowMs = Date.UTC(2026, 0, 1);

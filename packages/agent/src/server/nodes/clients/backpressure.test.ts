@@ -15,7 +15,7 @@ function setUp(isBehind: boolean) {
   const pacing = new AllocUpdateBackpressure({ clock, writes });
   const told: string[] = [];
   const add = (name: string, allocs: number) => {
-    const client = { allocs, tell: () => void told.push(name) };
+    const client = { allocs, notify: () => void told.push(name) };
     pacing.add(client);
     return client;
   };

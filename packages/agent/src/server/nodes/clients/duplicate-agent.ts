@@ -22,7 +22,11 @@ export function isDifferentAgent(node: Node, instance: string): boolean {
 }
 
 /** Rejects a registration while another agent with the same node identity responds. @throws AppError `conflict` */
-export async function rejectDuplicateAgent(context: NodeContext, given: Node, rpc: RpcContext): Promise<void> {
+export async function rejectDuplicateAgent(
+  context: NodeContext,
+  given: Node,
+  rpc: RpcContext,
+): Promise<void> {
   const known = context.store.snapshot().node(given.ID);
   if (!known || known.SecretID !== given.SecretID || !isDifferentAgent(known, instanceOf(given))) return;
   if (!(await isAgentResponding(context, given.ID, rpc))) return;

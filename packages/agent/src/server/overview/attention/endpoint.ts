@@ -121,7 +121,7 @@ function otherParts(context: OverviewContext): readonly Category[] {
 function cachedByTables(
   find: (state: StateSnapshot) => readonly Issue[],
   ...of: readonly (keyof StateSnapshot['tables'])[]
-): Category['concerns'] {
+): Category['issues'] {
   let known: { readonly tables: readonly unknown[]; readonly issues: readonly Issue[] } | undefined;
   return (state) => {
     const now = of.map((name) => state.tables[name]);

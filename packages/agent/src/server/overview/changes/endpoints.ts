@@ -25,7 +25,10 @@ const maxCalls = 500;
 export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
   const sinceOf = (ns: number): number => (ns > 0 ? ns / 1e6 : context.clock.nowMs() - usualMs);
   return [
-    endpoint(Overview_ServerCalls, () => ({ Calls: localRecentCalls(context), ...queryMetaAt(context.store.index) })),
+    endpoint(Overview_ServerCalls, () => ({
+      Calls: localRecentCalls(context),
+      ...queryMetaAt(context.store.index),
+    })),
     endpoint(Overview_Changes, async (args, { guard, signal }) => {
       const isVisible = visibleTo(guard);
       const { calls } = await fetchRegionCalls(context, { token: args.AuthToken, signal });

@@ -18,7 +18,10 @@ export interface LaunchPeriod {
 }
 
 /** Parses a period given in Unix seconds. The default is one week from now. @throws AppError `invalid` */
-export function parseLaunchPeriod(given: { readonly From: number; readonly Until: number }, nowMs: number): LaunchPeriod {
+export function parseLaunchPeriod(
+  given: { readonly From: number; readonly Until: number },
+  nowMs: number,
+): LaunchPeriod {
   const fromMs = given.From > 0 ? given.From * 1000 : nowMs;
   const untilMs = given.Until > 0 ? given.Until * 1000 : fromMs + 7 * dayMs;
   if (untilMs < fromMs || untilMs - fromMs > maxLaunchDays * dayMs)

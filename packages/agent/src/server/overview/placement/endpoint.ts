@@ -6,7 +6,7 @@ import { AppError, runCooperatively } from '#base';
 import { explainCapacity } from '#scheduler';
 import type { CoreContext } from '../../core/context.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
 
 /** Maximum number of additional allocations that a placement query may test. */

@@ -22,7 +22,7 @@ import {
 import { deleteCsiClaim, publishCsiClaim, putCsiClaim, type StateReader } from '#state';
 import { callNode } from '../../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
 import { csiVolumeSecrets } from './volume-writes.ts';

@@ -11,7 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';
 import { csiVolumeSecrets } from './volume-writes.ts';

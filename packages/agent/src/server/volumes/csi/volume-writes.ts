@@ -19,7 +19,7 @@ import { type CsiVolumeRow, formatErrors, validateCsiVolume } from '#model';
 import { deleteCsiVolume, putCsiVolume } from '#state';
 import { csiPlugins } from '#volumes';
 import type { Args, Reply, ServerCall } from '../../core/endpoint.ts';
-import { queryMetaAt, namespaceOf } from '../../core/query.ts';
+import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { csiSecretsPurpose } from '../../keyring/sealed-fields.ts';
 import type { VolumeContext } from '../context.ts';
 import { callCsiController } from './controllers.ts';

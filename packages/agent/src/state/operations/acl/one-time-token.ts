@@ -32,7 +32,11 @@ export interface OneTimeTokenExchange {
  * Consumes a one-time token. Returns undefined if it is unknown, used or expired, or if its ACL token is gone or
  * expired.
  */
-export function takeOneTimeToken(tx: Tx, secretHash: string, nowMs: number): OneTimeTokenExchange | undefined {
+export function takeOneTimeToken(
+  tx: Tx,
+  secretHash: string,
+  nowMs: number,
+): OneTimeTokenExchange | undefined {
   const oneTime = tx.get('aclOneTimeTokens', secretHash);
   if (!oneTime) return undefined;
   tx.delete('aclOneTimeTokens', secretHash);

@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
-import { countChild, computeJobStatus } from './job-status.ts';
+import { computeJobStatus, countChild } from './job-status.ts';
 import { ensureSummary } from './job-summary.ts';
 import { pruneSubmissions, pruneVersions } from './job-version.ts';
 import { forgetPeriodicLaunch, syncPeriodicLaunch } from './periodic-launch.ts';

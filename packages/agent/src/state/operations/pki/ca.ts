@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import { clusterKey } from '../../tables/keys.ts';
-import type { ClusterMetadata, CaRow } from '../../tables/pki-rows.ts';
+import type { CaRow, ClusterMetadata } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /**
@@ -22,9 +22,7 @@ export const clusterMetadata = (state: StateReader): ClusterMetadata | undefined
   state.get('clusterMetadata', clusterKey);
 
 /** Lists all root and signing CAs, in every state. */
-export const listCas = (state: StateReader): readonly CaRow[] => [
-  ...state.list('pkiAuthorities'),
-];
+export const listCas = (state: StateReader): readonly CaRow[] => [...state.list('pkiAuthorities')];
 
 /** Returns the active root CA or signing CA. */
 export function activeCa(state: StateReader, kind: 'root' | 'signing'): CaRow | undefined {
@@ -77,11 +75,7 @@ export function bootstrapCas(tx: Tx, made: readonly NewCaRow[]): boolean {
  * Activates a new root CA and signing CA. The previous root remains trusted. `expectActive` is the root that
  * cross-signed the new one.
  */
-export function activateCas(
-  tx: Tx,
-  made: readonly NewCaRow[],
-  expectActive: string | undefined,
-): void {
+export function activateCas(tx: Tx, made: readonly NewCaRow[], expectActive: string | undefined): void {
   if (activeCa(tx, 'root')?.ID !== expectActive) {
     throw new AppError('conflict', 'the active root CA has changed meanwhile: check "serai ca status"');
   }

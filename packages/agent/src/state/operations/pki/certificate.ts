@@ -5,7 +5,7 @@ import { type PkiCertificate, zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import { certSubjectKey } from '../../tables/keys.ts';
-import type { PkiCertificateRow, CertSubjectRow } from '../../tables/pki-rows.ts';
+import type { CertSubjectRow, PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** A newly issued certificate, with the details to record about its subject. */
@@ -18,11 +18,18 @@ export interface IssuedLeaf {
 }
 
 /** Finds the record of a certificate subject by role and name. */
-export const findCertSubject = (state: StateReader, role: string, holder: string): CertSubjectRow | undefined =>
-  state.get('pkiHolders', certSubjectKey(role, holder));
+export const findCertSubject = (
+  state: StateReader,
+  role: string,
+  holder: string,
+): CertSubjectRow | undefined => state.get('pkiHolders', certSubjectKey(role, holder));
 
 /** Returns the record of a certificate subject, if there is one. @throws AppError `denied` if it was revoked */
-export function checkCertSubject(state: StateReader, role: string, holder: string): CertSubjectRow | undefined {
+export function checkCertSubject(
+  state: StateReader,
+  role: string,
+  holder: string,
+): CertSubjectRow | undefined {
   const known = findCertSubject(state, role, holder);
   if (known && known.Revoked !== zeroTime) throw revokedError(role, holder);
   return known;

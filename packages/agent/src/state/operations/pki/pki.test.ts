@@ -10,7 +10,13 @@ import type { Tx } from '../../tx.ts';
 import { WriteLoop } from '../../write-loop.ts';
 import { checkCertSubject, findCertSubject, recordCertificate } from './certificate.ts';
 import { createJoinTokenRow, useJoinToken } from './join-token.ts';
-import { expirePki, rejoinWindowMs, currentRevocations, revokeCertSubject, revokeSerial } from './revocation.ts';
+import {
+  currentRevocations,
+  expirePki,
+  rejoinWindowMs,
+  revokeCertSubject,
+  revokeSerial,
+} from './revocation.ts';
 
 async function state(): Promise<{ store: StateStore; write<T>(operation: (tx: Tx) => T): Promise<T> }> {
   const clock = new VirtualClock();
@@ -83,7 +89,11 @@ test('a revoked holder gets nothing more; who holds what is not revoked goes on'
   await assert.rejects(write(issue('C')), /client n1 was revoked/);
   assert.throws(() => checkCertSubject(store.snapshot(), 'client', 'n1'), { code: 'denied' });
   assert.deepEqual(currentRevocations(store.snapshot(), 1), { serials: ['A', 'B'], holders: ['client/n1'] });
-  assert.deepEqual(currentRevocations(store.snapshot(), 1_000), { serials: [], holders: [] }, 'expired by itself');
+  assert.deepEqual(
+    currentRevocations(store.snapshot(), 1_000),
+    { serials: [], holders: [] },
+    'expired by itself',
+  );
 });
 
 test('a revoked serial takes the trust in its key, but not in a newer one', async () => {

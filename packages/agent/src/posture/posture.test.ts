@@ -315,7 +315,7 @@ test('rights that nobody needed in 30 days, and management tokens that need none
   assert.deepEqual(
     findings.map(({ Check, Where, What }) => [Check, Where, What]),
     [
-      ['policy-wider-than-used', 'policy dev', 'nobody needed node in 30 days'],
+      ['policy-wider-than-used', 'policy dev', 'no token used node in 30 days'],
       ['management-token-in-use', 'token m', 'what it did in 30 days needs no management token'],
     ],
   );

@@ -42,7 +42,7 @@ test('of two that start at once one is told about the other; a dead one is repla
   const second = { pid: 42, identity: '1001 boot-a' };
   await writePidFile(path, first, lives({}));
   const both = lives({ 41: first.identity, 42: second.identity });
-  await assert.rejects(writePidFile(path, second, both), /an agent with pid 41 runs already/);
+  await assert.rejects(writePidFile(path, second, both), /an agent with pid 41 is already running/);
   await removePidFile(path, second);
   assert.deepEqual(await runningProcess(path, both), first, 'nobody removes the file of another');
   await writePidFile(path, second, lives({ 42: second.identity }));

@@ -65,7 +65,7 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
     asked.push(by);
     const failure = failures.shift();
     if (failure) throw failure;
-    const identity = { ...names, role: 'client', manager: 'n1' } as const;
+    const identity = { ...names, role: 'client', holder: 'n1' } as const;
     const leaf = await issueLeaf(
       root,
       { identity, publicKey: await requestedKey(request), lifetimeMs: lifeMs },
@@ -80,7 +80,7 @@ async function bench(t: TestContext, { token = true } = {}): Promise<Bench> {
   const options = {
     role: 'client',
     region: 'global',
-    manager: 'n1',
+    holder: 'n1',
     nodeName: 'node',
     nodePool: 'default',
     names: { dns: ['host-1'], ip: ['10.0.0.5'] },
@@ -130,7 +130,7 @@ test('an agent joins once, with its token, and starts later without it', async (
   const it = await bench(t);
   await it.manager.obtain({ signal });
   const held = await it.files.read();
-  assert.equal(held.certificate?.identity.certified?.manager, 'n1');
+  assert.equal(held.certificate?.identity.certified?.holder, 'n1');
   assert.equal(held.rootId, 'r1');
   await it.again().obtain({ signal });
   assert.deepEqual(it.asked, ['claim']);
@@ -267,7 +267,7 @@ test('a clock before the certificate waits for the clock', async (t) => {
     {
       role: 'client',
       region: 'global',
-      manager: 'n1',
+      holder: 'n1',
       nodeName: '',
       nodePool: '',
       names: { dns: [], ip: [] },

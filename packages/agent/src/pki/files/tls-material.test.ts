@@ -202,7 +202,10 @@ test('names of a domain of the company are taken, with a warning that says the e
   const material = tlsMaterial(texts, server);
   assert.deepEqual(material.alias, { domain: 'nomad.example.com', region: 'global' });
   assert.deepEqual(material.identity.roles, [{ role: 'server', region: 'global' }]);
-  assert.match(material.warnings.join('\n'), /"server\.global\.nomad".*takes server\.nomad\.example\.com/);
+  assert.match(
+    material.warnings.join('\n'),
+    /"server\.global\.nomad".*accepts exactly server\.nomad\.example\.com/,
+  );
   const client = await ca.issue({ names: ['client.nomad.example.com'] });
   refused(client.texts, /needs a certificate for "server\.global\.nomad"/);
   for (const name of ['server.eu.nomad', 'server.lan', 'server.*.example.com', 'www.example.com']) {

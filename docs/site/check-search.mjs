@@ -19,6 +19,7 @@ const expectedPages = {
   'blue/green': 'guides/jobs',
   cron: 'guides/jobs',
   'log rotation': ['guides/jobs', 'guides/operating'],
+  hardening: 'security/hardening',
   backup: 'guides/state',
   'persistent storage': 'guides/volumes',
   'dynamic host volume': 'guides/volumes',

@@ -2,6 +2,7 @@
 // Bootstraps the ACLs of a cluster that "serai up" created. The secret is saved before it is registered, so that an
 // interruption cannot leave a cluster whose token is unknown.
 
+import { hasApiReason } from '@serai/api';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
@@ -51,7 +52,7 @@ async function bootstrap(transport: ApiTransport, secret: Secret): Promise<strin
     return undefined;
   } catch (error) {
     const { message } = AppError.from(error);
-    if (!/bootstrap already done|belongs to a token already/.test(message)) throw error;
+    if (!hasApiReason(error, 'already-bootstrapped') && !hasApiReason(error, 'secret-in-use')) throw error;
     return /reset index: (\d+)/.exec(message)?.[1] ?? '';
   }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
+import { hasApiReason } from '@serai/api';
 import type { ImportKind } from '@serai/api';
 import {
   inParallel,
-  isNomadFailure,
   type Json,
   memberOf,
   type NomadApi,
@@ -130,6 +130,6 @@ async function addAcls(api: NomadApi, add: Add): Promise<void> {
 }
 
 function withoutAcls(error: unknown): readonly Json[] {
-  if (isNomadFailure(error, 'acls-disabled')) return [];
+  if (hasApiReason(error, 'acl-disabled')) return [];
   throw error;
 }

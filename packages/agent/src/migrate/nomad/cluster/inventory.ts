@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads the inventory of a Nomad cluster before a migration.
 
+import { ApiError, hasApiReason } from '@serai/api';
 import { AppError } from '#base';
 import {
   inParallel,
-  isNomadFailure,
   type Json,
   memberOf,
   type NomadApi,
@@ -87,7 +87,7 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
 /** Without a leader, nothing can be read. */
 async function checkLeader(api: NomadApi): Promise<void> {
   const leader = await api.find('status/leader').catch((error: unknown) => {
-    if (isNomadFailure(error, 'no-leader')) return '';
+    if (hasApiReason(error, 'no-leader')) return '';
     throw error;
   });
   if (leader === undefined)
@@ -104,7 +104,8 @@ async function checkLeader(api: NomadApi): Promise<void> {
 
 function refusedToken(error: unknown): never {
   const { message, code } = AppError.from(error);
-  if (!isNomadFailure(error, 'denied')) throw error;
+  const isDenied = (error instanceof ApiError && error.status === 403) || hasApiReason(error, 'token-not-found') || hasApiReason(error, 'token-insufficient');
+  if (!isDenied) throw error;
   throw new AppError(
     code,
     `${message}: this requires a management token of the old cluster (-token). If it is lost, "nomad acl bootstrap" prints a reset index; write that to server/acl-bootstrap-reset in the leader's data directory and run it again`,

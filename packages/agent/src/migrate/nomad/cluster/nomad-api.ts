@@ -88,15 +88,3 @@ export const memberOf = (value: unknown, name: string): unknown =>
 
 /** Escapes a name for use in a URL path or query. */
 export const urlSegment = (name: string): string => encodeURIComponent(name);
-
-/** Nomad's HTTP API tells these failures apart only by their text. */
-const failurePatterns = {
-  'acls-disabled': /ACL support disabled/i,
-  'no-leader': /no cluster leader/i,
-  denied: /403|permission denied|token not found/i,
-} as const;
-
-/** Whether an error from Nomad's HTTP API reports a particular failure. */
-export function isNomadFailure(error: unknown, reason: keyof typeof failurePatterns): boolean {
-  return failurePatterns[reason].test(AppError.from(error).message);
-}

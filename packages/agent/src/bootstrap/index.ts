@@ -21,7 +21,6 @@ export {
   serverConfigHcl,
 } from './config-file.ts';
 export { disableRawExecDriver, runsRawExec } from './disable-raw-exec.ts';
-export { newGossipKey } from './gossip-key.ts';
 export {
   currentDataDirectory,
   type DataDirLayout,

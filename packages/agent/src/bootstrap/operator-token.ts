@@ -2,10 +2,9 @@
 // Bootstraps the ACLs of a cluster that "serai up" created. The secret is saved before it is registered, so that an
 // interruption cannot leave a cluster whose token is unknown.
 
-import { hasApiReason } from '@serai/api';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
-import { ApiClient, ApiError, type ApiTransport, routes } from '@serai/api';
+import { ApiClient, ApiError, type ApiTransport, hasApiReason, routes } from '@serai/api';
 import { AppError, Secret, systemRandom, writeFileAtomic } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import type { DataDirLayout } from './layout.ts';

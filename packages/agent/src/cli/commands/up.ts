@@ -10,7 +10,6 @@ import {
   describeAgent,
   disableRawExecDriver,
   makeDataDirectory,
-  newGossipKey,
   prepareFirstStartCleanup,
   readAgentStatus,
   readLocalAgent,
@@ -41,6 +40,7 @@ import { connect } from '../connection/api.ts';
 import { apiFlags } from '../connection/settings.ts';
 import { soundContext } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
+import { newGossipKey } from '../gossip-key.ts';
 import { nodeOffers } from '../sections/node-offers.ts';
 
 export const command: Command = {

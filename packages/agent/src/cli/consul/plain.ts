@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul keygen` and `consul version`
 
-import { newGossipKey } from '#bootstrap';
 import { type Command, UsageError } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
+import { newGossipKey } from '../gossip-key.ts';
 import { consulVersion, versionText } from '../version.ts';
 
 export const keygen: Command = {

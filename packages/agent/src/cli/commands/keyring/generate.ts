@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { newGossipKey } from '#bootstrap';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
+import { newGossipKey } from '../../gossip-key.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring generate',

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { GossipKeyring } from '@serai/api';
-import { newGossipKey } from '#bootstrap';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { newGossipKey } from '../../gossip-key.ts';
 import { changeKey, type KeyChange, listKeys } from './key-change.ts';
 
 export const command: Command = {

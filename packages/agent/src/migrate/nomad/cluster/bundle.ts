@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Exports a Nomad cluster as JSON lines for the new servers' import (`importKinds`).
 
-import { hasApiReason } from '@serai/api';
 import type { ImportKind } from '@serai/api';
-import {
-  inParallel,
-  type Json,
-  memberOf,
-  type NomadApi,
-  stringOf,
-  urlSegment,
-} from './nomad-api.ts';
+import { hasApiReason } from '@serai/api';
+import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
 /** What an export of a Nomad cluster includes besides its API objects. */
 export interface ExportOptions {

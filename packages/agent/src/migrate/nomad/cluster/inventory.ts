@@ -3,14 +3,7 @@
 
 import { ApiError, hasApiReason } from '@serai/api';
 import { AppError } from '#base';
-import {
-  inParallel,
-  type Json,
-  memberOf,
-  type NomadApi,
-  stringOf,
-  urlSegment,
-} from './nomad-api.ts';
+import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
 /** A server of the Nomad cluster that is being migrated. */
 interface NomadServer {
@@ -104,7 +97,10 @@ async function checkLeader(api: NomadApi): Promise<void> {
 
 function refusedToken(error: unknown): never {
   const { message, code } = AppError.from(error);
-  const isDenied = (error instanceof ApiError && error.status === 403) || hasApiReason(error, 'token-not-found') || hasApiReason(error, 'token-insufficient');
+  const isDenied =
+    (error instanceof ApiError && error.status === 403) ||
+    hasApiReason(error, 'token-not-found') ||
+    hasApiReason(error, 'token-insufficient');
   if (!isDenied) throw error;
   throw new AppError(
     code,

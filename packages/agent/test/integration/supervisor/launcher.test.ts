@@ -39,9 +39,11 @@ function launchersOf(agent: number): Process[] {
 
 test('one launcher starts all helpers, and leaves no name by which others could reach it', async (t) => {
   const { driver, sh, sandbox } = rawExec(t);
+  // Earlier test files in this process may have left theirs.
+  const before = new Set(launchersOf(process.pid).map(({ pid }) => pid));
   const ids = await Promise.all([1, 2, 3].map(() => sh('exit 3')));
   for (const id of ids) assert.equal((await driver.wait(id, never)).exitCode, 3);
-  assert.equal(launchersOf(process.pid).length, 1);
+  assert.equal(launchersOf(process.pid).filter(({ pid }) => !before.has(pid)).length, 1);
   assert.deepEqual(readdirSync(join(sandbox.base, 'cache')), []);
 });
 

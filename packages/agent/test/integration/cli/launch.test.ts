@@ -52,7 +52,7 @@ test('a second one beside it is ended and told which runs', async (t) => {
   t.after(() => process.kill(first.pid, 'SIGKILL'));
   await assert.rejects(
     launchInBackground(of, { clock: systemClock, signal: never }),
-    new RegExp(`an agent with pid ${first.pid} runs already`),
+    new RegExp(`an agent with pid ${first.pid} is already running`),
   );
   assert.deepEqual(await runningProcess(of.pidFile), first);
 });

@@ -68,7 +68,7 @@ function decodeValue(schema: Schema, value: unknown, path: string, fill: boolean
   }
 }
 
-/** Text where any value may stand: whoever reads it next would round a number. */
+/** In a free-form value the number becomes a string, because a later reader would round it. */
 function decodeExact(schema: Schema, value: ExactNumber, path: string): unknown {
   switch (schema.kind) {
     case 'any':
@@ -86,7 +86,7 @@ function decodeExact(schema: Schema, value: ExactNumber, path: string): unknown 
   }
 }
 
-/** Go's API client sends a duration that nobody set as an empty text. */
+/** Go's API client sends an unset duration as an empty string. */
 function isDuration(schema: Schema): boolean {
   return schema.kind === 'duration' || (schema.kind === 'pointer' && isDuration(elementOf(schema)));
 }

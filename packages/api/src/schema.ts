@@ -30,16 +30,16 @@ export interface Schema<T = unknown> {
 export type Kind =
   | 'string'
   | 'bool'
-  /** integer; `signed` tells int* from uint* */
+  /** An integer. `signed` distinguishes int* from uint*. */
   | 'int'
   | 'float'
-  /** int64 nanoseconds */
+  /** Nanoseconds as an int64. */
   | 'duration'
   /** RFC 3339 with up to 9 fractional digits; zero is 0001-01-01T00:00:00Z */
   | 'time'
-  /** base64 in JSON, raw in msgpack */
+  /** Base64 in JSON, raw in msgpack. */
   | 'bytes'
-  /** free-form JSON */
+  /** Free-form JSON. */
   | 'any'
   | 'list'
   | 'map'

@@ -103,9 +103,9 @@ const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
  * Generates a policy that allows the given actions, regardless of their order, or '' if there are none. Actions that
  * need a management token are noted in a comment.
  */
-export function generatePolicy(rights: Iterable<UsedPermission>): string {
+export function generatePolicy(permissions: Iterable<UsedPermission>): string {
   const used = new Used();
-  for (const each of rights) used.add(each);
+  for (const each of permissions) used.add(each);
   // Narrower actions go first, since their grants may satisfy broader ones.
   const wildcardActions = used.aboutAll.map((action) => ({
     action,

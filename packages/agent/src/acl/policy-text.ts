@@ -5,7 +5,7 @@
 export interface NamespaceBlock {
   readonly name: string;
   readonly capabilities: readonly string[];
-  /** capabilities by path */
+  /** Capabilities by path. */
   readonly variables: ReadonlyMap<string, readonly string[]>;
 }
 

@@ -35,7 +35,7 @@ export interface AuditSink {
 export interface AuditLogOptions {
   /** The directory for the signing key and the chain's head. */
   readonly directory: string;
-  /** name of the agent */
+  /** The agent's name. */
   readonly agent: string;
   readonly sinks: readonly AuditSink[];
   readonly filters: readonly AuditFilter[];

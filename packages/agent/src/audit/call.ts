@@ -16,7 +16,7 @@ export interface AuditedCaller {
   readonly global?: boolean;
   /** The name in the peer's verified certificate, such as `client.global.nomad`. */
   readonly certificate?: string;
-  /** node or server that the certificate was issued to */
+  /** The node or server that the certificate was issued to. */
   readonly holder?: string;
   readonly address: string;
   readonly userAgent?: string;
@@ -24,7 +24,7 @@ export interface AuditedCaller {
 
 /** The object that an audited call acts on. */
 export interface AuditedSubject {
-  /** id or name; '' for lists */
+  /** The object's ID or name, or '' for lists. */
   readonly object: string;
   readonly namespace: string;
 }
@@ -47,7 +47,7 @@ export interface AuditedCall extends AuditedSubject {
   readonly job?: string;
   /** HTTP method, or RPC */
   readonly verb: string;
-  /** path without query, or RPC method */
+  /** The path without its query, or the RPC method. */
   readonly endpoint: string;
   readonly caller: AuditedCaller;
 }

@@ -36,9 +36,9 @@ export interface Credentials {
   /** '' when the request carries none */
   readonly token: string;
   readonly remoteAddress: string;
-  /** of the request */
+  /** The request's namespace. */
   readonly namespace: string;
-  /** id that the path names */
+  /** The object ID in the path. */
   readonly object?: string;
   /** Bypasses cached authorization results. */
   readonly fresh?: boolean;
@@ -123,20 +123,20 @@ export interface AgentInfo extends AgentDiagnostics {
   tls(configured: boolean): Promise<AgentTls>;
   /** telemetry.prometheus_metrics */
   readonly prometheus: boolean;
-  /** undefined without server mode */
+  /** Undefined if the agent is not a server. */
   pool(): AgentPool | undefined;
-  /** undefined without server mode */
+  /** Undefined if the agent is not a server. */
   workers(): AgentWorkers | undefined;
 }
 
 /** A job file to parse, with its variables and options. */
 export interface ParseJobRequest {
   readonly source: string;
-  /** text of a variables file; '' for none */
+  /** The text of a variables file, or '' for none. */
   readonly variables: string;
   /** Whether to use the HCL1 grammar. */
   readonly hcl1: boolean;
-  /** fill in the defaults */
+  /** Whether to fill in defaults. */
   readonly canonicalize: boolean;
 }
 
@@ -175,9 +175,9 @@ export interface HttpOptions {
   readonly browserAddresses?: readonly { readonly host: string; readonly port: number }[];
   /** Region of this agent: where a request goes that names none. */
   readonly region: string;
-  /** http_max_conns_per_client; 0: no limit */
+  /** http_max_conns_per_client. 0 means no limit. */
   readonly maxConnectionsPerClient?: number;
-  /** https_handshake_timeout in milliseconds; 0: the default */
+  /** https_handshake_timeout in milliseconds. 0 selects the default. */
   readonly handshakeTimeoutMs?: number;
   /** Milliseconds for the head of a request to arrive; for tests. */
   readonly headTimeoutMs?: number;

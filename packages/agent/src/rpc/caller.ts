@@ -7,7 +7,7 @@ import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 export interface CallOptions {
   /** Aborting gives up: the call rejects with code `canceled` and the handler's own signal aborts. */
   readonly signal?: AbortSignal;
-  /** Default: none, the call waits for the answer or for the end of the connection. */
+  /** By default, the call waits until it gets a reply or the connection closes. */
   readonly timeoutMs?: number;
   /**
    * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many

@@ -40,7 +40,7 @@ export function deadline(clock: Clock, options: CallOptions | undefined, what: s
     signal: own.signal,
     race: (work) =>
       new Promise((resolve, reject) => {
-        // The work runs to its end all the same; its failure may have nobody left to hear it.
+        // The work continues regardless, and may fail after the caller has stopped waiting.
         if (own.signal.aborted) reject(own.signal.reason);
         else racing.add(reject);
         Promise.resolve(work).then(

@@ -19,7 +19,7 @@ export async function runStreamHandler(
   } catch (error) {
     const failure = AppError.from(error);
     if (call.context.signal.aborted) return undefined;
-    // The caller may be gone by now: then there is nobody to tell.
+    // The caller may have disconnected, in which case the error is dropped.
     await call.stream.send(failureFrame(route.method, failure)).catch(() => {});
     return failure;
   } finally {

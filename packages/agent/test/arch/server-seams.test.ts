@@ -46,7 +46,7 @@ test('an API with a dialect, on a port of its own', async (t) => {
       token: (headers) => headers['x-consul-token'] ?? '',
       meta: (meta) => (meta ? ['X-Consul-Index', String(meta.Index)] : []),
       failure: (error) => ({ status: 418, text: 'no: ' + error.message, bug: undefined }),
-      warned: (value, warnings) => ({ value, warnings }),
+      withWarnings: (value, warnings) => ({ value, warnings }),
     };
     const handle = () => ({ kind: 'json', value: 'here', meta: { Index: 7 }, warnings: ['old'] });
     export const catalogPort = {

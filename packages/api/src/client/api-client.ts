@@ -29,7 +29,7 @@ export interface ApiReply<T> {
 
 /** The query metadata in an API response's headers. */
 export interface ReplyMeta extends QueryMeta {
-  /** rows of all pages, where a list was sorted */
+  /** For a sorted list, the number of rows on all pages. */
   readonly Total?: number;
 }
 
@@ -93,7 +93,7 @@ export class ApiClient {
     return await this.#open(route as AnyRoute<unknown, unknown>, input as LooseInput);
   }
 
-  /** Pieces of a followed file or log. Heartbeats (empty frames) are left out. */
+  /** Yields the chunks of a followed file or log, skipping heartbeats (empty frames). */
   async *frames<R extends Route>(route: R, input: RouteInput<R>): AsyncGenerator<StreamFrame> {
     const response = await this.open(route, input);
     const splitter = new JsonSplitter();

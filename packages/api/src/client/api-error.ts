@@ -11,7 +11,7 @@ export const maxErrorTextLength = 512 * 1024;
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: number;
-  /** the body, as the agent wrote it */
+  /** The response body, unmodified. */
   readonly text: string;
   /** The request ID with which `acl explain` can look up a denial, or ''. */
   readonly requestId: string;

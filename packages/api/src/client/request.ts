@@ -8,7 +8,7 @@ import type { CancelSignal } from './transport.ts';
 export interface CommonOptions {
   readonly region?: string;
   readonly namespace?: string;
-  /** Blocking query: answer when the result is newer than this. */
+  /** Makes this a blocking query that returns once the result is newer than this index. */
   readonly index?: number;
   /** Go duration: how long a blocking query waits. */
   readonly wait?: string;
@@ -30,7 +30,7 @@ export type RouteInput<R> = ParamsInput<PathOf<R>> & {
   readonly query?: QueryInput<QuerySpecOf<R>>;
   readonly body?: BodyOf<R>;
   readonly options?: CommonOptions;
-  /** only of this request */
+  /** Applies to this request only. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: CancelSignal;
 };

@@ -12,7 +12,7 @@ export interface CancelSignal {
 /** An HTTP request as ApiClient passes it to its transport. */
 export interface ApiRequest {
   readonly method: string;
-  /** path and query, percent-encoded */
+  /** The percent-encoded path and query. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array>;
@@ -22,7 +22,7 @@ export interface ApiRequest {
 /** An HTTP response whose body has not been read yet. Call exactly one of the body readers, or `close`. */
 export interface ApiResponse {
   readonly status: number;
-  /** names in lower case */
+  /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string>>;
   text(): Promise<string>;
   chunks(): AsyncIterable<Uint8Array>;

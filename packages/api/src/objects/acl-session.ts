@@ -6,16 +6,16 @@ import { bool, type Static, str, struct, time } from '../schema.ts';
 /** A signed-in web UI session. */
 export const UISession = struct('UISession', {
   ID: str,
-  /** of the token that it stands for, and with which it ends */
+  /** The token that the session acts as. The session ends with it. */
   AccessorID: str,
   TokenName: str,
   Created: time,
   Expires: time,
-  /** where it was begun */
+  /** Where the session was started. */
   Address: str,
-  /** as the browser calls itself */
+  /** The browser's user agent. */
   Browser: str,
-  /** the one that asks */
+  /** Whether this is the caller's own session. */
   Current: bool,
 });
 export interface UISession extends Static<typeof UISession> {}

@@ -26,7 +26,7 @@ export const ACLPolicy = struct('ACLPolicy', {
   Description: str,
   /** HCL or JSON text */
   Rules: str,
-  /** `Rules` as a tree; filled in answers only */
+  /** `Rules` in parsed form. Only set in responses. */
   RulesJSON: opt(any),
   JobACL: ptr(JobACL),
   Hash: bytes,
@@ -51,18 +51,18 @@ export interface ACLTokenRoleLink extends Static<typeof ACLTokenRoleLink> {}
 
 const tokenFields = {
   AccessorID: str,
-  /** given to whoever creates the token, and to nobody later */
+  /** Returned only when the token is created. */
   SecretID: str,
   Name: str,
-  /** client or management */
+  /** `client` or `management`. */
   Type: str,
   Policies: list(str),
   Roles: list(ACLTokenRoleLink),
-  /** true: counts in all regions */
+  /** Whether the token is valid in all regions. */
   Global: bool,
   Hash: bytes,
   CreateTime: time,
-  /** null: never */
+  /** Null if the token never expires. */
   ExpirationTime: ptr(time),
 } as const;
 export const ACLToken = struct('ACLToken', {
@@ -130,7 +130,7 @@ const authMethodConfig = {
   JWKSURL: str,
   OIDCDiscoveryURL: str,
   OIDCClientID: str,
-  /** never in an answer */
+  /** Never included in a response. */
   OIDCClientSecret: str,
   OIDCScopes: list(str),
   OIDCDisableUserInfo: bool,
@@ -142,7 +142,7 @@ const authMethodConfig = {
   SigningAlgs: list(str),
 } as const;
 const claimMappings = {
-  /** claim → name in selectors */
+  /** Maps claims to their names in selectors. */
   ClaimMappings: map(str),
   ListClaimMappings: map(str),
 } as const;
@@ -159,7 +159,7 @@ const authMethodFields = {
   Name: str,
   /** OIDC or JWT */
   Type: str,
-  /** local or global: the tokens that a login makes */
+  /** Whether a login creates `local` or `global` tokens. */
   TokenLocality: str,
 } as const;
 const authMethodTail = {
@@ -172,9 +172,9 @@ const authMethodTail = {
 export const ACLAuthMethod = struct('ACLAuthMethod', {
   ...authMethodFields,
   MaxTokenTTL: duration,
-  /** taken by a login that names no method; at most one */
+  /** Whether a login that names no method uses this one. At most one method is the default. */
   Default: bool,
-  /** of the tokens: `${auth_method_type}`, `${auth_method_name}` and `${value.…}` are filled in */
+  /** The template for token names, with `${auth_method_type}`, `${auth_method_name}` and `${value.…}`. */
   TokenNameFormat: str,
   Config: ptr(ACLAuthMethodConfig),
   ...authMethodTail,
@@ -216,9 +216,9 @@ export const ACLBindingRule = struct('ACLBindingRule', {
   AuthMethod: str,
   /** '': always */
   Selector: str,
-  /** role, policy or management */
+  /** `role`, `policy` or `management`. */
   BindType: str,
-  /** may hold `${value.<name>}` */
+  /** May contain `${value.<name>}`. */
   BindName: str,
   Hash: bytes,
   CreateTime: time,

@@ -5,7 +5,7 @@ import { bool, int, list, ptr, type Static, str, struct, time } from '../schema.
 
 /** A summary of the certificate that an agent uses. */
 export const AgentCertificate = struct('AgentCertificate', {
-  /** common name and DNS names */
+  /** The common name and DNS names. */
   Names: list(str),
   Issuer: str,
   Serial: str,
@@ -20,20 +20,20 @@ export const TlsConnections = struct('TlsConnections', { Kind: str, Plain: int, 
 
 /** An agent's TLS settings, certificate and connection counts. */
 export const AgentTls = struct('AgentTls', {
-  /** the HTTP port speaks HTTPS */
+  /** Whether the HTTP port serves HTTPS. */
   HTTP: bool,
   /** `off`, `both` (rpc_upgrade_mode) or `required` */
   RPC: str,
   VerifyServerHostname: bool,
   VerifyHTTPSClient: bool,
-  /** grows with each change of certificates or rules */
+  /** Incremented whenever certificates or rules change. */
   Generation: int,
   Certificate: ptr(AgentCertificate),
   /** SHA-256 of the public keys of all CAs that are trusted */
   TrustedKeyIDs: list(str),
   Warnings: list(str),
   Connections: list(TlsConnections),
-  /** where plain connections come from or lead to: kind and address, at most 100 */
+  /** The kind and peer address of up to 100 plaintext connections. */
   PlainPeers: list(str),
 });
 export interface AgentTls extends Static<typeof AgentTls> {}

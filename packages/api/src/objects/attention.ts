@@ -7,48 +7,48 @@ import { int, list, map, type Static, str, struct, time } from '../schema.ts';
 export const AttentionItem = struct('AttentionItem', {
   /** `job-unplaced`, `task-crashing`, `node-down`, … */
   Kind: str,
-  /** high, medium, low */
+  /** `high`, `medium` or `low`. */
   Severity: str,
-  /** job, node, datacenter (for many of its nodes), server, token, certificate, authority */
+  /** `job`, `node`, `datacenter` (for many of its nodes), `server`, `token`, `certificate` or `authority`. */
   Object: str,
   /** '' for what belongs to none */
   Namespace: str,
-  /** of a node, a token or a certificate its id, of a job its name */
+  /** The ID of a node, token or certificate, or the name of a job. */
   ID: str,
   Name: str,
-  /** one sentence */
+  /** A one-sentence summary. */
   What: str,
-  /** the cause, in words and numbers */
+  /** The cause, with supporting numbers. */
   Why: str,
-  /** what to do */
+  /** The recommended action. */
   Next: str,
-  /** the same as a command; '' : there is none */
+  /** The recommended action as a command, or '' if there is none. */
   Command: str,
   Since: time,
-  /** when something ends, or has to be done; zero time: never */
+  /** When something expires or is due. The zero time means never. */
   Until: time,
-  /** how many allocations, nodes or jobs it is about */
+  /** The number of affected allocations, nodes or jobs. */
   Count: int,
 });
 export interface AttentionItem extends Static<typeof AttentionItem> {}
 
 /** An area that the attention report omits because the caller lacks a permission. */
 export const AttentionGap = struct('AttentionGap', {
-  /** jobs, nodes, certificates, tokens, servers */
+  /** `jobs`, `nodes`, `certificates`, `tokens` or `servers`. */
   Part: str,
-  /** right that it takes to see it */
+  /** The permission required to see it. */
   Needed: str,
 });
 
 /** The report of all issues in a region that need an operator's attention. */
 export const Attention = struct('Attention', {
-  /** worst first */
+  /** Most severe first. */
   Items: list(AttentionItem),
-  /** all that there are, by severity */
+  /** Total counts by severity. */
   Totals: map(int),
-  /** last failure that is known of; zero time: none is */
+  /** The last known failure, or the zero time if there is none. */
   QuietSince: time,
-  /** what the caller may not see */
+  /** What the caller is not permitted to see. */
   Hidden: list(AttentionGap),
 });
 export interface Attention extends Static<typeof Attention> {}

@@ -29,7 +29,7 @@ const serverHealth = {
   Healthy: bool,
   Voter: bool,
   StableSince: time,
-  /** what keeps it from its work, or soon will, in words */
+  /** Describes current or imminent problems of the server. */
   Troubles: list(str),
 } as const;
 export const ServerHealth = struct('ServerHealth', { ...serverHealth, LastContact: duration });

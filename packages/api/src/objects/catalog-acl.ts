@@ -32,13 +32,13 @@ export interface CatalogGrants extends Static<typeof CatalogGrants> {}
 /** A Consul ACL token. */
 export const CatalogToken = struct('CatalogACLToken', {
   AccessorID: str,
-  /** given to whoever creates the token; later it reads `<hidden>` */
+  /** Returned when the token is created. Later reads return `<hidden>`. */
   SecretID: str,
   Description: str,
   ...grants,
   Roles: opt(list(CatalogLink)),
   Local: bool,
-  /** that a login has made it with */
+  /** The auth method whose login created the token. */
   AuthMethod: opt(str),
   ExpirationTime: opt(time),
   CreateTime: time,
@@ -53,7 +53,7 @@ export const CatalogPolicy = struct('CatalogACLPolicy', {
   Name: str,
   Description: str,
   Rules: str,
-  /** where it counts; left out: everywhere */
+  /** The datacenters where it applies. If absent, it applies everywhere. */
   Datacenters: opt(list(str)),
   Hash: bytes,
   ...indexes,
@@ -77,9 +77,9 @@ export const CatalogAuthMethod = struct('CatalogACLAuthMethod', {
   Type: str,
   DisplayName: opt(str),
   Description: str,
-  /** duration; '' : for ever */
+  /** A duration, or '' for no expiry. */
   MaxTokenTTL: opt(str),
-  /** local or global */
+  /** `local` or `global`. */
   TokenLocality: opt(str),
   Config: map(any),
   ...indexes,
@@ -92,7 +92,7 @@ export const CatalogBindingRule = struct('CatalogACLBindingRule', {
   Description: str,
   AuthMethod: str,
   Selector: str,
-  /** service, node, role */
+  /** `service`, `node` or `role`. */
   BindType: str,
   BindName: str,
   ...indexes,

@@ -26,7 +26,7 @@ export const CatalogNode = struct('CatalogNode', {
   Node: str,
   Address: str,
   Datacenter: str,
-  /** lan, lan_ipv4, wan, wan_ipv4 */
+  /** Keyed by `lan`, `lan_ipv4`, `wan` and `wan_ipv4`. */
   TaggedAddresses: map(str),
   Meta: map(str),
   Locality: opt(any),
@@ -54,7 +54,7 @@ export const CatalogService = struct('CatalogService', {
   EnableTagOverride: bool,
   Proxy: any,
   Connect: any,
-  /** region and zone, where they were given */
+  /** The region and zone, if specified. */
   Locality: opt(any),
   ...indexes,
 });
@@ -65,7 +65,7 @@ export const CatalogCheck = struct('CatalogCheck', {
   Node: str,
   CheckID: str,
   Name: str,
-  /** passing, warning, critical */
+  /** `passing`, `warning` or `critical`. */
   Status: str,
   Notes: str,
   Output: str,
@@ -95,10 +95,10 @@ export const KvPair = struct('KvPair', {
   LockIndex: uint,
   Key: str,
   Flags: uint,
-  /** the same with all digits, where a double would round: locks of Consul's own clients are known by them */
+  /** The exact digits, if a double would round them. Consul's clients identify their locks by these flags. */
   LongFlags: opt(str),
   Value: bytes,
-  /** who holds it */
+  /** The session that holds the lock. */
   Session: opt(str),
   ...indexes,
 });
@@ -112,7 +112,7 @@ export const CatalogSession = struct('CatalogSession', {
   Name: str,
   Node: str,
   LockDelay: duration,
-  /** release, delete */
+  /** `release` or `delete`. */
   Behavior: str,
   /** '' : without end; else as its creator wrote it */
   TTL: str,

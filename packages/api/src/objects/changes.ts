@@ -17,9 +17,9 @@ export const RecentCall = struct('RecentCall', {
   Status: int,
   /** '' when it succeeded */
   Error: str,
-  /** under which `acl explain` says why it was refused */
+  /** The ID with which `acl explain` shows why the request was denied. */
   ExplanationID: str,
-  /** agent that took it */
+  /** The agent that received the request. */
   Agent: str,
 });
 export interface RecentCall extends Static<typeof RecentCall> {}
@@ -27,16 +27,16 @@ export interface RecentCall extends Static<typeof RecentCall> {}
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export const Change = struct('Change', {
   Time: time,
-  /** job, node, scaling, deployment, variable, policy, token, certificate, … */
+  /** The object type, such as `job`, `node`, `scaling`, `deployment`, `variable`, `policy`, `token` or `certificate`. */
   Kind: str,
   Operation: str,
   Namespace: str,
   Object: str,
   /** `version 5: image web:1.4 → web:1.5` */
   What: str,
-  /** a reason that somebody gave */
+  /** The reason that the caller gave. */
   Why: str,
-  /** name of the token, or its accessor; '' : not known */
+  /** The token's name or accessor ID, or '' if unknown. */
   Who: str,
   AccessorID: str,
 });
@@ -44,25 +44,25 @@ export interface Change extends Static<typeof Change> {}
 
 /** The audited calls that the servers keep in memory. */
 export const RecentCalls = struct('RecentCalls', {
-  /** newest first */
+  /** Newest first. */
   Calls: list(RecentCall),
-  /** servers that did not answer */
+  /** The servers that did not respond. */
   Silent: list(str),
 });
 
 /** One line of a job's merged logs. `{}` is a heartbeat. */
 export const JobLogLine = struct('JobLogLine', {
-  /** as the line says it, else when it came; '' : not known */
+  /** The timestamp in the line, or else its arrival time. Empty if unknown. */
   Time: str,
   Alloc: str,
   Group: str,
   Task: str,
-  /** name */
+  /** The node's name. */
   Node: str,
-  /** stdout or stderr */
+  /** `stdout` or `stderr`. */
   Stream: str,
   Text: str,
-  /** why there is no more of this task */
+  /** Why this task's output has ended. */
   Error: str,
 });
 export interface JobLogLine extends Static<typeof JobLogLine> {}

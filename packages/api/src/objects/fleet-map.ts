@@ -15,9 +15,9 @@ export const nodeMapStates = [
 
 /** The states and utilization of a region's nodes, in columns. */
 export const NodeMap = struct('NodeMap', {
-  /** false: only nodes that changed since the index that was named */
+  /** If false, only nodes that changed after the given index are included. */
   All: bool,
-  /** names that the columns of the same kind count from 0 */
+  /** Lookup tables. The corresponding columns hold zero-based indexes into them. */
   Datacenters: list(str),
   Pools: list(str),
   Classes: list(str),
@@ -27,14 +27,14 @@ export const NodeMap = struct('NodeMap', {
   Pool: list(int),
   Class: list(int),
   State: list(int),
-  /** what is promised, in thousandths of what the node has to give */
+  /** Allocated resources, in thousandths of the node's capacity. */
   Memory: list(int),
   CPU: list(int),
   Disk: list(int),
   /** MiB that it has to give */
   MemoryMB: list(int),
   Allocations: list(int),
-  /** ids of nodes that are no more */
+  /** The IDs of removed nodes. */
   Gone: list(str),
 });
 export interface NodeMap extends Static<typeof NodeMap> {}

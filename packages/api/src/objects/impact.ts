@@ -11,9 +11,9 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   Group: str,
   NodeID: str,
   NodeName: str,
-  /** moves: to another node; waits: no other node takes it; ends; restarts */
+  /** `moves` (to another node), `waits` (no other node fits), `ends` or `restarts`. */
   Fate: str,
-  /** where it would fit now; '' for who may not read nodes */
+  /** The node where it would fit now, or '' if the caller may not read nodes. */
   To: str,
   Why: str,
 });
@@ -23,7 +23,7 @@ export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}
 export const ImpactService = struct('ImpactService', {
   Namespace: str,
   Name: str,
-  /** instances that are registered, and those that none of this hits */
+  /** The numbers of registered instances and of unaffected instances. */
   Instances: int,
   Left: int,
 });
@@ -32,7 +32,7 @@ export const ImpactService = struct('ImpactService', {
 export const Impact = struct('Impact', {
   Allocations: list(ImpactAllocation),
   Services: list(ImpactService),
-  /** allocations of jobs that the caller may not read */
+  /** The number of allocations of jobs that the caller may not read. */
   Hidden: int,
 });
 export interface Impact extends Static<typeof Impact> {}

@@ -29,9 +29,9 @@ const RollOut = struct('JobRollOut', {
   Version: uint,
   Healthy: int,
   Desired: int,
-  /** its canaries are healthy, and it goes on when somebody says so */
+  /** Whether the canaries are healthy and the deployment is waiting for promotion. */
   NeedsPromotion: bool,
-  /** when it fails unless another allocation gets healthy; zero time: never */
+  /** When the deployment fails unless another allocation becomes healthy. The zero time means never. */
   Until: time,
 });
 
@@ -46,9 +46,9 @@ export const JobOverview = struct('JobOverview', {
   Datacenters: list(str),
   Priority: int,
   Version: uint,
-  /** one of `jobStates` */
+  /** One of `jobStates`. */
   State: str,
-  /** allocations: asked for, running and well, on their way, running but crashing again and again, without room, given up */
+  /** Allocation counts: desired, healthy, starting, crash-looping, unplaced and failed. */
   Wanted: int,
   Running: int,
   Starting: int,
@@ -57,11 +57,11 @@ export const JobOverview = struct('JobOverview', {
   Failed: int,
   Periodic: bool,
   Parameterized: bool,
-  /** launches that run or wait; null where there are none */
+  /** Running and pending launches, or null if there are none. */
   Launches: ptr(struct('JobLaunches', { Pending: int, Running: int, Dead: int })),
-  /** the newest deployment while it is under way */
+  /** The latest deployment, while it is active. */
   Deployment: ptr(RollOut),
-  /** images and commands of its tasks */
+  /** The images and commands of the job's tasks. */
   Runs: list(str),
   SubmitTime: int,
   ModifyIndex: uint,

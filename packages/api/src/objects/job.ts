@@ -125,7 +125,7 @@ export const ServiceCheck = struct('ServiceCheck', {
   Body: str,
   OnUpdate: str,
   Notes: opt(str),
-  /** address told to Consul instead of the allocation's */
+  /** The address registered in Consul instead of the allocation's. */
   Advertise: opt(str),
 });
 export interface ServiceCheck extends Static<typeof ServiceCheck> {}

@@ -130,7 +130,7 @@ export const ClientHostVolumeConfig = struct('ClientHostVolumeConfig', {
   Name: str,
   Path: str,
   ReadOnly: bool,
-  /** of one that was made on request */
+  /** Set for a dynamic host volume. */
   ID: opt(str),
 });
 export const ClientHostNetworkConfig = struct('ClientHostNetworkConfig', {

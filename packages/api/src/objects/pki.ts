@@ -6,12 +6,12 @@ import { duration, int, list, type Static, str, struct, time, uint } from '../sc
 /** A CA certificate that the region knows. Its key never leaves the servers. */
 export const PkiAuthority = struct('PkiAuthority', {
   ID: str,
-  /** root, or signing: the intermediate that signs leaves */
+  /** `root`, or `signing` for the intermediate that signs leaf certificates. */
   Kind: str,
-  /** active: signs; trusted: still believed while holders move to the active one; retired: believed no longer */
+  /** `active` signs, `trusted` is still accepted while holders move to the active one, and `retired` is not accepted. */
   State: str,
   CertificatePEM: str,
-  /** a new root once more, signed by the one before it; '' for the first */
+  /** The root, cross-signed by its predecessor. Empty for the first root. */
   CrossSignedPEM: str,
   NotAfter: time,
   CreateIndex: uint,
@@ -21,21 +21,21 @@ export interface PkiAuthority extends Static<typeof PkiAuthority> {}
 
 /** An unexpired leaf certificate that the region's CA has issued. */
 export const PkiCertificate = struct('PkiCertificate', {
-  /** hex, upper case */
+  /** In uppercase hex. */
   Serial: str,
-  /** server, client or cli */
+  /** `server`, `client` or `cli`. */
   Role: str,
   Region: str,
-  /** node id of a client, server id of a server, a user's label of a cli certificate */
+  /** A client's node ID, a server's ID, or the user's label for a CLI certificate. */
   Holder: str,
   Name: str,
-  /** hex SHA-256 of the public key */
+  /** The SHA-256 hash of the public key, in hex. */
   KeyID: str,
-  /** root that it chains to */
+  /** The root that the certificate chains to. */
   RootID: str,
   Issued: time,
   NotAfter: time,
-  /** zero time: not revoked */
+  /** The zero time if not revoked. */
   Revoked: time,
   RevokedReason: str,
   CreateIndex: uint,
@@ -50,7 +50,7 @@ export const JoinTokenStub = struct('JoinTokenStub', {
   Region: str,
   /** '' : any */
   NodePool: str,
-  /** glob of node names; '' : any */
+  /** A glob pattern for node names. Empty matches any name. */
   NodeName: str,
   Expires: time,
   UsesLeft: int,
@@ -64,15 +64,15 @@ export interface JoinTokenStub extends Static<typeof JoinTokenStub> {}
 /** The trusted CAs and the revocation list that every agent keeps in sync. */
 export const TrustBundle = struct('TrustBundle', {
   ClusterID: str,
-  /** roots, and cross-signed roots while they change */
+  /** The roots, and during a rotation the cross-signed roots. */
   CAPEM: str,
-  /** root that new certificates chain to: a holder with another one renews soon */
+  /** The root that new certificates chain to. Holders with a different root renew early. */
   ActiveRootID: str,
-  /** serials of revoked certificates that have not expired */
+  /** The serial numbers of revoked certificates that have not expired. */
   RevokedSerials: list(str),
-  /** `<role>/<holder>` whose certificates are all refused */
+  /** The `<role>/<holder>` pairs whose certificates are all rejected. */
   RevokedHolders: list(str),
-  /** of new leaves, nanoseconds */
+  /** The lifetime of new leaf certificates, in nanoseconds. */
   LeafTTL: duration,
 });
 export interface TrustBundle extends Static<typeof TrustBundle> {}

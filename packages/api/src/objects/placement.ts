@@ -5,12 +5,12 @@ import { int, list, map, type Static, str, struct } from '../schema.ts';
 
 /** A reason why nodes can't take a group's allocations, with the number of nodes affected. */
 export const PlacementObstacle = struct('PlacementObstacle', {
-  /** status, pool, datacenter, constraint, driver, neighbour, resource */
+  /** `status`, `pool`, `datacenter`, `constraint`, `driver`, `neighbour` or `resource`. */
   Kind: str,
   /** `${node.class} = gpu`, `draining`, `memory` */
   Text: str,
   Nodes: int,
-  /** nodes that nothing else keeps out */
+  /** The number of nodes that are excluded for this reason only. */
   Only: int,
 });
 export interface PlacementObstacle extends Static<typeof PlacementObstacle> {}
@@ -19,9 +19,9 @@ export interface PlacementObstacle extends Static<typeof PlacementObstacle> {}
 export const PlacementShortage = struct('PlacementShortage', {
   Resource: str,
   Needed: int,
-  /** most that a suitable node has free */
+  /** The largest free amount on any feasible node. */
   Most: int,
-  /** that node; '' for who may not read nodes */
+  /** The node with that amount, or '' if the caller may not read nodes. */
   NodeID: str,
   NodeName: str,
 });
@@ -30,21 +30,21 @@ export interface PlacementShortage extends Static<typeof PlacementShortage> {}
 /** Explains whether a task group's allocations can be placed, and how many more would fit. */
 export const GroupPlacement = struct('GroupPlacement', {
   Group: str,
-  /** allocations that the job asks for */
+  /** The number of allocations that the job requests. */
   Count: int,
-  /** that run or start */
+  /** The number of running or starting allocations. */
   Placed: int,
-  /** nodes of the region */
+  /** The number of nodes in the region. */
   Nodes: int,
-  /** nodes that would do if they had room */
+  /** The number of nodes that would be feasible if they had capacity. */
   Suitable: int,
-  /** further allocations that fit, as far as was asked */
+  /** How many more allocations fit, up to the requested number. */
   Room: int,
-  /** the same by datacenter */
+  /** The same count by datacenter. */
   Datacenters: map(int),
-  /** why there is no room for another one, in words and numbers; '' : there is */
+  /** Explains why another allocation does not fit. Empty if it does. */
   Why: str,
-  /** single changes that would make room, smallest first */
+  /** Individual changes that would make it fit, smallest first. */
   Changes: list(str),
   Obstacles: list(PlacementObstacle),
   Shortages: list(PlacementShortage),

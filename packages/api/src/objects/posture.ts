@@ -6,10 +6,10 @@ import { AgentTlsStatus } from './tls-status.ts';
 
 /** A sensitive file of an agent with its permissions, for security checks. */
 export const PostureFile = struct('PostureFile', {
-  /** what it holds: `tls key`, `configuration`, `state`, … */
+  /** What the file contains, such as `tls key`, `configuration` or `state`. */
   Kind: str,
   Path: str,
-  /** permission bits */
+  /** The permission bits. */
   Mode: int,
   UserID: int,
 });
@@ -26,13 +26,13 @@ export const AgentFacts = struct('AgentFacts', {
   NodeID: str,
   Server: bool,
   Version: str,
-  /** clock of its machine */
+  /** The time on the agent's machine. */
   Now: time,
-  /** whom it runs as */
+  /** The user that the agent runs as. */
   UserID: int,
   LogLevel: str,
   Debug: bool,
-  /** others than this machine reach its HTTP port */
+  /** Whether the HTTP port is reachable from other machines. */
   HTTPOpen: bool,
   HTTPS: bool,
   HTTPSClientCertificates: bool,
@@ -49,7 +49,7 @@ export const AgentFacts = struct('AgentFacts', {
   TokenSecretsReadable: bool,
   Audit: bool,
   AuditBestEffort: bool,
-  /** filters that leave something out */
+  /** The number of audit filters that exclude events. */
   AuditFilters: int,
   Metrics: bool,
   RateLimits: bool,
@@ -58,7 +58,7 @@ export const AgentFacts = struct('AgentFacts', {
   RawExec: bool,
   Privileged: bool,
   HostPaths: bool,
-  /** capabilities that tasks may ask for beyond the usual ones */
+  /** The capabilities that tasks may request beyond the defaults. */
   Capabilities: list(str),
   DeniedUsers: list(str),
   TemplatesEverywhere: bool,
@@ -66,9 +66,9 @@ export const AgentFacts = struct('AgentFacts', {
   ArtifactsUnconfined: bool,
   /** Sandbox settings of the client that differ from their defaults: `docker pids_limit = -1`. */
   ChangedSandboxSettings: list(str),
-  /** vaults that are asked without TLS, or whose certificate nobody looks at */
+  /** The Vault servers that are accessed without TLS or without certificate verification. */
   OpenVaults: list(str),
-  /** servers have tokens of tasks made by a token of their own */
+  /** Whether servers create task tokens with their own Vault token. */
   VaultToken: bool,
   Volumes: list(PostureVolume),
   Files: list(PostureFile),
@@ -79,7 +79,7 @@ export const AgentFacts = struct('AgentFacts', {
   PendingReload: list(str),
   /** Keys that differ from the running configuration and that only a restart applies. */
   PendingRestart: list(str),
-  /** Protections that the files turn off without consent, so the agent would refuse to reload or start. */
+  /** Protections that the files disable without `allow_security_downgrade`, which blocks a reload or start. */
   RefusedDowngrades: list(str),
   /** The value of `allow_security_downgrade`. */
   AllowedDowngrades: list(str),
@@ -88,18 +88,18 @@ export interface AgentFacts extends Static<typeof AgentFacts> {}
 
 /** One security finding, with its severity and fix. */
 export const PostureFinding = struct('PostureFinding', {
-  /** id of the check */
+  /** The ID of the check. */
   Check: str,
-  /** high, medium, low */
+  /** `high`, `medium` or `low`. */
   Severity: str,
   Title: str,
-  /** agent, token, job, … */
+  /** The kind of object, such as `agent`, `token` or `job`. */
   Where: str,
   What: str,
   Why: str,
-  /** what to do: a command, or a setting */
+  /** The remedy: a command or a setting. */
   Fix: str,
-  /** the command changes nothing that runs */
+  /** Whether the command leaves running workloads unaffected. */
   Safe: bool,
 });
 export interface PostureFinding extends Static<typeof PostureFinding> {}
@@ -110,7 +110,7 @@ export const PostureReport = struct('PostureReport', {
   Time: time,
   /** 0 to 100 */
   Score: int,
-  /** checks that were asked */
+  /** The number of checks that were run. */
   Checks: int,
   Agents: int,
   Findings: list(PostureFinding),

@@ -10,9 +10,9 @@ export const QuotaLimit = struct('QuotaLimit', {
   /** CPU in MHz, Cores, MemoryMB, MemoryMaxMB; 0: no limit, below 0: nothing. The other fields have no effect. */
   RegionLimit: ptr(Resources),
   VariablesLimit: opt(ptr(int)),
-  /** allocations at the same time; 0: no limit, below 0: none. Not in Nomad. */
+  /** Serai extension: the maximum number of concurrent allocations. 0 is unlimited, and a negative value allows none. */
   CountLimit: opt(int),
-  /** of the limit: names it in `QuotaUsage.Used` */
+  /** Identifies the limit in `QuotaUsage.Used`. */
   Hash: bytes,
 });
 export interface QuotaLimit extends Static<typeof QuotaLimit> {}

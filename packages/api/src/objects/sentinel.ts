@@ -7,13 +7,13 @@ import { opt, type Static, str, struct, uint } from '../schema.ts';
 export const SentinelPolicy = struct('SentinelPolicy', {
   Name: str,
   Description: str,
-  /** what it is asked about: `submit-job` */
+  /** The operation that the policy applies to: `submit-job`. */
   Scope: str,
   /** `advisory`, `soft-mandatory` or `hard-mandatory` */
   EnforcementLevel: str,
   /** Serai extension: the namespace whose jobs the policy applies to, or empty for all. */
   Namespace: opt(str),
-  /** text; not in lists */
+  /** The policy's source. Omitted from lists. */
   Policy: opt(str),
   Hash: str,
   CreateIndex: uint,

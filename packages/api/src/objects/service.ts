@@ -8,7 +8,7 @@ export const ServiceCheckState = struct('ServiceCheckState', {
   ID: str,
   Name: str,
   Type: str,
-  /** passing, warning, critical */
+  /** `passing`, `warning` or `critical`. */
   Status: str,
   Output: str,
 });
@@ -27,9 +27,9 @@ export const ServiceRegistration = struct('ServiceRegistration', {
   Tags: list(str),
   Address: str,
   Port: int,
-  /** `consul`: it is in the catalog alone; left out: where Nomad has it, too. Not Nomad's, like the next. */
+  /** Serai extension: `consul` for a catalog-only service. Absent if Nomad's service API lists it too. */
   Provider: opt(str),
-  /** on the way from a client to the servers */
+  /** Serai extension: only set when a client sends the registration to the servers. */
   Checks: opt(list(ServiceCheckState)),
   CreateIndex: uint,
   ModifyIndex: uint,
@@ -57,13 +57,13 @@ export const CheckQueryResult = struct('CheckQueryResult', {
   ID: str,
   Mode: str,
   Status: str,
-  /** of an http check */
+  /** Set for an HTTP check. */
   StatusCode: opt(int),
   Output: str,
   Timestamp: int,
-  /** name of the allocation */
+  /** The allocation's name. */
   Group: str,
-  /** of the service of a task */
+  /** Set for a task-level service. */
   Task: opt(str),
   Service: str,
   Check: str,

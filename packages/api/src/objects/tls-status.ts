@@ -5,7 +5,7 @@ import { bool, list, ptr, type Static, str, struct, time } from '../schema.ts';
 
 /** The details of a certificate in an agent's TLS status report. */
 export const TlsCertificateDetails = struct('TlsCertificateFacts', {
-  /** hex, upper case */
+  /** In uppercase hex. */
   Serial: str,
   Subject: str,
   Issuer: str,
@@ -15,23 +15,23 @@ export const TlsCertificateDetails = struct('TlsCertificateFacts', {
   Holder: str,
   NotBefore: time,
   NotAfter: time,
-  /** hex SHA-256 of the certificate */
+  /** The SHA-256 hash of the certificate, in hex. */
   Fingerprint: str,
 });
 export interface TlsCertificateDetails extends Static<typeof TlsCertificateDetails> {}
 
 /** The TLS mode of one of an agent's ports, and the certificate that it serves. */
 export const TlsPortStatus = struct('TlsPortStatus', {
-  /** http, rpc, ui */
+  /** `http`, `rpc` or `ui`. */
   Port: str,
   Address: str,
-  /** off, both (plain connections are taken as well), required */
+  /** `off`, `both` (plaintext is also accepted) or `required`. */
   Tls: str,
-  /** required, none; '' without TLS */
+  /** `required` or `none`. Empty without TLS. */
   ClientCertificate: str,
-  /** as a handshake showed it a moment ago */
+  /** As observed in a fresh handshake. */
   Served: ptr(TlsCertificateDetails),
-  /** why nothing could be seen */
+  /** Why the handshake failed. */
   Error: str,
 });
 export interface TlsPortStatus extends Static<typeof TlsPortStatus> {}
@@ -43,20 +43,20 @@ export const AgentTlsStatus = struct('AgentTlsStatus', {
   NodeID: str,
   Region: str,
   Server: bool,
-  /** certificates of the region's own CA, renewed by themselves */
+  /** Whether certificates come from the region's own CA and are renewed automatically. */
   Auto: bool,
   Ports: list(TlsPortStatus),
   CertFile: str,
   CAFile: str,
-  /** what cert_file holds now */
+  /** The current contents of cert_file. */
   OnDisk: ptr(TlsCertificateDetails),
-  /** what ca_file holds now */
+  /** The current contents of ca_file. */
   CAs: list(TlsCertificateDetails),
-  /** zero time: not by itself */
+  /** The zero time if renewal is not automatic. */
   Renewal: time,
-  /** why the last attempt at a renewal failed; '' : it did not */
+  /** Why the last renewal failed, or '' if it succeeded. */
   RenewalError: str,
-  /** what does not fit together, in sentences */
+  /** Descriptions of the inconsistencies found. */
   Problems: list(str),
 });
 export interface AgentTlsStatus extends Static<typeof AgentTlsStatus> {}

@@ -33,17 +33,17 @@ export const Variable = struct('Variable', {
 export interface Variable extends Static<typeof Variable> {}
 
 /** The HTTP API returns durations as strings. */
-const LockAnswer = struct('VariableLock', { ID: str, TTL: str, LockDelay: str });
+const LockResponse = struct('VariableLock', { ID: str, TTL: str, LockDelay: str });
 /** A variable's metadata as the HTTP API returns it. */
 export const VariableMetadataResponse = struct('VariableMetadata', {
   ...metadata,
-  Lock: opt(ptr(LockAnswer)),
+  Lock: opt(ptr(LockResponse)),
 });
 export interface VariableMetadataResponse extends Static<typeof VariableMetadataResponse> {}
 /** A variable as the HTTP API returns it. */
 export const VariableResponse = struct('Variable', {
   ...metadata,
-  Lock: opt(ptr(LockAnswer)),
+  Lock: opt(ptr(LockResponse)),
   Items: map(str),
 });
 export interface VariableResponse extends Static<typeof VariableResponse> {}
@@ -60,7 +60,7 @@ export const RootKeyMeta = struct('RootKeyMeta', {
   CreateIndex: uint,
   ModifyIndex: uint,
   State: str,
-  /** of a prepublished key: when it becomes the active one; 0 otherwise */
+  /** When a prepublished key becomes active. 0 for other keys. */
   PublishTime: int,
 });
 export interface RootKeyMeta extends Static<typeof RootKeyMeta> {}

@@ -14,9 +14,9 @@ export type ServingServer = 'self' | 'here' | 'tables' | 'leader';
 
 /** The access rules of an RPC method: who may call it, the permission it needs, and how it is limited and audited. */
 export interface Access {
-  /** who may call at all */
+  /** The kinds of caller that are allowed. */
   readonly callers: readonly ('anyone' | 'user' | 'client' | 'server')[];
-  /** what a user's token must allow; `none` where the call reveals nothing worth protecting */
+  /** The permission that a user's token needs. `none` if the call reveals nothing sensitive. */
   readonly capability: Requirement;
   /**
    * The namespace that the permission applies to: the request's, the loaded object's, or none. The handler checks an
@@ -25,12 +25,12 @@ export interface Access {
   readonly namespace: 'request' | 'object' | 'none';
   /** `*` stands for all namespaces, and the handler filters with `guard.listed`; else `*` is for management tokens only */
   readonly wildcard?: true;
-  /** a task may ask this of its own namespace by its identity alone */
+  /** Whether a task's workload identity is sufficient within its own namespace. */
   readonly tasks?: true;
   readonly rate: 'read' | 'list' | 'write' | 'stream';
   /** `rescue` marks calls that operators need to fix a failing audit log, so they do not wait for it. */
   readonly audit: 'none' | 'read' | 'write' | 'rescue';
-  /** missing: the leader for what writes, any server for the rest */
+  /** Defaults to the leader for writes and to any server otherwise. */
   readonly place?: ServingServer;
   /** Whether the call is idempotent, because it reports a state rather than a change. */
   readonly repeatable?: true;

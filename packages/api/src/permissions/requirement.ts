@@ -54,11 +54,11 @@ export type Permission =
   | `${Coarse}:${'list' | 'read' | 'write'}`
   | `node_pool:${NodePoolCapability}`
   | `variables:${VariableCapability}`
-  /** each kind of object needs what its own list needs */
+  /** Each object type requires the same permission as listing it. */
   | 'by_kind'
-  /** who manages access control, and who has been given the object */
+  /** Allowed for ACL managers and for callers that the object is assigned to. */
   | 'holder'
-  /** some capability on a namespace that names the quota */
+  /** Requires any capability on a namespace that uses the quota. */
   | 'quota_user';
 
 /** The permissions that a call requires: a single one, or any or all of several. */

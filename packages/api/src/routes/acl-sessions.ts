@@ -24,7 +24,7 @@ export const UISignInBody = struct('', {
   OneTimeSecretID: str,
   JWT: ptr(ACLLoginBody),
   OIDC: ptr(OIDCCompleteAuthBody),
-  /** path that a proxy gives the agent, without a slash at its end; '' : none */
+  /** The path prefix under which a proxy serves the agent, without a trailing slash. Empty if there is none. */
   Root: str,
 });
 

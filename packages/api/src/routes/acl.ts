@@ -254,7 +254,7 @@ export const aclExplainRoutes = {
     blocking: false,
     security: reads,
   }),
-  /** `action`: what somebody wants to do; `accessor`: whose rights, the caller's own without it */
+  /** Explains whether the token `accessor` (by default the caller's) may perform `action`. */
   action: route({
     ...reading,
     name: 'acl.explain',
@@ -265,7 +265,7 @@ export const aclExplainRoutes = {
     blocking: false,
     security: reads,
   }),
-  /** Why a request was refused, by the id that its answer carried in X-Request-Id. */
+  /** Explains why a request was denied, given the X-Request-Id of its response. */
   refusal: route({
     ...reading,
     name: 'acl.refusal',

@@ -260,7 +260,7 @@ export const agentRoutes = {
     response: byteResponse,
     security: { ...writeAgent, bodyLimitBytes: 0, rate: 'expensive' },
   }),
-  /** Without an id: HostData of the agent that is asked; with one: AgentID and HostData. Needs enable_debug. */
+  /** Returns the receiving agent's HostData, or with an ID, that agent's AgentID and HostData. Requires enable_debug. */
   host: route({
     ...reading,
     name: 'agent.host',

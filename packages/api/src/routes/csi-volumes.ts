@@ -46,7 +46,7 @@ const reading = {
   query: {},
   security: reads,
 } as const;
-/** A plugin is asked, and pages are its own. */
+/** The list comes from a plugin, which also does the pagination. */
 const asking = { ...reading, blocking: false, paginated: true, query: { plugin_id: text } } as const;
 const putting = {
   methods: putOnly,

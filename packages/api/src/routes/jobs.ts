@@ -75,7 +75,7 @@ export const JobPlanBody = struct('', {
 });
 export const JobValidateBody = struct('', { Job: ptr(JobSpec), Region: str, Namespace: str });
 export const JobParseBody = struct('', { JobHCL: str, Variables: str, Canonicalize: bool, hclv1: bool });
-/** Only what the text says, unless `Canonicalize` was asked for. */
+/** Contains only the fields in the source, unless `Canonicalize` is set. */
 const ParsedJob: Schema<Input<JobSpec>> = { kind: 'any' };
 export const JobEvaluateBody = struct('', {
   JobID: str,

@@ -48,18 +48,18 @@ const waysToToken = [
 ];
 
 /** Answers what the caller himself may do. Its POST has a body with the questions, and so has the next. */
-const ownRights = '/v1/acl/may';
-/** What the policy in the body would allow: the answer lies in the question. */
+const ownPermissions = '/v1/acl/may';
+/** Reports what the policy in the body would allow, so the response depends only on the request. */
 const policyCheck = '/v1/acl/check';
 
 test('whatever changes something asks who calls, and is recorded as a change', () => {
   for (const route of allRoutes) {
     const { name, path, methods, security } = route;
-    if (methods.includes('GET') || [ownRights, policyCheck].includes(path)) continue;
+    if (methods.includes('GET') || [ownPermissions, policyCheck].includes(path)) continue;
     assert.notEqual(security.audit, 'none', name);
     if (waysToToken.includes(path)) continue;
     assert.equal(security.callers, 'user', name);
-    // It is made for whoever asks, and has what he has.
+    // It is created for the caller and has the caller's permissions.
     if (['acl-tokens.one-time', 'acl-sessions.end', 'acl-sessions.leave'].includes(name)) continue;
     assert.notEqual(requirementText(needsOf(route)), 'none', name);
   }
@@ -84,7 +84,7 @@ test('routes that anyone may call tell nothing about jobs or tasks', () => {
       '/v1/status/peers',
       '/v1/regions',
       ...waysToToken,
-      ownRights,
+      ownPermissions,
       '/.well-known/jwks.json',
       '/.well-known/openid-configuration',
     ].sort(),

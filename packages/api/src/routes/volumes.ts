@@ -26,14 +26,14 @@ import {
 } from './route.ts';
 
 const VolumeBody = struct('HostVolumeCreateRequest', { Volume: ptr(HostVolume), PolicyOverride: bool });
-const VolumeAnswer = struct('HostVolumeCreateResponse', { Volume: ptr(HostVolume), Warnings: str });
+const VolumeResponse = struct('HostVolumeCreateResponse', { Volume: ptr(HostVolume), Warnings: str });
 const readsOne: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' };
 const writes: Security = { callers: 'user', bodyLimitBytes: smallBodyBytes, rate: 'write', audit: 'write' };
 const putting = {
   methods: putOnly,
   query: {},
   request: body(VolumeBody),
-  response: json(VolumeAnswer),
+  response: json(VolumeResponse),
   blocking: false,
   paginated: false,
   security: writes,

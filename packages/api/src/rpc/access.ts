@@ -12,16 +12,16 @@ import { method, queryMeta, queryOptions } from './method.ts';
 export const ACL_Authorize = method('ACL.Authorize', open, {
   request: struct('ACLAuthorizeRequest', { Right: str, Operation: str, ...queryOptions }),
   reply: struct('ACLAuthorizeResponse', {
-    /** false: the region has no ACLs */
+    /** False if the region has ACLs disabled. */
     Enabled: bool,
     AccessorID: str,
     Name: str,
     Management: bool,
     Global: bool,
     Policies: list(str),
-    /** names */
+    /** Role names. */
     Roles: list(str),
-    /** null: never */
+    /** Null if the token never expires. */
     ExpirationTime: ptr(time),
     ...queryMeta,
   }),
@@ -33,14 +33,14 @@ const decidingRule = struct('ACLDecidingRule', { Policy: str, Block: str, Line: 
 /** An ACL decision with its explanation. */
 export const ACLExplanation = struct('ACLExplanation', {
   Allowed: bool,
-  /** of the token; '' for none */
+  /** Identifies the token. Empty if there is none. */
   AccessorID: str,
   TokenName: str,
-  /** what it needs, in the words of a policy */
+  /** The required permission, in policy syntax. */
   Needed: str,
-  /** null: no rule speaks of it, or none has to */
+  /** Null if no rule matches or none is needed. */
   Rule: ptr(decidingRule),
-  /** a policy that would allow it; '' when it is allowed, or when only a management token may */
+  /** A policy that would allow the action. Empty if it is allowed or requires a management token. */
   Remedy: str,
 });
 export interface ACLExplanation extends Static<typeof ACLExplanation> {}
@@ -56,7 +56,7 @@ export const ACL_Explain = method('ACL.Explain', readsShared('none'), {
 
 /** The record of one denied request, for operators. */
 export const ACLRefusal = struct('ACLRefusal', {
-  /** X-Request-Id of the refused request */
+  /** The X-Request-Id of the denied request. */
   ID: str,
   Time: time,
   /** RPC method, or HTTP route of an agent */
@@ -64,13 +64,13 @@ export const ACLRefusal = struct('ACLRefusal', {
   AccessorID: str,
   TokenName: str,
   RemoteAddress: str,
-  /** what was asked for, as `Action` of the ACL module */
+  /** The attempted action, as an `Action` of the ACL module. */
   Action: any,
-  /** what it needs, in the words of a policy */
+  /** The required permission, in policy syntax. */
   Needed: str,
-  /** the rule that decided; null: none speaks of it */
+  /** The deciding rule, or null if no rule matches. */
   Rule: ptr(decidingRule),
-  /** a policy that would allow it; '' when only a management token may */
+  /** A policy that would allow the action. Empty if it requires a management token. */
   Remedy: str,
 });
 export interface ACLRefusal extends Static<typeof ACLRefusal> {}

@@ -14,7 +14,7 @@ export const ACL_May = method('ACL.May', open, {
   request: struct('ACLMayRequest', { Actions: list(str), ...queryOptions }),
   reply: struct('ACLMayResponse', {
     Answers: list(ACLExplanation),
-    /** names of management tokens: they can grant what is missing */
+    /** The names of management tokens, whose holders can grant missing permissions. */
     Grantors: list(str),
     ...queryMeta,
   }),
@@ -24,18 +24,18 @@ const Holder = struct('ACLWhoToken', {
   AccessorID: str,
   Name: str,
   Type: str,
-  /** null: never */
+  /** Null if the token never expires. */
   ExpirationTime: ptr(time),
-  /** policy whose rule allows it; '' for management */
+  /** The policy that allows the action. Empty for a management token. */
   Policy: str,
 });
 export const ACLWho = struct('ACLWho', {
   Needed: str,
   Tokens: list(Holder),
-  /** further tokens that are not listed */
+  /** Whether there are more tokens than those listed. */
   More: bool,
   Roles: list(str),
-  /** those that allow it by themselves; Job: only for tasks of `namespace/job` */
+  /** Those that allow the action on their own. With Job set, only for the tasks of `namespace/job`. */
   Policies: list(struct('ACLWhoPolicy', { Name: str, Block: str, Job: str })),
 });
 export interface ACLWho extends Static<typeof ACLWho> {}
@@ -46,12 +46,12 @@ export const ACL_Who = method('ACL.Who', readsShared('management', 'list'), {
 });
 
 export const ACLPolicyCheck = struct('ACLPolicyCheck', {
-  /** what is wrong with the text, with line and column; '' : nothing */
+  /** The parse error with line and column, or '' if the policy is valid. */
   Problem: str,
   Warnings: list(str),
-  /** each block, with what it allows taken apart */
+  /** Each block, with its capabilities expanded. */
   Rules: list(struct('ACLPolicyRule', { Block: str, Line: int, Grants: list(str) })),
-  /** whether the policy alone allows each of the actions */
+  /** For each action, whether the policy alone allows it. */
   Answers: list(ACLExplanation),
 });
 export interface ACLPolicyCheck extends Static<typeof ACLPolicyCheck> {}

@@ -88,10 +88,10 @@ export const CatalogACL_Logout = method('CatalogACL.Logout', openWrites, {
 export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
   request: struct('CatalogACLRightsRequest', { ...queryOptions }),
   reply: struct('CatalogACLRightsResponse', {
-    /** false: everybody may do everything */
+    /** False if ACLs are disabled, in which case everything is allowed. */
     Enabled: bool,
     Management: bool,
-    /** deny or allow, where no rule speaks of it */
+    /** The decision when no rule matches: `deny` or `allow`. */
     DefaultPolicy: str,
     Rights: any,
     /** '' : the catalog has no token for the caller */
@@ -113,16 +113,16 @@ export const CatalogACL_Explain = method('CatalogACL.Explain', open, {
   }),
   reply: struct('CatalogACLExplainResponse', {
     Allowed: bool,
-    /** what it has: deny, read, list or write */
+    /** The granted level: `deny`, `read`, `list` or `write`. */
     Level: str,
     AccessorID: str,
     Description: str,
     Policies: list(CatalogLink),
-    /** the rule that decided; '' : none speaks of it */
+    /** The deciding rule, or '' if no rule matches. */
     Rule: str,
     Policy: str,
     Line: int,
-    /** a rule that would allow it; '' when it is allowed */
+    /** A rule that would allow the access, or '' if it is allowed. */
     Remedy: str,
     ...queryMeta,
   }),

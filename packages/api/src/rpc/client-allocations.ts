@@ -86,7 +86,7 @@ export const Allocations_Exec = streamMethod(
       Task: str,
       Tty: bool,
       Cmd: list(str),
-      /** with Action: the job whose action it is; instead of Cmd */
+      /** The job that defines Action. Used instead of Cmd. */
       JobID: str,
       Action: str,
       ...queryOptions,

@@ -71,7 +71,7 @@ export const NodeVolumeOrder = struct('NodeVolumeOrder', {
   NodeID: str,
   ID: str,
   Name: str,
-  /** of the volume */
+  /** The volume's namespace. */
   VolumeNamespace: str,
   NodePool: str,
   PluginID: str,

@@ -17,14 +17,14 @@ import {
 
 /** An issued leaf certificate with its serial and the trust bundle. */
 export const IssuedCertificate = struct('IssuedCertificate', {
-  /** leaf, then the signing CA */
+  /** The leaf certificate, followed by the signing CA. */
   CertificatePEM: str,
   Serial: str,
   Bundle: ptr(TrustBundle),
 });
 
 const names = {
-  /** names and addresses beside role name and localhost under which the HTTP API is reached; servers and clients only */
+  /** Names and addresses of the HTTP API in addition to the role name and localhost. Only for servers and clients. */
   DNSNames: list(str),
   IPAddresses: list(str),
 } as const;
@@ -56,9 +56,9 @@ export const Pki_Status = method('Pki.Status', readsShared('operator:read'), {
     ClusterID: str,
     Authorities: list(PkiAuthority),
     LeafTTL: duration,
-    /** holders of certificates per root id: who has still to move during a rotation */
+    /** The number of certificate holders per root ID, which shows the progress of a rotation. */
     HoldersByRoot: map(int),
-    /** names of holders that are not on the active root yet, at most 100 */
+    /** The names of up to 100 holders that do not use the active root yet. */
     Waiting: list(str),
     ...queryMeta,
   }),
@@ -75,9 +75,9 @@ export const Pki_Rotate = method('Pki.Rotate', manages, {
   request: struct('PkiRotateRequest', {
     Finish: bool,
     Force: bool,
-    /** a request for a CA certificate that somebody else signs */
+    /** Whether to create a signing request for a CA certificate, to be signed externally. */
     Request: bool,
-    /** bring your own: a root or intermediate with its key, or only the certificate for a pending request */
+    /** An imported root or intermediate with its key, or only the certificate for a pending request. */
     CertificatePEM: str,
     KeyPEM: str,
     ...writeRequest,
@@ -97,7 +97,7 @@ export const Pki_Revoke = method('Pki.Revoke', manages, {
 });
 export const Pki_CreateJoinToken = method('Pki.CreateJoinToken', manages, {
   request: struct('JoinTokenCreateRequest', {
-    /** client or server */
+    /** `client` or `server`. */
     Role: str,
     NodePool: str,
     NodeName: str,
@@ -125,7 +125,7 @@ export const Join_Claim = method(
     request: struct('JoinClaimRequest', {
       TokenID: str,
       Secret: str,
-      /** node id of a client, server id of a server: made by the joiner, fixed by the certificate */
+      /** A client's node ID or a server's ID. The joining agent chooses it, and the certificate binds it. */
       Holder: str,
       NodeName: str,
       NodePool: str,
@@ -153,7 +153,7 @@ export const Join_Rejoin = method(
     request: struct('JoinRejoinRequest', {
       Role: str,
       Holder: str,
-      /** see machine-proof in pki: over this connection's channel binding */
+      /** A proof over this connection's channel binding. See machine-proof in the pki module. */
       Proof: str,
       RequestPEM: str,
       ...names,

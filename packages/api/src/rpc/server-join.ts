@@ -33,7 +33,7 @@ export const ServerJoin_State = method('ServerJoin.State', writesBetweenServers,
 const callerFields = {
   Caller: struct('PassedCaller', {
     RemoteAddress: str,
-    /** base64 of the join channel's binding; '' : another connection */
+    /** The join channel's binding in base64. Empty on other connections. */
     Binding: str,
     ClusterID: str,
     Region: str,

@@ -33,7 +33,7 @@ export const Variables_Apply = method('Variables.Apply', writes('variables:write
     Op: str,
     Input: ptr(Variable),
     Result: str,
-    /** always null: an error is one of the call */
+    /** Always null. Errors are returned as RPC errors. */
     Error: ptr(str),
     Conflict: ptr(Variable),
     Output: ptr(Variable),
@@ -90,7 +90,7 @@ export const Alloc_SignIdentities = method('Alloc.SignIdentities', clientOnly('w
         AllocID: str,
         ...handle,
         JWT: str,
-        /** zero time: it does not expire */
+        /** The zero time if it does not expire. */
         Expiration: time,
       }),
     ),

@@ -35,7 +35,7 @@ export interface LoggedCall {
 export interface SearchCriteria {
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
-  /** a prefix is enough */
+  /** Matches by prefix. */
   readonly accessor?: string | undefined;
   /** `job.register`, `token.*` */
   readonly operation?: string | undefined;

@@ -7,7 +7,7 @@ import { type ChainHead, type ChainLink, isSigned, keyId, readLink } from '../ch
 /** The file and line number of an audit log line. */
 export interface AuditLinePosition {
   readonly file: string;
-  /** counted from 1 */
+  /** Starts at 1. */
   readonly line: number;
 }
 
@@ -23,7 +23,7 @@ export interface Finding extends AuditLinePosition {
 export interface Verdict {
   readonly findings: readonly Finding[];
   readonly lines: number;
-  /** the first and the last line that were seen */
+  /** The first and last lines read. */
   readonly first: number;
   readonly last: number;
   /** The last sequence number covered by a valid signature, or 0 if there is none. */
@@ -47,7 +47,7 @@ interface Previous extends AuditLinePosition {
 interface Gap {
   readonly from: number;
   readonly to: number;
-  /** the line after them */
+  /** The line that follows them. */
   readonly place: AuditLinePosition;
   readonly noticed: boolean;
   /** The numbers of the range that appear later in the log. */

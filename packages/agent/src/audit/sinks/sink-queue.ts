@@ -45,7 +45,7 @@ export class SinkQueue {
   #working: Promise<void> | undefined;
   #unsynced: Waiter[] = [];
   #syncing: Promise<void> | undefined;
-  /** why the last attempt to write failed; undefined: it did not */
+  /** Why the last write failed, or undefined if it succeeded. */
   #reason: string | undefined;
   #lost = 0;
   #retry: Timer | undefined;
@@ -83,7 +83,7 @@ export class SinkQueue {
     );
   }
 
-  /** Queues a line that nobody waits for. */
+  /** Queues a line without waiting for it to be written. */
   add(line: string): void {
     if (this.#closed || this.#pendingLength > maxPendingLength) {
       this.#lost += 1;

@@ -32,7 +32,7 @@ const informational = 6;
 
 export interface SyslogSinkOptions {
   readonly facility: string;
-  /** shown before each message */
+  /** The prefix of each message. */
   readonly tag: string;
   readonly pid: number;
 }

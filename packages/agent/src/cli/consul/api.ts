@@ -38,7 +38,7 @@ export type ConsulQuery = Readonly<Record<string, string | readonly string[] | b
 /** The optional parts of a Consul API request. */
 export interface RequestOptions {
   readonly query?: ConsulQuery;
-  /** sent as JSON unless it is text or bytes */
+  /** Sent as JSON unless it is text or bytes. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
 }

@@ -17,7 +17,7 @@ const retryMs = 1_000;
 
 /** An acquired Consul lock or semaphore slot. */
 export interface HeldLock {
-  /** aborted when it is lost */
+  /** Aborted when the lock is lost. */
   readonly lost: AbortSignal;
   readonly release: () => Promise<void>;
 }

@@ -6,7 +6,7 @@ import { hostname, networkInterfaces } from 'node:os';
 
 /** An IP address of a local network interface. */
 export interface InterfaceAddress {
-  /** eth0 */
+  /** The interface name, such as `eth0`. */
   readonly name: string;
   readonly address: string;
   readonly family: 'IPv4' | 'IPv6';

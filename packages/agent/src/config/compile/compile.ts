@@ -54,7 +54,7 @@ export interface CompiledConfig extends AgentSettings {
 /** The inputs of configuration compilation that do not come from the configuration. */
 export interface CompileDependencies {
   readonly network: NetworkInfo;
-  /** floor of tls.leaf_ttl in milliseconds, for tests; undefined: the normal one */
+  /** Overrides the minimum tls.leaf_ttl in tests, in milliseconds. */
   readonly minLeafTtlMs?: number | undefined;
 }
 

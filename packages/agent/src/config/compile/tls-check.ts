@@ -29,7 +29,7 @@ const minLeafTtlMs = 5 * 60_000;
 const maxLeafTtlMs = 365 * 86_400_000;
 
 export interface TlsCheckOptions {
-  /** lowers the floor of leaf_ttl, for tests; milliseconds */
+  /** Overrides the minimum leaf_ttl in tests, in milliseconds. */
   readonly minLeafTtlMs?: number | undefined;
 }
 

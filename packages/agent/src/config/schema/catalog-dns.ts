@@ -21,7 +21,7 @@ export const catalogDns = {
   allow_stale: flag(true),
   max_stale: duration(87_600 * hour),
   node_ttl: duration(0),
-  /** by name, `start*` or `*` */
+  /** Keyed by service name, `prefix*` or `*`. */
   service_ttl: stringMap(),
   only_passing: flag(false),
   enable_truncate: flag(false),

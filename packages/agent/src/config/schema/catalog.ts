@@ -19,7 +19,7 @@ export const catalog = {
   addresses: block({ http: text(''), https: text(''), dns: text('') }),
   ports: block({
     http: integer(8500, { explicit: true, check: port }),
-    /** only where the agent has a certificate (tls.http) */
+    /** Requires an agent certificate (tls.http). */
     https: integer(8501, { explicit: true, check: port }),
     dns: integer(8600, { explicit: true, check: port }),
   }),

@@ -20,12 +20,12 @@ export const snapshotAgentShape = {
   snapshot: block({
     /** 0: take one snapshot and exit */
     interval: duration(hour, { explicit: true }),
-    /** snapshots that are kept; 0: all */
+    /** The number of snapshots to keep. 0 keeps all. */
     retain: integer(30, { explicit: true, check: between(0) }),
     stale: flag(false),
     /** Consecutive failures after which the command exits with an error. */
     max_failures: integer(3, { check: between(1) }),
-    /** names start with it */
+    /** The prefix of snapshot names. */
     prefix: text('nomad', {
       check: (each) =>
         /^[\w.-]+$/.test(each) ? undefined : 'may contain only letters, digits, dots, dashes and underscores',

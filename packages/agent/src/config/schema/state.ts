@@ -11,23 +11,23 @@ export const state = {
   engine: choice(['', 'embedded', 'etcd'], ''),
   /** The binary that the agent starts if no endpoints are set. */
   etcd_binary: text('etcd'),
-  /** on which etcd listens for its peers, once there are any */
+  /** The port on which etcd listens once it has peers. */
   peer_port: integer(4650, { check: between(1, 65_535) }),
-  /** host or host:port by which peers reach it; '' : that of advertise.rpc */
+  /** The host or host:port advertised to peers. Defaults to the host of advertise.rpc. */
   peer_address: text(''),
-  /** largest database of the managed etcd */
+  /** The maximum database size of the managed etcd. */
   quota: size(8 * 1024 * mebibyte, { check: between(16 * mebibyte) }),
   /** The endpoints of an external etcd cluster. */
   endpoints: stringList(),
   ca_file: text(''),
   cert_file: text(''),
   key_file: text(''),
-  /** name in the certificate of etcd; '' : the endpoint's host */
+  /** The name expected in etcd's certificate. Defaults to the endpoint's host. */
   server_name: text(''),
-  /** of all keys; '' : serai/<region>/ */
+  /** The prefix of all keys. Defaults to serai/<region>/. */
   prefix: text(''),
-  /** as --max-txn-ops of that etcd */
+  /** The external etcd's --max-txn-ops. */
   max_txn_ops: integer(128, { check: between(16) }),
-  /** as --max-request-bytes of that etcd */
+  /** The external etcd's --max-request-bytes. */
   max_request_size: size(1.5 * mebibyte, { check: between(mebibyte) }),
 } satisfies Shape;

@@ -16,9 +16,9 @@ export interface Authorizer {
   key(path: string): AccessLevel;
   /** The lowest level of any key under a prefix. Deleting a tree requires write access to all of it. */
   keyPrefix(prefix: string): AccessLevel;
-  /** of sessions of this node */
+  /** Applies to the sessions of the named node. */
   session(node: string): AccessLevel;
-  /** of the agent on this node */
+  /** Applies to the agent on the named node. */
   agent(node: string): AccessLevel;
   event(name: string): AccessLevel;
   query(name: string): AccessLevel;

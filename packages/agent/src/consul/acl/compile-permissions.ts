@@ -22,7 +22,7 @@ type OwnedRule = Rule & { readonly policy: string };
 interface Table {
   readonly exact: Map<string, OwnedRule>;
   readonly prefixes: Map<string, OwnedRule>;
-  /** of the prefixes, the longest first */
+  /** Prefix rules, longest first. */
   lengths: readonly number[];
 }
 

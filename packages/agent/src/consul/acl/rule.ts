@@ -22,7 +22,7 @@ export interface Rule {
   readonly level: AccessLevel;
   /** For a service, the access level on its intentions. */
   readonly intentions?: AccessLevel;
-  /** for explanations: `service_prefix "we"` */
+  /** The rule as shown in explanations, such as `service_prefix "we"`. */
   readonly block: string;
   /** The line in the policy, from 1. It is 0 for built-in rules. */
   readonly line: number;

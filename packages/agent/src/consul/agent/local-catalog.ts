@@ -51,7 +51,7 @@ interface LocalService {
 interface LocalCheck {
   readonly definition: CheckDefinition;
   check: CatalogCheck;
-  /** monotonic milliseconds; undefined: it is not critical */
+  /** In monotonic milliseconds. Undefined while the check is not critical. */
   criticalSinceMs: number | undefined;
   stop: () => void;
 }

@@ -25,7 +25,7 @@ export interface ReadOptions {
 /** The result of a catalog read, with its index and staleness. */
 export interface ReadResult<T> {
   readonly value: T;
-  /** never 0 */
+  /** Never 0. */
   readonly index: number;
   /** Milliseconds since the responding server last had contact with the leader. */
   readonly lastContactMs: number;
@@ -37,9 +37,9 @@ export interface InstanceQuery {
   readonly service: string;
   /** An instance must have all of these tags. */
   readonly tags?: readonly string[];
-  /** only those whose checks all pass */
+  /** Selects only instances whose checks all pass. */
   readonly passing?: boolean;
-  /** those that can be reached through the mesh */
+  /** Selects instances that are reachable through the mesh. */
   readonly connect?: boolean;
 }
 
@@ -53,7 +53,7 @@ export interface NodeServices {
 export interface QueryCall {
   /** The name or ID of a prepared query, or a name that a template matches. */
   readonly nameOrId: string;
-  /** 0 or left out: all */
+  /** 0 or absent means no limit. */
   readonly limit?: number;
   /** The node to sort by distance from. Default: the query's own setting. */
   readonly near?: string;
@@ -66,9 +66,9 @@ export interface QueryCall {
  */
 export interface CatalogSource {
   nodes(options: ReadOptions): Promise<ReadResult<readonly CatalogNode[]>>;
-  /** undefined: there is none */
+  /** Returns undefined if it does not exist. */
   node(name: string, options: ReadOptions): Promise<ReadResult<NodeServices | undefined>>;
-  /** names with the tags of all their instances */
+  /** Returns the service names, each with the tags of all its instances. */
   services(options: ReadOptions): Promise<ReadResult<Readonly<Record<string, readonly string[]>>>>;
   instances(query: InstanceQuery, options: ReadOptions): Promise<ReadResult<readonly CatalogInstance[]>>;
   execute(query: QueryCall, options: ReadOptions): Promise<ReadResult<PreparedQueryResult>>;

@@ -38,7 +38,7 @@ export interface ResolveDependencies {
   readonly reverse: Pick<ReverseNames, 'find'>;
   readonly random: Pick<Random, 'float'>;
   readonly nowMs: () => number;
-  /** resolves when so many instances may be processed without blocking the event loop */
+  /** Resolves when this many instances may be processed without blocking the event loop. */
   readonly spend?: (instances: number) => Promise<void>;
   /** Resolves a CNAME target outside the catalog through the recursors. Returns [] if recursion is unavailable. */
   readonly resolveExternal: (question: Question) => Promise<readonly DnsRecord[]>;
@@ -108,7 +108,7 @@ class QueryResolver {
     };
   }
 
-  /** undefined: there is no such name */
+  /** Returns undefined if the name does not exist. */
   async #find(lookup: Exclude<Lookup, { kind: 'foreign' }>): Promise<LookupResult | 'foreign' | undefined> {
     const { name } = this.#question;
     switch (lookup.kind) {
@@ -176,7 +176,7 @@ class QueryResolver {
     );
     await this.#deps.spend?.(value.Nodes?.length ?? 0);
     const ttl = secondsOf(value.DNS.TTL) ?? serviceTtl(settings, value.Service);
-    // In the order that the query gives them: by distance, where it asks for that.
+    // Keep the prepared query's order, which may be by distance.
     return await this.#instances(value.Nodes ?? [], ttl, value.Datacenter);
   }
 
@@ -212,7 +212,7 @@ class QueryResolver {
     return { answers: [{ kind: 'name', name, ttl: 0, type: recordType.ptr, target }] };
   }
 
-  /** SOA and NS; the servers are those of the catalog. */
+  /** Returns the SOA and NS records. The name servers are the catalog's servers. */
   async #ofDomain(): Promise<LookupResult> {
     const authority = this.#wants(recordType.soa) ? [this.#authorityRecord()] : [];
     if (!this.#wants(recordType.ns) && authority.length === 0) return { answers: [] };
@@ -291,7 +291,7 @@ function shuffled<T>(items: readonly T[], random: Pick<Random, 'float'>): T[] {
   return mixed;
 }
 
-/** Two instances of one node need its address once. */
+/** Removes duplicates, which occur when several instances share a node. */
 function unique(records: readonly DnsRecord[]): DnsRecord[] {
   const seen = new Set<string>();
   return records.filter((record) => {

@@ -49,9 +49,9 @@ export function instanceOf(one: InstanceSpec): CatalogInstance {
 /** An in-memory CatalogSource for tests, with blocking queries. */
 export class MemoryCatalog implements CatalogSource {
   instancesKnown: readonly CatalogInstance[];
-  /** prepared queries by name */
+  /** Prepared queries by name. */
   readonly queries = new Map<string, PreparedQueryResult>();
-  /** tokens that may see everything; others see nothing */
+  /** The token that may read everything. All others may read nothing. */
   token = '';
   failure: AppError | undefined;
   reads = 0;

@@ -17,7 +17,7 @@ export type Lookup =
     }
   | { readonly kind: 'query'; readonly query: string; readonly datacenter: string }
   | { readonly kind: 'address'; readonly address: Uint8Array }
-  /** the domain itself */
+  /** The domain itself. */
   | { readonly kind: 'domain' }
   /** An empty non-terminal: it has no records, but must not get NXDOMAIN (RFC 8020). */
   | { readonly kind: 'empty' }

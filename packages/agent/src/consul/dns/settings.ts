@@ -3,14 +3,14 @@
 
 /** The settings that determine how DNS queries are answered. */
 export interface DnsSettings {
-  /** this agent's */
+  /** This agent's datacenter. */
   readonly datacenter: string;
   /** The catalog's domains, without leading or trailing dots. The first is the primary one. */
   readonly domains: readonly [string, ...string[]];
   readonly nodeTtl: number;
-  /** seconds, by name of a service, `start*` or `*` */
+  /** In seconds, keyed by service name, `prefix*` or `*`. */
   readonly serviceTtl: Readonly<Record<string, number>>;
-  /** leave out instances with a warning, too */
+  /** Whether to also exclude instances in the warning state. */
   readonly onlyPassing: boolean;
   readonly allowStale: boolean;
   readonly maxStaleMs: number;
@@ -21,9 +21,9 @@ export interface DnsSettings {
   readonly compress: boolean;
   /** The maximum number of answers over UDP for clients without EDNS. */
   readonly udpAnswerLimit: number;
-  /** addresses in one answer; 0: all */
+  /** The maximum number of addresses in a response. 0 means no limit. */
   readonly addressLimit: number;
-  /** metadata of nodes as TXT records beside their addresses */
+  /** Whether to add node metadata as TXT records next to node addresses. */
   readonly nodeMetaText: boolean;
   readonly authority: {
     readonly refresh: number;

@@ -10,7 +10,7 @@ import type { Meta } from '../response/outcome.ts';
 export interface PlainResponse {
   readonly status: number;
   readonly text: string;
-  /** name, value, name, value */
+  /** Alternating names and values. */
   readonly headers: readonly string[];
 }
 

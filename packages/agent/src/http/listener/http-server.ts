@@ -48,7 +48,7 @@ export class HttpServer implements Startable {
   readonly #requests = new RequestQueue();
   readonly #servers: Server[] = [];
   readonly #browserServers: Server[] = [];
-  /** reads requests from the sockets of tasks; listens nowhere itself */
+  /** Serves connections from task sockets. It does not listen itself. */
   readonly #taskServer: Server;
 
   /** @param api the routes and dialect to serve */
@@ -177,7 +177,7 @@ export class HttpServer implements Startable {
         socket.destroy();
         return;
       }
-      // answers to what can't become a WebSocket are plain ones, and end the connection
+      // A failed upgrade gets a plain HTTP response and closes the connection.
       const response = new ServerResponse(request);
       response.shouldKeepAlive = false;
       response.assignSocket(request.socket);

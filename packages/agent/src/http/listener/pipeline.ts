@@ -38,7 +38,7 @@ import type { UiFiles } from './ui-files.ts';
 export interface PipelineOptions {
   readonly api: HttpApi;
   readonly region: string;
-  /** see `checkHost` */
+  /** See `checkHost`. */
   readonly hostNames: readonly string[];
   readonly ui: UiFiles;
   readonly writer: ResponseWriter;
@@ -56,7 +56,7 @@ interface Origin {
   readonly browsers: boolean;
   /** Whether it arrived on a task's API socket, which always requires a token. */
   readonly tasks: boolean;
-  /** of a request that wants to become a WebSocket */
+  /** Set for a WebSocket upgrade request. */
   readonly upgrade?: Upgrade;
 }
 
@@ -244,7 +244,7 @@ export class Pipeline {
   async #readBody(exchange: Exchange, entry: Entry): Promise<Buffer | undefined> {
     const { request, response } = exchange;
     const { kind } = entry.route.request;
-    // A body that nobody asked for is thrown away by the server once the answer is out.
+    // The server discards an unread body after the response is sent.
     if (kind === 'none') return undefined;
     if (request.headers.expect) response.writeContinue();
     if (kind === 'stream') return undefined;

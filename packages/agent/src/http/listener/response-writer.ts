@@ -35,7 +35,7 @@ function closeWhenStalled({ request: { socket }, response }: HttpExchange): void
 export class ResponseWriter {
   readonly #clock: Clock;
   readonly #dialect: Dialect;
-  /** http_api_response_headers and what is added to every answer */
+  /** The headers added to every response, including http_api_response_headers. */
   readonly #fixed: readonly string[];
   readonly #bodies: EncodedBodies;
   readonly #compressor = new Compressor();

@@ -88,7 +88,7 @@ function head(extension: string, cacheControl: string): string[] {
   return ['Content-Type', type, 'Cache-Control', cacheControl, ...security];
 }
 
-/** undefined when there is no such file below the root, also for one that a link leads out of it. */
+/** Returns undefined if the file does not exist under the root, or if a symbolic link leads outside it. */
 async function readBelow(root: string, name: string): Promise<Buffer | undefined> {
   if (name.includes('\0') || name.split(/[/\\]/).includes('..')) return undefined;
   try {

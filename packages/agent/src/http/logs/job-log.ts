@@ -33,7 +33,7 @@ const aliveMs = 10_000;
 export class JobLog {
   readonly #clock: Clock;
   readonly #waiting: JobLogLine[] = [];
-  /** lines from before, until they are sorted */
+  /** Earlier lines, buffered until they are sorted. */
   #before: JobLogLine[] | undefined = [];
   #bufferedChars = 0;
   #open = 0;

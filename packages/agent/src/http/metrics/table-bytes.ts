@@ -26,7 +26,7 @@ interface RowText {
 
 interface Block {
   readonly rows: readonly RowText[];
-  /** by column */
+  /** Indexed by column. */
   readonly bytes: readonly Buffer[];
 }
 
@@ -34,11 +34,11 @@ interface Block {
 const blockRows = 64;
 
 interface Known {
-  /** the names and the added labels that all this was made for */
+  /** The names and extra labels that the cache was built for. */
   readonly of: string;
   readonly tables: WeakMap<GaugeTable, readonly Buffer[]>;
   readonly rows: WeakMap<Row, RowText>;
-  /** by their first row */
+  /** Keyed by their first row. */
   readonly blocks: WeakMap<RowText, Block>;
 }
 

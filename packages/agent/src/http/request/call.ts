@@ -33,7 +33,7 @@ export interface CallParts {
   readonly search: URLSearchParams;
   readonly token: string;
   readonly region: string;
-  /** the request came over TLS */
+  /** Whether the request came over TLS. */
   readonly secure: boolean;
   /** The client's IP address and User-Agent. */
   readonly caller: { readonly address: string; readonly browser: string };

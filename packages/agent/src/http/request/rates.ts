@@ -21,7 +21,7 @@ export interface RateOptions {
   readonly perToken: number;
   /** Cost units per second for one address. Loopback is exempt. */
   readonly perAddress: number;
-  /** management tokens have no limit */
+  /** Whether management tokens are exempt. */
   readonly exemptManagement: boolean;
 }
 

@@ -11,14 +11,14 @@ export type Methods<T> = ReadonlyMap<HttpMethod, T>;
 /** The routes that match a request path, with its parameters. */
 export interface Match<T> {
   readonly methods: Methods<T>;
-  /** names and values of the path's parameters */
+  /** The names and values of the path parameters. */
   readonly params: Readonly<Record<string, string>>;
 }
 
 interface Pattern<T> {
   readonly prefix: string;
   readonly name: string;
-  /** the second parameter, and what stands between it and the first one */
+  /** The second parameter, and the text that separates it from the first. */
   readonly second: { readonly name: string; readonly after: string } | undefined;
   readonly suffix: string;
   readonly methods: Map<HttpMethod, T>;
@@ -29,7 +29,7 @@ const noParams: Readonly<Record<string, string>> = {};
 /** Finds the routes for a request path. */
 export class RouteTable<T extends { readonly route: Route }> {
   readonly #fixed = new Map<string, Match<T> & { readonly methods: Map<HttpMethod, T> }>();
-  /** by the first two parts of the path */
+  /** Keyed by the first two path segments. */
   readonly #patterns = new Map<string, Pattern<T>[]>();
 
   constructor(entries: Iterable<T>) {

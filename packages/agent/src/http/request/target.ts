@@ -6,9 +6,9 @@ import { maxQueryParameters } from '../limits.ts';
 
 /** The path and query string of an HTTP request line. */
 export interface Target {
-  /** percent-decoded: `%2F` and `/` are the same, as in Nomad */
+  /** Percent-decoded, so `%2F` and `/` are equivalent, as in Nomad. */
   readonly path: string;
-  /** without '?'; '' when there is none */
+  /** The query without '?', or '' if there is none. */
   readonly search: string;
 }
 
@@ -23,7 +23,7 @@ export function parseTarget(url: string): Target {
 function decodePath(raw: string): string {
   if (!raw.includes('%')) return raw;
   try {
-    // Any character may come: an id that nobody has is an object that is not there.
+    // Any character is accepted. An unknown ID simply results in "not found".
     return decodeURIComponent(raw);
   } catch {
     throw new AppError('invalid', `invalid URL escape in ${quoted(raw)}`);

@@ -9,7 +9,7 @@ import { minCompressBytes } from '../limits.ts';
 export type Encoding = 'gzip' | 'deflate';
 
 const compressors = { gzip: promisify(gzip), deflate: promisify(deflate) };
-/** Fast rather than small: an answer is read once, over a local network. */
+/** Favors speed over size, because a response is read once, over a local network. */
 const level = 2;
 
 /**

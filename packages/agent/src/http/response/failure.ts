@@ -35,7 +35,7 @@ export function describeFailure(error: unknown): Failure {
     return { status: 500, text: 'internal error: the log of the agent has the details', bug: error };
   }
   const { message, status, code, context } = error;
-  // Found out here, about an object that the path names: its own status is right.
+  // A local error about the object named in the path keeps its own status.
   if (code === 'not-found') {
     const meta = context['meta'] as Meta | undefined;
     return { status, text: message, bug: undefined, ...(meta && { meta }) };

@@ -37,7 +37,7 @@ export function* encodeInSlices(value: unknown, form: JsonStyle): SlicedWork<Bod
 
 interface JsonPosition {
   readonly form: JsonStyle;
-  /** spaces before the line that the value begins on */
+  /** The indentation of the line on which the value begins. */
   readonly indent: string;
 }
 
@@ -96,7 +96,7 @@ function isLarge(value: unknown, depth: number): value is object {
   if (Array.isArray(value))
     return value.length > elementsAtOnce || (depth > 0 && value.some((part) => isLarge(part, depth - 1)));
   if ('toJSON' in value) return false;
-  // Every answer is looked through: no list of its fields is made.
+  // This runs for every response, so it avoids allocating a list of fields.
   let fields = 0;
   for (const key in value) {
     fields += 1;
@@ -134,7 +134,7 @@ const nullTimes: ReadonlySet<string> = new Set([
   'StableSince',
 ]);
 
-/** Times that nobody set are null, as Nomad's encoder writes them. */
+/** Unset times are null, as in Nomad's encoder. */
 function withoutZeroTimes(text: string): string {
   let done = '';
   let from = 0;

@@ -10,7 +10,7 @@ import {
   zero,
 } from '@serai/api';
 
-/** Allocations from state never change: each is completed once, and answers stay recognisable as the same. */
+/** Allocations from the state are immutable, so each is converted once and keeps its identity across responses. */
 const completed = new WeakMap<Allocation, Allocation>();
 
 /**

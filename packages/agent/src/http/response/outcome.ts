@@ -7,7 +7,7 @@ import type { WebSocketSession } from '../websocket/web-socket-session.ts';
 /** A response's query metadata. A write has only the index. */
 export type Meta = Pick<QueryMeta, 'Index'> &
   Partial<QueryMeta> & {
-    /** rows of all pages, where a list was sorted */
+    /** For a sorted list, the number of rows on all pages. */
     readonly Total?: number | undefined;
   };
 

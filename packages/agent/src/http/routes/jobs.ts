@@ -73,7 +73,7 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
 
   validate: async (call) => {
     const { Job: spec, ...body } = call.body;
-    // What is missing in it, even its id, is said in the answer.
+    // Missing fields, even the ID, are reported in the response.
     const { job, write } = await prepare(call, spec, body, { needsId: false });
     const reply = await call.services.rpc.call(Job_Validate, { ...write, Job: job }, call);
     return await withKeyProblems(reply, call.body);

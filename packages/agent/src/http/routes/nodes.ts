@@ -102,7 +102,7 @@ export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
   },
 };
 
-/** The id in the body may be left out. */
+/** The ID in the body is optional. */
 function checkId(bodyId: string, pathId: string): void {
   if (bodyId !== '' && bodyId !== pathId) throw new AppError('invalid', 'Node ID does not match');
 }

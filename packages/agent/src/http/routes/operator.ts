@@ -145,7 +145,7 @@ async function uploaded(
 ): Promise<unknown> {
   const stream = await call.services.rpc.stream(method, args, { signal: call.signal });
   try {
-    // A server that refuses closes the stream, and has said why before.
+    // A server that rejects the upload sends the reason before it closes the stream.
     let refused = false;
     const send = async (frame: object): Promise<void> => {
       if (!refused) await stream.send(frame).catch(() => (refused = true));

@@ -54,7 +54,7 @@ interface ChecksCall {
   read(): QueryOptions;
 }
 
-/** The node that runs the allocation answers. */
+/** Served by the node that runs the allocation. */
 async function checks(call: ChecksCall): Promise<Outcome> {
   const args = { ...call.read(), AllocID: call.params.id };
   const reply = await call.services.rpc.call(ClientAllocations_Checks, args, call);

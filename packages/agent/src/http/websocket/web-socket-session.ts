@@ -40,7 +40,7 @@ export class WebSocketSession {
       socket.pause();
       this.#wake?.();
     });
-    // what is wrong with a frame is told by the close that follows
+    // The close event that follows reports the invalid frame.
     socket.on('error', () => {});
     socket.on('close', () => {
       this.#closed = true;
@@ -90,7 +90,7 @@ export class WebSocketSession {
     const closed = new Promise<void>((resolve) => this.#socket.once('close', () => resolve()));
     const timer = this.#clock.after(socketCloseMs, () => this.#socket.terminate());
     this.#socket.close(code, cut(reason));
-    // its answer has to be read
+    // The peer's response has to be read.
     this.#socket.resume();
     await closed;
     timer.cancel();
@@ -109,7 +109,7 @@ export class WebSocketSession {
   }
 
   #ping(): void {
-    // while we don't read, no answer can be seen
+    // A pong cannot be seen while reading is paused.
     if (!this.#answered && !this.#socket.isPaused) this.#socket.terminate();
     this.#answered = this.#socket.isPaused;
     if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping();

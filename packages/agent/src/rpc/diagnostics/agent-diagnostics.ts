@@ -62,7 +62,7 @@ export async function serveMonitor(
   try {
     for await (const Payload of frames) await stream.send({ Error: null, Payload });
   } catch (error) {
-    // The reader went away: nobody is left to tell.
+    // The reader has disconnected, so the error cannot be reported.
     if (!agent.signal.aborted) throw error;
   }
 }

@@ -68,7 +68,7 @@ export class ConnectionPool {
   readonly #dependencies: ConnectionPoolDependencies;
   readonly #numbers = new SequenceNumbers();
   readonly #connections = new Map<string, Pooled>();
-  /** all that are open, also those that take no calls any more */
+  /** All open connections, including those that no longer accept calls. */
   readonly #sessions = new Set<YamuxSession>();
   readonly #tasks: TaskSet;
   readonly #reaper: Timer;
@@ -257,7 +257,7 @@ export class ConnectionPool {
   #drop(address: string, pooled: Pooled): void {
     if (this.#connections.get(address) === pooled) this.#connections.delete(address);
     if (!pooled.ready) return;
-    // Other calls may still be waiting for their answers on it.
+    // Other calls may still be waiting for replies on it.
     if (pooled.ready.busyStreams === 0) pooled.ready.session.close();
     else this.#closeWhenIdle(pooled.ready);
   }

@@ -52,7 +52,7 @@ export class ServerList {
       if (!(await answers(address))) continue;
       const known = new Set(this.#addresses);
       const next = [...order.slice(i), ...order.slice(0, i)];
-      // The list may have been replaced while we asked.
+      // The list may have been replaced during the call.
       if (next.length === known.size && next.every((other) => known.has(other))) this.#addresses = next;
       return;
     }

@@ -34,7 +34,7 @@ export function secureDial(
       generation: connected?.generation ?? generation,
       kind: 'rpc out',
       remote: address,
-      // The pool dials anew by itself; calls that wait on this one may have their answers.
+      // The pool dials a new connection. Calls in flight on this one may finish.
       drain: () => {},
       destroy: () => socket.destroy(),
     });

@@ -28,7 +28,7 @@ export interface RpcConnectionOptions {
 
 export interface RpcConnectionDependencies extends Omit<ServeDependencies, 'running'> {
   readonly transport: Duplex;
-  /** of a connection that is encrypted */
+  /** Set for a TLS connection. */
   readonly peer?: PeerIdentity;
   readonly tls?: {
     /** Whether plaintext RPCs are accepted. */

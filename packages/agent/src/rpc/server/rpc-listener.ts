@@ -38,7 +38,7 @@ export interface RpcListenerOptions {
   readonly yamux?: Partial<YamuxLimits>;
   /** Grace period in milliseconds for running RPCs when the listener stops. After it, their connections are closed. */
   readonly drainMs?: number;
-  /** of this agent; decides which certificates may connect */
+  /** This agent's region, which determines the certificates that may connect. */
   readonly region?: string;
 }
 

@@ -53,7 +53,7 @@ export async function serveCalls(served: ServedStream, dependencies: ServeDepend
       if (!outcome.goOn) break;
     }
   } catch (error) {
-    // A header that is none, or a broken connection: nobody to answer to.
+    // An invalid header or a broken connection leaves no way to reply.
     dependencies.log.debug('rpc stream ended', { error, remote: context.remoteAddress });
   }
   reader.discard();

@@ -6,7 +6,7 @@ import { AppError, type Logger } from '#base';
 import { hasRole, type PeerIdentity, type TlsAccepted, TlsAcceptor, type TlsStore } from '#pki';
 
 export interface RpcTlsAcceptorOptions {
-  /** of this agent */
+  /** This agent's region. */
   readonly region: string;
   readonly handshakeTimeoutMs: number;
 }

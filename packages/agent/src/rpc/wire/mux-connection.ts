@@ -25,7 +25,7 @@ export interface MuxConnectionOptions {
 export interface PooledCallOptions extends CallOptions {
   /** Whether the call can fail over. It then ends early if the server can't be reached or is unresponsive. */
   readonly canFailOver?: boolean;
-  /** see `probeIntervalFactor` */
+  /** See `probeIntervalFactor`. */
   readonly intervalFactor?: number;
 }
 
@@ -122,7 +122,7 @@ export class MuxConnection implements RpcCaller {
   }
 
   #takeIdle(): CallChannel | undefined {
-    // The other end is about to go: a call that it gets now may stay without an answer.
+    // The peer is shutting down, so a new call might never get a reply.
     if (!this.session.usable) return undefined;
     for (let channel = this.#idle.pop(); channel; channel = this.#idle.pop()) {
       if (channel.reusable) return channel;

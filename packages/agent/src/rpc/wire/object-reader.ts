@@ -7,7 +7,7 @@ import { AppError, MsgpackScanner } from '#base';
 import type { MessageLimits } from '../limits.ts';
 import type { ByteBudget } from './byte-budget.ts';
 
-/** Bytes nobody asked for yet that are taken before the stream is held back. */
+/** The number of bytes read ahead before backpressure is applied to the stream. */
 const readAheadBytes = 64 * 1024;
 
 /** The bytes of one complete msgpack object read from a stream. */

@@ -18,7 +18,7 @@ export class WireStream implements RpcStream {
   readonly #receives: Schema | undefined;
   readonly #side: 'caller' | 'callee';
   readonly #rawTail: boolean;
-  /** The other side has closed its half. A callee may still answer then. */
+  /** The peer has closed its half. A callee may still reply. */
   readonly #gone: AbortSignal | undefined;
   #sentFirst = false;
   #closed = false;
@@ -52,7 +52,7 @@ export class WireStream implements RpcStream {
     try {
       yield* this.#read();
     } finally {
-      // Whoever has read to the end of a call, or stopped reading, is done with it. A callee may still answer.
+      // A caller that has finished or stopped reading is done with the stream. A callee may still reply.
       if (this.#side === 'caller') this.close();
     }
   }

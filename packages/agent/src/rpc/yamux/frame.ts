@@ -8,13 +8,13 @@ export const headerBytes = 12;
 
 /** The types of yamux frames. */
 export const frameType = {
-  /** length: bytes that follow */
+  /** The length field is the number of bytes that follow. */
   data: 0,
-  /** length: bytes added to the receiver's send window */
+  /** The length field is the number of bytes added to the receiver's send window. */
   windowUpdate: 1,
-  /** length: opaque id; stream 0 */
+  /** The length field is an opaque ID. Sent on stream 0. */
   ping: 2,
-  /** length: reason; stream 0 */
+  /** The length field is the reason. Sent on stream 0. */
   goAway: 3,
 } as const;
 export type FrameType = (typeof frameType)[keyof typeof frameType];

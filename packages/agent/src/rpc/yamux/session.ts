@@ -10,7 +10,7 @@ import { Outbox } from './outbox.ts';
 import { type StreamHost, YamuxStream } from './stream.ts';
 
 export interface YamuxOptions {
-  /** client: we dialled. */
+  /** The client is the side that dialed. */
   readonly role: 'client' | 'server';
   readonly limits?: Partial<YamuxLimits>;
 }

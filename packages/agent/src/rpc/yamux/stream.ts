@@ -14,7 +14,7 @@ export interface StreamHost {
   /** False while the socket takes no more; then `waitForDrain` calls back once. */
   writable(): boolean;
   waitForDrain(callback: () => void): void;
-  /** Received bytes of all streams that nobody has read yet changed by so many; false: over the limit. */
+  /** Adjusts the count of unread bytes across all streams. Returns false if it exceeds the limit. */
   buffered(change: number): boolean;
   /** Our half is closed; the peer has some time to close its own. */
   startClosing(stream: YamuxStream): void;
@@ -44,7 +44,7 @@ export class YamuxStream extends Duplex {
     this.#host = host;
     this.#sendWindow = host.windowBytes;
     this.#receiveWindow = host.windowBytes;
-    // A stream that breaks while nobody uses it must not end the process.
+    // An error on an idle stream must not crash the process.
     this.on('error', () => {});
   }
 

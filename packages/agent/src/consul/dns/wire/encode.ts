@@ -179,7 +179,7 @@ function writeData(writer: Writer, record: DnsRecord): void {
   }
 }
 
-/** In pieces of 255 bytes; whoever reads it joins them. */
+/** Writes text in chunks of 255 bytes, which the reader joins. */
 function writeText(writer: Writer, bytes: Buffer): void {
   let from = 0;
   do {

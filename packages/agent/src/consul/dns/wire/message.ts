@@ -27,7 +27,7 @@ export const responseCode = {
   noSuchName: 3,
   notImplemented: 4,
   refused: 5,
-  /** extended: needs an OPT record */
+  /** An extended code, which needs an OPT record. */
   badVersion: 16,
 } as const;
 
@@ -36,7 +36,7 @@ export const internetClass = 1;
 
 interface RecordHead {
   readonly name: Name;
-  /** seconds */
+  /** In seconds. */
   readonly ttl: number;
   readonly type: number;
 }
@@ -69,7 +69,7 @@ export interface AuthorityRecord extends RecordHead {
   readonly kind: 'authority';
   readonly server: Name;
   readonly mailbox: Name;
-  /** serial, refresh, retry, expire, minimum */
+  /** Serial, refresh, retry, expire and minimum. */
   readonly numbers: readonly [number, number, number, number, number];
 }
 /** A DNS record of a type that is not parsed, as received from a recursor. */
@@ -102,7 +102,7 @@ export interface ClientSubnet {
 /** The EDNS settings in a DNS message's OPT record. */
 export interface EdnsOptions {
   readonly version: number;
-  /** largest answer over UDP, in bytes */
+  /** The maximum UDP response size in bytes. */
   readonly udpSize: number;
   readonly subnet?: ClientSubnet;
 }

@@ -36,7 +36,7 @@ interface Kind {
   readonly object: Object;
   readonly list: 'Tokens' | 'Policies' | 'Roles' | 'AuthMethods' | 'BindingRules';
   readonly schema: Schema;
-  /** in messages */
+  /** Used in error messages. */
   readonly what: string;
 }
 

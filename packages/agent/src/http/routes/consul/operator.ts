@@ -99,7 +99,7 @@ async function setAutopilot(call: Call): Promise<Outcome> {
   if (cas !== null && !/^\d{1,20}$/.test(cas))
     throw new AppError('invalid', `Error parsing cas value: ${JSON.stringify(cas)} is not a number`);
   const given = await jsonBody(call, autopilotBody, 'Error parsing autopilot config');
-  // What is left out, or 0, stays as it is.
+  // Fields that are absent or 0 stay unchanged.
   const before = await call.services.rpc.call(Operator_AutopilotGetConfiguration, readArgs(call), call);
   const Config = make(AutopilotConfig, {
     ...before,

@@ -24,7 +24,7 @@ const createBody = struct('SessionRequest', {
   ID: str,
   Name: str,
   Node: str,
-  /** nanoseconds, or a text */
+  /** Nanoseconds or a duration string. */
   LockDelay: ptr(duration),
   Behavior: str,
   TTL: str,

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import {
   contextDirectory,
   contextFiles,
-  soundContext,
+  readContextIfValid,
 } from '../packages/agent/src/cli/context/saved-context.ts';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -25,7 +25,7 @@ const { NOMAD_ADDR: _address, NOMAD_TOKEN: _token, ...env } = process.env;
 
 const usualContext = contextDirectory(env);
 const usualFiles = usualContext ? Object.values(contextFiles).map((name) => join(usualContext, name)) : [];
-const ownsUsualContext = (): boolean => soundContext(process.env)?.dataDir === dataDir;
+const ownsUsualContext = (): boolean => readContextIfValid(process.env)?.dataDir === dataDir;
 // The credentials of another cluster stay where they are.
 const separateContext =
   usualFiles.some((path) => existsSync(path)) && !ownsUsualContext() ? join(dataDir, 'context') : undefined;

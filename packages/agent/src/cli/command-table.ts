@@ -5,7 +5,7 @@
 import type { Command } from './command.ts';
 import { consulCommands } from './consul/table.ts';
 import { unsupportedConsulCommands } from './consul/unsupported.ts';
-import { nearest } from './flags.ts';
+import { closestMatch } from './flags.ts';
 
 /** A command's row in the table: its name, its one-line description, and how to load it. */
 export interface CommandEntry {
@@ -664,7 +664,7 @@ const commands: readonly CommandEntry[] = [
     ...entry(
       'operator keyring',
       'Manage gossip keys',
-      async () => (await import('./commands/keyring/old-keyring.ts')).command,
+      async () => (await import('./commands/keyring/legacy.ts')).command,
     ),
     listed: false,
   },
@@ -1054,6 +1054,6 @@ function suggest(word: string | undefined, prefix: string): string {
   const words = commandTable
     .filter((command) => command.name.startsWith(prefix))
     .map((command) => command.name.slice(prefix.length).split(' ')[0] ?? '');
-  const near = nearest(word, [...new Set(words)]);
+  const near = closestMatch(word, [...new Set(words)]);
   return near === undefined ? '' : `; did you mean "${prefix}${near}"?`;
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FlagError, type FlagSpecs, nearest, parseFlags } from './flags.ts';
+import { FlagError, type FlagSpecs, closestMatch, parseFlags } from './flags.ts';
 
 const specs: FlagSpecs = {
   'ca-cert': { kind: 'text', help: '' },
@@ -52,7 +52,7 @@ test('the last value of a text flag wins; the order of repeated ones is kept', (
   const { flags } = parseFlags(specs, ['-ca-cert=1', '-var=a=1', '-ca-cert=2', '-var=b=2']);
   assert.equal(flags.text('ca-cert'), '2');
   assert.deepEqual(
-    flags.given.map((g) => g.value),
+    flags.inOrder.map((g) => g.value),
     ['1', 'a=1', '2', 'b=2'],
   );
 });
@@ -84,19 +84,19 @@ test('what is wrong is named', () => {
 });
 
 test('nearest offers only what is similar', () => {
-  assert.equal(nearest('stauts', ['status', 'stop']), 'status');
-  assert.equal(nearest('xyz', ['status', 'stop']), undefined);
+  assert.equal(closestMatch('stauts', ['status', 'stop']), 'status');
+  assert.equal(closestMatch('xyz', ['status', 'stop']), undefined);
 });
 
 test('a name with two neighbours swapped is near', () => {
-  assert.equal(nearest('jbo', ['job', 'node']), 'job');
-  assert.equal(nearest('verbsoe', ['verbose', 'version']), 'verbose');
-  assert.equal(nearest('x', ['job']), undefined);
+  assert.equal(closestMatch('jbo', ['job', 'node']), 'job');
+  assert.equal(closestMatch('verbsoe', ['verbose', 'version']), 'verbose');
+  assert.equal(closestMatch('x', ['job']), undefined);
 });
 
 test('flags over more declarations keep their values, the others stand at their defaults', () => {
   const { flags } = parseFlags({ json: { kind: 'bool', help: '' } }, ['-json']);
-  const wider = flags.over({
+  const wider = flags.withDefaults({
     json: { kind: 'bool', help: '' },
     wait: { kind: 'duration', help: '', default: '2s' },
   });

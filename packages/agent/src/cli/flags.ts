@@ -31,11 +31,11 @@ export interface Flags {
   /** Whether the user set the flag. */
   has(name: string): boolean;
   /** Whether the command declares the flag. */
-  knows(name: string): boolean;
+  declares(name: string): boolean;
   /** Returns these flags with additional declarations, which take their defaults. */
-  over(specs: FlagSpecs): Flags;
+  withDefaults(specs: FlagSpecs): Flags;
   /** All flags in command-line order, for those whose order matters (-var, -var-file). */
-  readonly given: readonly { readonly name: string; readonly value: string }[];
+  readonly inOrder: readonly { readonly name: string; readonly value: string }[];
 }
 
 interface ParsedArgs {
@@ -62,7 +62,7 @@ export function parseFlags(
   options: ParseOptions = {},
 ): ParsedArgs {
   const values = new Map<string, string[]>();
-  const given: { name: string; value: string }[] = [];
+  const inOrder: { name: string; value: string }[] = [];
   const args: string[] = [];
   const names = byName(specs);
   for (let i = 0; i < argv.length; i++) {
@@ -88,10 +88,10 @@ export function parseFlags(
       else throw new FlagError(`flag needs an argument: -${name}`);
     }
     check(name, spec, value);
-    given.push({ name, value });
+    inOrder.push({ name, value });
     values.set(name, [...(values.get(name) ?? []), value]);
   }
-  return { flags: new ParsedFlags(specs, values, given), args };
+  return { flags: new ParsedFlags(specs, values, inOrder), args };
 }
 
 function byName(specs: FlagSpecs): Map<string, string> {
@@ -104,7 +104,7 @@ function byName(specs: FlagSpecs): Map<string, string> {
 }
 
 function check(name: string, spec: FlagSpec, value: string): void {
-  if (spec.kind === 'bool' && goBool(value) === undefined) {
+  if (spec.kind === 'bool' && parseGoBool(value) === undefined) {
     throw new FlagError(`invalid boolean value ${JSON.stringify(value)} for -${name}: use true or false`);
   }
   if (spec.kind === 'int' && !/^[+-]?\d+$/.test(value)) {
@@ -118,7 +118,7 @@ function check(name: string, spec: FlagSpec, value: string): void {
 }
 
 /** Parses a boolean like Go's `strconv.ParseBool`. Returns undefined if it is invalid. */
-export function goBool(text: string): boolean | undefined {
+export function parseGoBool(text: string): boolean | undefined {
   if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
   if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
   return undefined;
@@ -133,22 +133,22 @@ export function parseDurationMs(text: string): number | undefined {
 class ParsedFlags implements Flags {
   readonly #specs: FlagSpecs;
   readonly #values: ReadonlyMap<string, readonly string[]>;
-  readonly given: readonly { readonly name: string; readonly value: string }[];
+  readonly inOrder: readonly { readonly name: string; readonly value: string }[];
 
   constructor(
     specs: FlagSpecs,
     values: ReadonlyMap<string, readonly string[]>,
-    given: readonly { readonly name: string; readonly value: string }[],
+    inOrder: readonly { readonly name: string; readonly value: string }[],
   ) {
     this.#specs = specs;
     this.#values = values;
-    this.given = given;
+    this.inOrder = inOrder;
   }
 
   has(name: string): boolean {
     return this.#values.has(name);
   }
-  knows(name: string): boolean {
+  declares(name: string): boolean {
     return Object.hasOwn(this.#specs, name);
   }
   text(name: string): string {
@@ -160,7 +160,7 @@ class ParsedFlags implements Flags {
   }
   bool(name: string): boolean {
     const value = this.#values.get(name)?.at(-1);
-    return value === undefined ? this.#fallback(name) === true : goBool(value) === true;
+    return value === undefined ? this.#fallback(name) === true : parseGoBool(value) === true;
   }
   int(name: string): number {
     const value = this.#values.get(name)?.at(-1);
@@ -170,8 +170,8 @@ class ParsedFlags implements Flags {
     return parseDurationMs(this.#values.get(name)?.at(-1) ?? String(this.#fallback(name) ?? '0')) ?? 0;
   }
 
-  over(specs: FlagSpecs): Flags {
-    return new ParsedFlags({ ...specs, ...this.#specs }, this.#values, this.given);
+  withDefaults(specs: FlagSpecs): Flags {
+    return new ParsedFlags({ ...specs, ...this.#specs }, this.#values, this.inOrder);
   }
 
   #fallback(name: string): string | number | boolean | undefined {
@@ -182,12 +182,12 @@ class ParsedFlags implements Flags {
 }
 
 function unknownFlag(name: string, known: readonly string[]): string {
-  const near = nearest(name, known);
+  const near = closestMatch(name, known);
   return `flag provided but not defined: -${name}${near === undefined ? '' : `; did you mean -${near}?`}`;
 }
 
 /** Returns the candidate closest to `word` by edit distance, if it is close enough to be a typo. */
-export function nearest(word: string, candidates: readonly string[]): string | undefined {
+export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
   let best: string | undefined;
   let bestDistance = Math.max(1, Math.floor(word.length / 3)) + 1;
   for (const candidate of candidates) {

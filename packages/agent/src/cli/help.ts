@@ -10,13 +10,13 @@ const textWidth = 78;
 
 /** Renders the output of `serai -help`. */
 export function mainHelp(table: readonly CommandEntry[]): string {
-  const shown = table.filter((entry) => entry.listed && !entry.name.includes(' '));
+  const display = table.filter((entry) => entry.listed && !entry.name.includes(' '));
   const groups = [
     ...new Set(table.filter((e) => e.name.includes(' ')).map((e) => e.name.split(' ')[0] ?? '')),
   ];
   const common = ['agent', 'run', 'status', 'stop', 'logs', 'fs'];
   const rows = new Map<string, string>();
-  for (const entry of shown) rows.set(entry.name, entry.synopsis);
+  for (const entry of display) rows.set(entry.name, entry.synopsis);
   for (const group of groups)
     if (!rows.has(group)) rows.set(group, groupSynopsis[group] ?? `Commands for ${group}`);
   const section = (names: readonly string[]): string =>

@@ -6,7 +6,7 @@ import type { Input, JobSpec, JobSubmission } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { localFiles, type ParsedJob, parseJob } from '#jobspec';
 import { type CommandContext, UsageError } from './command.ts';
-import { download, isRemote, localPath, type RemoteFile } from './connection/download.ts';
+import { downloadText, isRemoteSource, fileUrlPath, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';
 
@@ -30,7 +30,7 @@ export async function readJobFile(context: CommandContext, flags: Flags, path: s
   const varFiles = await Promise.all(
     flags.list('var-file').map(async (name) => ({ name, text: await read(context, name, 'variable file') })),
   );
-  const directory = path === '-' || isRemote(path) ? context.cwd : dirname(resolve(context.cwd, path));
+  const directory = path === '-' || isRemoteSource(path) ? context.cwd : dirname(resolve(context.cwd, path));
   const parsed: ParsedJob = parsedFrom(name, () =>
     parseJob(
       {
@@ -75,11 +75,11 @@ async function readSource(
   path: string,
 ): Promise<RemoteFile & { readonly warnings?: readonly string[] }> {
   if (path === '-') return { text: await read(context, path, 'job file'), name: 'stdin' };
-  if (!isRemote(path)) return await readLocal(context, path);
+  if (!isRemoteSource(path)) return await readLocal(context, path);
   try {
-    const local = localPath(path);
+    const local = fileUrlPath(path);
     if (local !== undefined) return { text: await read(context, local, 'job file'), name: local };
-    return await download(path, { maxBytes: maxFileBytes, signal: context.signal });
+    return await downloadText(path, { maxBytes: maxFileBytes, signal: context.signal });
   } catch (error) {
     if (isCanceled(error)) throw error;
     const reason = error instanceof Error ? error.message : String(error);

@@ -8,8 +8,8 @@ async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (process.env['COMP_LINE']) {
-    const { candidates } = await import('./completion/complete.ts');
-    const found = await candidates({ env: process.env, argv });
+    const { completionCandidates } = await import('./completion/complete.ts');
+    const found = await completionCandidates({ env: process.env, argv });
     process.stdout.write(found.map((line) => `${line}\n`).join(''));
     return 0;
   }

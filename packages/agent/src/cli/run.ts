@@ -44,13 +44,13 @@ export async function runCli(argv: readonly string[]): Promise<number> {
 }
 
 function colorChoice(argv: readonly string[]): { noColor: boolean; forceColor: boolean } {
-  const given = (flag: RegExp): boolean => argv.some((arg) => flag.test(arg));
+  const positional = (flag: RegExp): boolean => argv.some((arg) => flag.test(arg));
   return {
     noColor:
-      given(/^--?no-color(=true)?$/) ||
+      positional(/^--?no-color(=true)?$/) ||
       isSet(process.env['NOMAD_CLI_NO_COLOR']) ||
       isSet(process.env['NO_COLOR']),
-    forceColor: given(/^--?force-color(=true)?$/) || isSet(process.env['NOMAD_CLI_FORCE_COLOR']),
+    forceColor: positional(/^--?force-color(=true)?$/) || isSet(process.env['NOMAD_CLI_FORCE_COLOR']),
   };
 }
 
@@ -118,14 +118,14 @@ async function runCommand(
     return exitCode.ok;
   }
   if (entry.deprecated !== undefined) context.ui.warn(entry.deprecated);
-  let given: readonly string[] = [];
+  let positional: readonly string[] = [];
   try {
     const { flags, args } = parseFlags(specs, argv, { anywhere: command.flagsAnywhere ?? false });
-    given = args;
+    positional = args;
     if (command.flags['t']?.kind === 'text') await (await import('./output/data.ts')).checkDataFlags(flags);
     return await command.run(context, flags, args);
   } catch (error) {
-    return await reportError(error, { entry, command, args: given, ui: context.ui });
+    return await reportError(error, { entry, command, args: positional, ui: context.ui });
   }
 }
 

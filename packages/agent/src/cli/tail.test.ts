@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { cutToLines, lastLines, reachLines, type Window } from './tail.ts';
+import { cutToLines, lastLines, widenTailWindow, type TailWindow } from './tail.ts';
 
 async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
   for (const text of texts) yield Buffer.from(text);
@@ -11,7 +11,7 @@ async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
 
 async function read(
   source: AsyncIterable<Uint8Array>,
-  window: Window | undefined,
+  window: TailWindow | undefined,
   follow: boolean,
 ): Promise<string> {
   const parts: Uint8Array[] = [];
@@ -42,7 +42,7 @@ test('a stream that is followed is cut where it starts only', async () => {
 test('long lines are reached from further back', async () => {
   const log = Array.from({ length: 9 }, (_, i) => `${String(i + 1).repeat(3000)}\n`).join('');
   const asked: number[] = [];
-  const { window, text } = await reachLines({ bytes: 10_000, lines: 5 }, async (bytes) => {
+  const { window, text } = await widenTailWindow({ bytes: 10_000, lines: 5 }, async (bytes) => {
     asked.push(bytes);
     return pieces(log.slice(-bytes));
   });

@@ -2,7 +2,7 @@
 // Implements `tail -n` for log and file streams that start at a byte offset from the end.
 
 /** The part of a file's end to show. */
-export interface Window {
+export interface TailWindow {
   /** Offset from the end at which the stream starts. */
   readonly bytes: number;
   /** Number of existing lines to show. Undefined shows everything in the window. */
@@ -19,7 +19,7 @@ const newline = 10;
  */
 export async function* lastLines(
   pieces: AsyncIterable<Uint8Array>,
-  window: Window | undefined,
+  window: TailWindow | undefined,
   follow: boolean,
 ): AsyncGenerator<Uint8Array> {
   if (window?.lines === undefined) {
@@ -51,10 +51,10 @@ export async function* lastLines(
 const maxTailBytes = 64 * 1024 * 1024;
 
 /** Widens the window until it contains the requested number of lines. Returns the window and its content. */
-export async function reachLines(
-  window: Window & { readonly lines: number },
+export async function widenTailWindow(
+  window: TailWindow & { readonly lines: number },
   read: (bytes: number) => Promise<AsyncIterable<Uint8Array>>,
-): Promise<{ readonly window: Window; readonly text: Uint8Array }> {
+): Promise<{ readonly window: TailWindow; readonly text: Uint8Array }> {
   for (let { bytes } = window; ; bytes = Math.min(bytes * 8, maxTailBytes)) {
     const all: Uint8Array[] = [];
     for await (const piece of await read(bytes)) all.push(piece);

@@ -11,8 +11,8 @@ export function withVaultToken(
   { env }: Pick<CommandContext, 'env'>,
   flags: Flags,
 ): Input<JobSpec> {
-  const given = flags.text('vault-token');
+  const input = flags.text('vault-token');
   const usesVault = (job.TaskGroups ?? []).some(({ Tasks }) => Tasks?.some(({ Vault }) => Vault));
-  const VaultToken = given !== '' ? given : usesVault ? (env['VAULT_TOKEN'] ?? '') : '';
+  const VaultToken = input !== '' ? input : usesVault ? (env['VAULT_TOKEN'] ?? '') : '';
   return VaultToken === '' ? job : { ...job, VaultToken };
 }

@@ -7,10 +7,10 @@ import type { DataDirLayout, LocalAgent } from '#bootstrap';
 import { operatorToken } from '#bootstrap';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
-import { whileTrustChanges } from '../connection/changing-trust.ts';
+import { retryDuringCaChange } from '../connection/ca-change-retry.ts';
 import { saveContext } from '../connection/renewal.ts';
 import { backUpContext } from '../context/replaced-context.ts';
-import { contextDirectory, soundContext } from '../context/saved-context.ts';
+import { contextDirectory, readContextIfValid } from '../context/saved-context.ts';
 
 /**
  * Saves the address, certificate and token with which later commands reach a local server. Returns the context's
@@ -34,10 +34,10 @@ export async function saveAgentContext(
     context.ui.warn('==> Neither HOME nor SERAI_CONTEXT is set: no context is saved for later commands.');
     return undefined;
   }
-  const before = soundContext(context.env);
+  const before = readContextIfValid(context.env);
   const others = [givenToken(context), before?.address === address ? before.token : undefined];
   const found = agent.config.acl.enabled
-    ? await whileTrustChanges(context.clock, () =>
+    ? await retryDuringCaChange(context.clock, () =>
         operatorToken(agent, layout, {
           others: others.filter((token) => token !== undefined),
           connect: agentTransport,
@@ -54,7 +54,7 @@ export async function saveAgentContext(
   const { region, serverName } = agent;
   const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };
   const backup = await backUpContext(directory, { token, caFile: agent.files?.caCert ?? '' });
-  await whileTrustChanges(context.clock, () =>
+  await retryDuringCaChange(context.clock, () =>
     saveContext({ ...wanted, ...(token === undefined ? {} : { token }) }),
   );
   if (before && before.address !== address) {

@@ -71,11 +71,11 @@ disabled.`,
   flags: agentFlags,
   usesApi: false,
   flagsAnywhere: true,
-  run: async (context, given, args) => {
+  run: async (context, flags, args) => {
     if (args.length > 0)
       throw new UsageError(`this command takes no arguments, only options: ${args.join(' ')}`);
     const read = (): LoadedConfig => {
-      const { config, warnings } = readConfig(context, given);
+      const { config, warnings } = loadAgentConfig(context, flags);
       return { config, warnings: warnings.map(warningText) };
     };
     const { config, warnings } = read();
@@ -84,43 +84,43 @@ disabled.`,
       // "serai up" has already saved a context for its agent.
       const byUp = config.files.includes(dataDirLayout(config.dataDir).configFile);
       if (config.tls.auto && config.server.enabled && !byUp)
-        context.ui.output(`==> To use the CLI on this machine: ${contextCommand(given)}\n`);
+        context.ui.output(`==> To use the CLI on this machine: ${contextCreateCommand(flags)}\n`);
     };
-    return runAgent(context, config, { readAgain: read, onStarted, origin: originOf(context, given) });
+    return runAgent(context, config, { readAgain: read, onStarted, origin: originOf(context, flags) });
   },
 };
 
-function originOf({ cwd }: CommandContext, given: Flags): ConfigOrigin {
-  const flags = Object.entries(flagValues(given));
+function originOf({ cwd }: CommandContext, flags: Flags): ConfigOrigin {
+  const flags = Object.entries(agentFlagValues(flags));
   return {
-    paths: given.list('config').map((path) => resolve(cwd, path)),
+    paths: flags.list('config').map((path) => resolve(cwd, path)),
     flags: Object.fromEntries(flags.filter(([name]) => !/token|encrypt|auth/.test(name))),
-    flagKeys: Object.entries(configFlags).flatMap(([name, key]) => (given.has(name) ? [key] : [])),
+    flagKeys: Object.entries(configFlags).flatMap(([name, key]) => (flags.has(name) ? [key] : [])),
   };
 }
 
 /** Loads and compiles the configuration of an agent started with these flags. */
-export function readConfig({ env }: CommandContext, given: Flags): ReturnType<typeof compileConfig> {
-  const raw = loadConfig({ paths: given.list('config'), flags: flagValues(given), environment: env });
+export function loadAgentConfig({ env }: CommandContext, flags: Flags): ReturnType<typeof compileConfig> {
+  const raw = loadConfig({ paths: flags.list('config'), flags: agentFlagValues(flags), environment: env });
   return compileConfig(raw, { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(env) });
 }
 
 /** Returns the `serai context create` command line for an agent started with these flags. */
-export function contextCommand(given: Flags): string {
-  const place = given.given.filter(({ name }) => name === 'config' || name === 'data-dir');
-  return ['serai context create', ...place.map(({ name, value }) => `-${name}=${value}`)].join(' ');
+export function contextCreateCommand(flags: Flags): string {
+  const pathFlags = flags.inOrder.filter(({ name }) => name === 'config' || name === 'data-dir');
+  return ['serai context create', ...pathFlags.map(({ name, value }) => `-${name}=${value}`)].join(' ');
 }
 
 /**
  * Returns the values of the agent flags that the user set. Defaults are omitted so that they do not override files.
  */
-export function flagValues(given: Flags): AgentFlags {
+export function agentFlagValues(flags: Flags): AgentFlags {
   const values: Record<string, string | boolean | readonly string[]> = {};
-  for (const { name } of given.given) {
+  for (const { name } of flags.inOrder) {
     const spec = agentFlags[name];
     if (name === 'config' || !spec) continue;
     values[name] =
-      spec.kind === 'bool' ? given.bool(name) : spec.kind === 'list' ? given.list(name) : given.text(name);
+      spec.kind === 'bool' ? flags.bool(name) : spec.kind === 'list' ? flags.list(name) : flags.text(name);
   }
   return values;
 }

@@ -16,9 +16,9 @@ import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { readContext } from '../context/saved-context.ts';
 
 /** Milliseconds to wait for an agent to exit. Stopping tasks takes longer because of their kill timeouts. */
-const endMs = 60_000;
-const endWithTasksMs = 180_000;
-const lookMs = 50;
+const exitWaitMs = 60_000;
+const exitWithTasksWaitMs = 180_000;
+const pollMs = 50;
 
 export const command: Command = {
   usage: 'down [options]',
@@ -83,7 +83,7 @@ async function stop(
   running: IdentifiedProcess,
   tasks: boolean,
 ): Promise<void> {
-  const limitMs = tasks ? endWithTasksMs : endMs;
+  const limitMs = tasks ? exitWithTasksWaitMs : exitWaitMs;
   try {
     // SIGUSR2 makes the agent stop its tasks before it exits.
     process.kill(running.pid, tasks ? 'SIGUSR2' : 'SIGTERM');
@@ -101,6 +101,6 @@ async function stop(
         `the agent with pid ${running.pid} is still running ${limitMs / 1000} s after it was signaled to stop; check its log`,
       );
     }
-    await clock.sleep(lookMs, signal);
+    await clock.sleep(pollMs, signal);
   }
 }

@@ -10,7 +10,7 @@ import { seededRandom, systemClock, systemRandom } from '#base';
 import { createJoinToken, createRoot, formatJoinToken, issueLeaf, newKey, rootPin } from '#pki';
 import { FakeTerminal } from '#testing';
 import { dispatch } from '../run.ts';
-import { targetOf } from './join.ts';
+import { parseJoinTarget } from './join.ts';
 
 const pin = 'a'.repeat(52);
 const tokenFor = (role: 'server' | 'client'): string =>
@@ -18,14 +18,14 @@ const tokenFor = (role: 'server' | 'client'): string =>
 const token = tokenFor('client');
 
 test('host and port of the server come behind the token', () => {
-  assert.deepEqual(targetOf(`${token}@10.0.0.1`), { token, role: 'client', server: '10.0.0.1:4647' });
-  assert.deepEqual(targetOf(`${token}@host.example:5647`), {
+  assert.deepEqual(parseJoinTarget(`${token}@10.0.0.1`), { token, role: 'client', server: '10.0.0.1:4647' });
+  assert.deepEqual(parseJoinTarget(`${token}@host.example:5647`), {
     token,
     role: 'client',
     server: 'host.example:5647',
   });
-  assert.deepEqual(targetOf(`${token}@[fd00::1]:5647`), { token, role: 'client', server: '[fd00::1]:5647' });
-  assert.deepEqual(targetOf(`${token}@fd00::1`), { token, role: 'client', server: '[fd00::1]:4647' });
+  assert.deepEqual(parseJoinTarget(`${token}@[fd00::1]:5647`), { token, role: 'client', server: '[fd00::1]:5647' });
+  assert.deepEqual(parseJoinTarget(`${token}@fd00::1`), { token, role: 'client', server: '[fd00::1]:4647' });
 });
 
 test('what is no token or names no host is refused without repeating it', () => {
@@ -36,7 +36,7 @@ test('what is no token or names no host is refused without repeating it', () => 
   ];
   for (const [text, message] of cases) {
     assert.throws(
-      () => targetOf(text),
+      () => parseJoinTarget(text),
       (error: Error) => {
         assert.match(error.message, message);
         assert.ok(!error.message.includes(token.slice(60)), 'the secret is not repeated');

@@ -67,10 +67,10 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     ...newConfigFlag,
   },
   run: async (context, flags, args) => {
-    const [given, ...rest] = args;
-    if (given === undefined || rest.length > 0)
+    const [input, ...rest] = args;
+    if (input === undefined || rest.length > 0)
       throw new UsageError(`this command takes one argument: ${form}`);
-    const target = targetOf(given === '-' ? (await context.readInput('-', maxTargetBytes)).trim() : given);
+    const target = parseJoinTarget(input === '-' ? (await context.readInput('-', maxTargetBytes)).trim() : input);
     const role = roleOf(target, flags);
     const isRoot = process.getuid?.() === 0;
     const layout = dataDirLayout(dataDirectory(flags.text('data-dir'), { ...context, isRoot }));
@@ -105,7 +105,7 @@ export interface JoinTarget {
 }
 
 /** Parses the argument of `serai join`. Its errors never contain the token. */
-export function targetOf(text: string): JoinTarget {
+export function parseJoinTarget(text: string): JoinTarget {
   const at = text.lastIndexOf('@');
   if (at < 0) throw new UsageError(`the token must be followed by the server's host: ${form}`);
   const token = text.slice(0, at);
@@ -117,23 +117,23 @@ export function targetOf(text: string): JoinTarget {
 
 /** Returns the role to join as. Throws if the token's role does not match `-server`. */
 function roleOf({ role }: JoinTarget, flags: Flags): JoinTarget['role'] {
-  const wanted = flags.bool('server') ? 'server' : 'client';
-  if (role === wanted) {
+  const requested = flags.bool('server') ? 'server' : 'client';
+  if (role === requested) {
     if (role === 'client' && flags.bool('no-client')) throw new UsageError('-no-client requires -server');
     return role;
   }
   throw new UsageError(
-    `this token is for a ${role}: ${role === 'server' ? 'add -server' : 'remove -server'}, or create another one with "serai join-token create -role ${wanted}"`,
+    `this token is for a ${role}: ${role === 'server' ? 'add -server' : 'remove -server'}, or create another one with "serai join-token create -role ${requested}"`,
   );
 }
 
-interface Place {
+interface StartAttempt {
   readonly layout: DataDirLayout;
   /** Removes the files of a failed attempt, so that the next one can use another token or other flags. */
   readonly forget: () => Promise<void>;
 }
 
-async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
+async function start(context: CommandContext, flags: Flags, { layout, forget }: StartAttempt): Promise<number> {
   const { ui } = context;
   const agent = readLocalAgent(layout, context.env);
   for (const warning of agent.warnings) ui.warn(`==> WARNING: ${warning}`);

@@ -15,12 +15,12 @@ interface Kind {
 const uuidPrefix = /^[0-9a-f-]{2,}$/i;
 
 async function idsOf(
-  given: string,
+  input: string,
   list: (prefix: string) => Promise<readonly { readonly ID: string }[] | null>,
 ): Promise<string[]> {
-  if (!uuidPrefix.test(given)) return [];
-  const found = (await list(evenPrefix(given.toLowerCase()))) ?? [];
-  return found.map((item) => item.ID).filter((id) => id.startsWith(given.toLowerCase()));
+  if (!uuidPrefix.test(input)) return [];
+  const found = (await list(evenPrefix(input.toLowerCase()))) ?? [];
+  return found.map((item) => item.ID).filter((id) => id.startsWith(input.toLowerCase()));
 }
 
 const kinds: readonly Kind[] = [
@@ -37,32 +37,32 @@ const kinds: readonly Kind[] = [
   {
     name: 'Allocations',
     load: async () => (await import('./alloc/status.ts')).command,
-    find: (api, given) =>
-      idsOf(given, (prefix) =>
+    find: (api, input) =>
+      idsOf(input, (prefix) =>
         api.client.value(routes.allocations.list, { options: { prefix, namespace: '*' } }),
       ),
   },
   {
     name: 'Deployments',
     load: async () => (await import('./deployment/status.ts')).command,
-    find: (api, given) =>
-      idsOf(given, (prefix) =>
+    find: (api, input) =>
+      idsOf(input, (prefix) =>
         api.client.value(routes.deployments.list, { options: { prefix, namespace: '*' } }),
       ),
   },
   {
     name: 'Evaluations',
     load: async () => (await import('./eval/status.ts')).command,
-    find: (api, given) =>
-      idsOf(given, (prefix) =>
+    find: (api, input) =>
+      idsOf(input, (prefix) =>
         api.client.value(routes.evaluations.list, { options: { prefix, namespace: '*' } }),
       ),
   },
   {
     name: 'Nodes',
     load: async () => (await import('./node/status.ts')).command,
-    find: (api, given) =>
-      idsOf(given, (prefix) => api.client.value(routes.nodes.list, { options: { prefix } })),
+    find: (api, input) =>
+      idsOf(input, (prefix) => api.client.value(routes.nodes.list, { options: { prefix } })),
   },
 ];
 
@@ -80,27 +80,27 @@ Shows the job, allocation, deployment, evaluation or node with this ID or ID pre
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length > 1) throw new UsageError('this command takes either no arguments or one: the id');
-    const [given] = args;
-    if (given === undefined) return show(context, flags, { kind: kinds[0], args: [] });
-    const found = await matches(connect(context, flags), given);
+    const [input] = args;
+    if (input === undefined) return show(context, flags, { kind: kinds[0], args: [] });
+    const found = await findObjectsByPrefix(connect(context, flags), input);
     const [first] = found;
-    if (!first) throw new Error(`No matches found for id ${JSON.stringify(given)}`);
-    const exact = found.find(({ ids }) => ids.includes(given));
+    if (!first) throw new Error(`No matches found for id ${JSON.stringify(input)}`);
+    const exact = found.find(({ ids }) => ids.includes(input));
     const only = found.length === 1 && first.ids.length === 1 ? first : undefined;
     const chosen = exact ?? only;
     const kind = kinds.find(({ name }) => name === chosen?.name);
-    if (kind) return show(context, flags, { kind, args: [exact ? given : (first.ids[0] ?? given)] });
+    if (kind) return show(context, flags, { kind, args: [exact ? input : (first.ids[0] ?? input)] });
     const list = found.map(({ name, ids }) => `${name}:\n${ids.map((id) => `  ${id}`).join('\n')}`);
-    throw new Error(`Multiple matches found for id ${JSON.stringify(given)}\n\n${list.join('\n\n')}`);
+    throw new Error(`Multiple matches found for id ${JSON.stringify(input)}\n\n${list.join('\n\n')}`);
   },
 };
 
 /** Finds the jobs, allocations, deployments, evaluations and nodes that match an ID prefix, grouped by kind. */
-export async function matches(
+export async function findObjectsByPrefix(
   api: Api,
-  given: string,
+  input: string,
 ): Promise<readonly { readonly name: string; readonly ids: readonly string[] }[]> {
-  const all = await Promise.all(kinds.map(async ({ name, find }) => ({ name, ids: await find(api, given) })));
+  const all = await Promise.all(kinds.map(async ({ name, find }) => ({ name, ids: await find(api, input) })));
   return all.filter(({ ids }) => ids.length > 0);
 }
 
@@ -112,5 +112,5 @@ async function show(
 ): Promise<number> {
   if (!of.kind) return 1;
   const command = await of.kind.load();
-  return command.run(context, flags.over(command.flags), of.args);
+  return command.run(context, flags.withDefaults(command.flags), of.args);
 }

@@ -6,7 +6,7 @@ import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { apiSettings } from '../connection/settings.ts';
 import { openBrowser } from '../output/browser.ts';
-import { matches } from './status.ts';
+import { findObjectsByPrefix } from './status.ts';
 
 /** The web UI path of each kind of object. */
 const pages: Readonly<Record<string, string>> = {
@@ -31,10 +31,10 @@ export const command: Command = {
     const [id] = args;
     const api = connect(context, flags);
     const path = id === undefined ? '' : await pageOf(api, id);
-    const given = apiSettings(flags, context.env).address;
-    const own = await browserAddress(api, given);
+    const input = apiSettings(flags, context.env).address;
+    const own = await browserAddress(api, input);
     if (own === undefined && (await asksForCertificate(api))) context.ui.warn(noBrowserPort);
-    const address = own ?? given;
+    const address = own ?? input;
     const url = `${address}/ui/${path}${flags.bool('authenticate') ? `?ott=${await oneTimeSecret(api)}` : ''}`;
     if (flags.bool('show-url')) context.ui.output(`URL for web UI: ${url}`);
     else await open(context, url);
@@ -69,7 +69,7 @@ async function oneTimeSecret(api: Api): Promise<string> {
 }
 
 async function pageOf(api: Api, id: string): Promise<string> {
-  for (const { name, ids } of await matches(api, id)) {
+  for (const { name, ids } of await findObjectsByPrefix(api, id)) {
     const page = pages[name];
     const [found] = ids.includes(id) ? [id] : ids;
     if (page === undefined || found === undefined) continue;

@@ -38,10 +38,10 @@ import { type Command, type CommandContext, UsageError } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
 import { apiFlags } from '../connection/settings.ts';
-import { soundContext } from '../context/saved-context.ts';
+import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
-import { nodeOffers } from '../sections/node-offers.ts';
+import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
 
 export const command: Command = {
   usage: 'up [options]',
@@ -70,7 +70,7 @@ given.`,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
     const isRoot = process.getuid?.() === 0;
-    const saved = soundContext(context.env)?.dataDir;
+    const saved = readContextIfValid(context.env)?.dataDir;
     const layout = chooseLayout(
       context,
       currentDataDirectory(flags.text('data-dir'), { ...context, isRoot }, saved),
@@ -80,7 +80,7 @@ given.`,
   },
 };
 
-interface Place {
+interface StartAttempt {
   readonly layout: DataDirLayout;
   /** Removes the files written for an agent that failed to start. */
   readonly forget: () => Promise<void>;
@@ -110,7 +110,7 @@ async function prepare(
   context: CommandContext,
   flags: Flags,
   layout: DataDirLayout,
-): Promise<Place['forget']> {
+): Promise<StartAttempt['forget']> {
   if (existsSync(layout.configFile) || readAgentStatus(layout)) {
     // Only turning it off overrides the file: a flag left in a script must not undo an operator's hardening.
     const disablesRawExec = !flags.bool('raw-exec');
@@ -144,12 +144,16 @@ async function prepare(
  * Returns a hint to rejoin if the connection error suggests that the server no longer trusts this machine's CA.
  * Such a server closes or resets the connection without an explanation.
  */
-export const hintOf = (waitsFor: string): string =>
+export const rejoinHint = (waitsFor: string): string =>
   /EOF|ECONNRESET|EPIPE/.test(waitsFor)
     ? '\nIf the server is running, its CA may have been replaced. In that case, rejoin with "serai join <token>@<host>"'
     : '';
 
-async function start(context: CommandContext, flags: Flags, { layout, forget }: Place): Promise<number> {
+async function start(
+  context: CommandContext,
+  flags: Flags,
+  { layout, forget }: StartAttempt,
+): Promise<number> {
   const { ui } = context;
   const status = flags.bool('systemd') || flags.bool('foreground') ? undefined : readAgentStatus(layout);
   const agent = status
@@ -173,7 +177,7 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   if (running.waitsFor !== undefined) {
     const others = agent.config.server.enabled
       ? 'the other servers of its region: start them, too'
-      : `the servers of its region: ${running.waitsFor}${hintOf(running.waitsFor)}`;
+      : `the servers of its region: ${running.waitsFor}${rejoinHint(running.waitsFor)}`;
     ui.output(
       `==> The agent is running in the background (pid ${running.process.pid}) and waiting for ${others}`,
     );
@@ -185,8 +189,11 @@ async function start(context: CommandContext, flags: Flags, { layout, forget }: 
   );
   ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
   if (saved !== undefined) {
-    const offers = await nodeOffers(connect(context, flags.over(apiFlags)), running.readiness.nodeId);
-    if (offers !== '') ui.output(`\n${offers}`);
+    const capabilities = await fetchNodeCapabilitiesText(
+      connect(context, flags.withDefaults(apiFlags)),
+      running.readiness.nodeId,
+    );
+    if (capabilities !== '') ui.output(`\n${capabilities}`);
     ui.output(`\n${nextSteps}`);
   }
   if (running.ranBefore && !readAgentStatus(layout)) {

@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { CommandContext } from '../command.ts';
 import { describeFailure } from '../failure.ts';
-import { install, uninstall } from './install.ts';
+import { installCompletion, uninstallCompletion } from './install.ts';
 
 /** Installs or uninstalls shell completion and prints the result. Resolves with the exit code. */
 export async function changeCompletion(
@@ -16,8 +16,8 @@ export async function changeCompletion(
   const where = { home, configHome: env['XDG_CONFIG_HOME'] || join(home, '.config') };
   try {
     const changes = installs
-      ? await install({ ...where, program: program ?? 'serai' })
-      : await uninstall(where);
+      ? await installCompletion({ ...where, program: program ?? 'serai' })
+      : await uninstallCompletion(where);
     for (const { shell, path, changed } of changes) {
       const done = installs ? 'installed' : 'removed';
       ui.output(`${shell}: ${changed ? `completion ${done}` : 'completion is already installed'} (${path})`);

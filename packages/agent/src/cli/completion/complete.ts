@@ -8,7 +8,7 @@ import { apiFlags, apiSettings, type Environment } from '../connection/settings.
 import { parseFlags } from '../flags.ts';
 import { typedLine } from './line.ts';
 import { objectNames } from './objects.ts';
-import { type Wanted, wanted } from './wanted.ts';
+import { type CompletionPlan, planCompletion } from './plan.ts';
 
 interface CompletionInput {
   readonly env: Environment;
@@ -19,29 +19,33 @@ interface CompletionInput {
 }
 
 /** Returns the completion candidates for the command line in COMP_LINE. */
-export async function candidates({ env, argv, transport }: CompletionInput): Promise<readonly string[]> {
+export async function completionCandidates({
+  env,
+  argv,
+  transport,
+}: CompletionInput): Promise<readonly string[]> {
   const point = Number(env['COMP_POINT']);
-  const given = env['COMP_POINT'] !== undefined && Number.isInteger(point) && point >= 0;
+  const hasCursor = env['COMP_POINT'] !== undefined && Number.isInteger(point) && point >= 0;
   // Shells count bytes, so a line with multibyte characters is cut too late rather than too early.
-  const line = typedLine(env['COMP_LINE'] ?? '', given ? point : undefined);
-  const want = await wanted(line);
-  const objects = want.objects === undefined ? [] : await fromAgent(want, { env, transport });
-  const all = [...want.words, ...objects.map((name) => want.lead + name)];
-  return all.map(cutter(line.current, argv[1]));
+  const line = typedLine(env['COMP_LINE'] ?? '', hasCursor ? point : undefined);
+  const plan = await planCompletion(line);
+  const objects = plan.objects === undefined ? [] : await fromAgent(plan, { env, transport });
+  const all = [...plan.words, ...objects.map((name) => plan.lead + name)];
+  return all.map(prefixStripper(line.current, argv[1]));
 }
 
 async function fromAgent(
-  want: Wanted,
+  plan: CompletionPlan,
   of: { readonly env: Environment; readonly transport: ApiTransport | undefined },
 ): Promise<readonly string[]> {
-  if (want.objects === undefined) return [];
+  if (plan.objects === undefined) return [];
   try {
-    const settings = apiSettings(parseFlags(apiFlags, want.settings).flags, of.env);
+    const settings = apiSettings(parseFlags(apiFlags, plan.settings).flags, of.env);
     const { region, namespace, token } = settings;
     const own = of.transport ? undefined : nodeTransport(settings);
     const transport = of.transport ?? own?.send;
     if (!transport) return [];
-    const names = await objectNames(new ApiClient({ region, namespace, token }, { transport }), want.objects);
+    const names = await objectNames(new ApiClient({ region, namespace, token }, { transport }), plan.objects);
     own?.close();
     return names;
   } catch {
@@ -50,7 +54,7 @@ async function fromAgent(
 }
 
 /** Returns a function that strips a prefix such as `-namespace=` if the shell replaces only what follows it. */
-function cutter(current: string, word: string | undefined): (candidate: string) => string {
+function prefixStripper(current: string, word: string | undefined): (candidate: string) => string {
   const at = current.lastIndexOf('=') + 1;
   const breaks =
     word !== undefined && at > 0 && (word === current.slice(at) || (word === '=' && at === current.length));

@@ -10,13 +10,13 @@ import { completionScript, type Shell } from './script.ts';
 const begin = '# serai completion: begin';
 const end = '# serai completion: end';
 
-interface Place {
+interface StartupFile {
   readonly shell: Shell;
   readonly path: string;
   /** Whether the file exists only for Serai's completion. */
   readonly own: boolean;
   /** File or directory whose existence shows that the shell is in use. */
-  readonly sign: string;
+  readonly evidence: string;
 }
 
 interface InstallOptions {
@@ -27,12 +27,12 @@ interface InstallOptions {
   readonly program: string;
 }
 
-function places({ home, configHome }: Pick<InstallOptions, 'home' | 'configHome'>): readonly Place[] {
+function startupFiles({ home, configHome }: Pick<InstallOptions, 'home' | 'configHome'>): readonly StartupFile[] {
   const fish = join(configHome, 'fish');
   return [
-    { shell: 'bash', path: join(home, '.bashrc'), own: false, sign: join(home, '.bashrc') },
-    { shell: 'zsh', path: join(home, '.zshrc'), own: false, sign: join(home, '.zshrc') },
-    { shell: 'fish', path: join(fish, 'completions', 'serai.fish'), own: true, sign: fish },
+    { shell: 'bash', path: join(home, '.bashrc'), own: false, evidence: join(home, '.bashrc') },
+    { shell: 'zsh', path: join(home, '.zshrc'), own: false, evidence: join(home, '.zshrc') },
+    { shell: 'fish', path: join(fish, 'completions', 'serai.fish'), own: true, evidence: fish },
   ];
 }
 
@@ -44,28 +44,28 @@ interface Change {
 }
 
 /** Installs completion for each of bash, zsh and fish that the user has configured. */
-export async function install(options: InstallOptions): Promise<readonly Change[]> {
+export async function installCompletion(options: InstallOptions): Promise<readonly Change[]> {
   const changes: Change[] = [];
-  for (const { shell, path, own, sign } of places(options)) {
-    if (!(await exists(sign))) continue;
+  for (const { shell, path, own, evidence } of startupFiles(options)) {
+    if (!(await exists(evidence))) continue;
     const before = await textOf(path);
     const part = `${begin}\n${completionScript(shell, options.program)}${end}\n`;
     const rest = own ? '' : without(before ?? '');
     const after = own ? part : `${rest}${rest === '' || rest.endsWith('\n') ? '' : '\n'}${part}`;
     // An existing block stays where it is.
-    const kept = !own && before?.includes(part) ? before : after;
-    if (kept !== before) await replace(path, kept);
-    changes.push({ shell, path, changed: kept !== before });
+    const content = !own && before?.includes(part) ? before : after;
+    if (content !== before) await replace(path, content);
+    changes.push({ shell, path, changed: content !== before });
   }
   return changes;
 }
 
 /** Removes the completion block from the startup files of bash, zsh and fish. */
-export async function uninstall(
+export async function uninstallCompletion(
   options: Pick<InstallOptions, 'home' | 'configHome'>,
 ): Promise<readonly Change[]> {
   const changes: Change[] = [];
-  for (const { shell, path, own } of places(options)) {
+  for (const { shell, path, own } of startupFiles(options)) {
     const before = await textOf(path);
     if (before === undefined || !before.includes(begin)) continue;
     const after = without(before);

@@ -2,7 +2,7 @@
 // Fetches object IDs and names from the agent for shell completion.
 
 import { type ApiClient, routes } from '@serai/api';
-import type { ObjectKind } from './wanted.ts';
+import type { ObjectKind } from './plan.ts';
 
 /**
  * Timeout in milliseconds for the agent's response during shell completion. It is short because the user is waiting.
@@ -20,7 +20,7 @@ export async function objectNames(
 ): Promise<readonly string[]> {
   const signal = AbortSignal.timeout(completionTimeoutMs);
   try {
-    const found = await ask(client, { ...of, signal });
+    const found = await fetchNames(client, { ...of, signal });
     return found.filter((name) => name.startsWith(of.prefix)).slice(0, maxCandidates);
   } catch {
     // Completion cannot show errors.
@@ -28,7 +28,7 @@ export async function objectNames(
   }
 }
 
-async function ask(
+async function fetchNames(
   client: ApiClient,
   of: { readonly kind: ObjectKind; readonly prefix: string; readonly signal: AbortSignal },
 ): Promise<readonly string[]> {

@@ -5,8 +5,8 @@ import { ApiClient, type ApiTransport } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import type { Flags } from '../flags.ts';
 import { NodeTransport } from './node-transport.ts';
-import { withOtherServers } from './other-servers.ts';
-import { patient } from './patience.ts';
+import { withRateLimitRetries } from './rate-limit-retry.ts';
+import { withServerFailover } from './server-failover.ts';
 import { type ApiSettings, apiSettings } from './settings.ts';
 
 /** A command's connection to the agent: the typed client, and the region and namespace that the user selected. */
@@ -23,7 +23,7 @@ export interface Api {
 /** Creates the API client from the flags, environment and saved context. The first request opens the connection. */
 export function connect(context: CommandContext, flags: Flags): Api {
   const settings = apiSettings(flags, context.env);
-  const transport = patient(context.transport ?? transportOf(settings, context), context);
+  const transport = withRateLimitRetries(context.transport ?? transportOf(settings, context), context);
   return {
     client: new ApiClient(
       { region: settings.region, namespace: settings.namespace, token: settings.token },
@@ -44,7 +44,7 @@ const connectTimeoutMs = 3_000;
 function transportOf(settings: ApiSettings, context: CommandContext): ApiTransport {
   const { saved, anyServer } = settings;
   const to = (address: string): ApiTransport => nodeTransport({ ...settings, address }, context).send;
-  return saved && anyServer ? withOtherServers(saved, to, context) : to(settings.address);
+  return saved && anyServer ? withServerFailover(saved, to, context) : to(settings.address);
 }
 
 /**

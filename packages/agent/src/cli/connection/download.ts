@@ -19,7 +19,7 @@ interface DownloadOptions {
 /**
  * Whether a job source is a URL or go-getter address rather than a local path. Not every such form is supported.
  */
-export function isRemote(source: string): boolean {
+export function isRemoteSource(source: string): boolean {
   return (
     /^[a-z0-9]+::/i.test(source) ||
     /^[a-z][a-z0-9+.-]*:\/\//i.test(source) ||
@@ -35,7 +35,7 @@ export interface RemoteFile {
 }
 
 /** Downloads a text file over HTTP or HTTPS and verifies its `?checksum=`, if any. Errors state the cause. */
-export async function download(source: string, options: DownloadOptions): Promise<RemoteFile> {
+export async function downloadText(source: string, options: DownloadOptions): Promise<RemoteFile> {
   const url = parse(source);
   const checksum = takeChecksum(url);
   const name = `${url.origin}${url.pathname}`;
@@ -56,7 +56,7 @@ export async function download(source: string, options: DownloadOptions): Promis
 }
 
 /** Returns the path of a `file://` URL, or undefined for other sources. */
-export function localPath(source: string): string | undefined {
+export function fileUrlPath(source: string): string | undefined {
   if (!/^file:\/\//i.test(source)) return undefined;
   if (!URL.canParse(source)) throw new Error('it is not a valid URL');
   return fileURLToPath(source);
@@ -83,15 +83,15 @@ interface Checksum {
 
 /** Removes and parses the `checksum` query parameter, which must not be sent to the server. */
 function takeChecksum(url: URL): Checksum | undefined {
-  const given = url.searchParams.get('checksum');
-  if (given === null) return undefined;
+  const input = url.searchParams.get('checksum');
+  if (input === null) return undefined;
   url.searchParams.delete('checksum');
-  const match = /^(?:(md5|sha1|sha256|sha512):)?([0-9a-f]+)$/i.exec(given);
+  const match = /^(?:(md5|sha1|sha256|sha512):)?([0-9a-f]+)$/i.exec(input);
   const byLength: Readonly<Record<number, string>> = { 32: 'md5', 40: 'sha1', 64: 'sha256', 128: 'sha512' };
   const hex = (match?.[2] ?? '').toLowerCase();
   const kind = match?.[1]?.toLowerCase() ?? byLength[hex.length];
   if (kind === undefined || byLength[hex.length] !== kind)
-    throw new Error(`the checksum ${JSON.stringify(given)} is invalid: use sha256:<hex>`);
+    throw new Error(`the checksum ${JSON.stringify(input)} is invalid: use sha256:<hex>`);
   return { kind, hex };
 }
 

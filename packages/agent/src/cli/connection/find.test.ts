@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ApiClient, ApiError } from '@serai/api';
 import { FakeTransport } from '#testing';
 import type { Api } from './api.ts';
-import { evenPrefix, findAlloc, findJob, findNode, orMissing } from './find.ts';
+import { evenPrefix, findAlloc, findJob, findNode, undefinedIfNotFound } from './find.ts';
 
 const ids = ['ab120000-0000-4000-8000-000000000000', 'ab130000-0000-4000-8000-000000000000'];
 
@@ -74,7 +74,7 @@ test('a job that is called exactly so wins over longer names', async () => {
 });
 
 test('only a 404 means that there is no such thing', async () => {
-  assert.equal(await orMissing(Promise.reject(new ApiError(404, ''))), undefined);
-  await assert.rejects(orMissing(Promise.reject(new ApiError(500, ''))), ApiError);
-  assert.equal(await orMissing(Promise.resolve(3)), 3);
+  assert.equal(await undefinedIfNotFound(Promise.reject(new ApiError(404, ''))), undefined);
+  await assert.rejects(undefinedIfNotFound(Promise.reject(new ApiError(500, ''))), ApiError);
+  assert.equal(await undefinedIfNotFound(Promise.resolve(3)), 3);
 });

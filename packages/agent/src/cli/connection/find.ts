@@ -23,16 +23,16 @@ export function evenPrefix(id: string): string {
   return id.replaceAll('-', '').length % 2 === 0 ? id : id.slice(0, -1);
 }
 
-function idPrefix(given: string, what: string): string {
-  const id = given.toLowerCase();
+function idPrefix(input: string, what: string): string {
+  const id = input.toLowerCase();
   if (id.length < minPrefixLength) throw new UsageError(`the ${what} id must have at least two characters`);
-  if (!/^[0-9a-f-]+$/.test(id)) throw new UsageError(`${JSON.stringify(given)} is not a valid ${what} ID`);
+  if (!/^[0-9a-f-]+$/.test(id)) throw new UsageError(`${JSON.stringify(input)} is not a valid ${what} ID`);
   return evenPrefix(id);
 }
 
 interface Search<T> {
   readonly what: string;
-  readonly given: string;
+  readonly input: string;
   /** Lists the objects whose ID starts with the prefix. */
   readonly find: (prefix: string) => Promise<readonly T[] | null>;
   readonly columns: readonly string[];
@@ -41,11 +41,11 @@ interface Search<T> {
 
 /** Finds the one object whose ID starts with a prefix. Throws if none matches, or with a table if several do. */
 export async function findByPrefix<T extends { readonly ID: string }>(search: Search<T>): Promise<T> {
-  const { what, given } = search;
-  const all = (await search.find(idPrefix(given, what))) ?? [];
-  const found = all.filter((item) => item.ID.startsWith(given.toLowerCase()));
+  const { what, input } = search;
+  const all = (await search.find(idPrefix(input, what))) ?? [];
+  const found = all.filter((item) => item.ID.startsWith(input.toLowerCase()));
   const [first] = found;
-  if (!first) throw new Error(`No ${what}(s) with prefix or id ${JSON.stringify(given)} found`);
+  if (!first) throw new Error(`No ${what}(s) with prefix or id ${JSON.stringify(input)} found`);
   if (found.length === 1) return first;
   const table = formatList([search.columns, ...found.map(search.row)]);
   throw new Error(`Prefix matched multiple ${what}s\n\n${table}`);
@@ -57,10 +57,10 @@ function anyNamespace(api: Api): string {
 }
 
 /** Finds a node by unique ID prefix. */
-export function findNode(api: Api, given: string): Promise<NodeListStub> {
+export function findNode(api: Api, input: string): Promise<NodeListStub> {
   return findByPrefix<NodeListStub>({
     what: 'node',
-    given,
+    input,
     find: (prefix) => api.client.value(routes.nodes.list, { options: { prefix } }),
     columns: ['ID', 'DC', 'Name', 'Class', 'Status'],
     row: (node) => [shortId(node.ID), node.Datacenter, node.Name, node.NodeClass, node.Status],
@@ -68,11 +68,11 @@ export function findNode(api: Api, given: string): Promise<NodeListStub> {
 }
 
 /** Finds an allocation by unique ID prefix. */
-export function findAlloc(api: Api, given: string): Promise<AllocListStub> {
+export function findAlloc(api: Api, input: string): Promise<AllocListStub> {
   const namespace = anyNamespace(api);
   return findByPrefix<AllocListStub>({
     what: 'allocation',
-    given,
+    input,
     find: (prefix) => api.client.value(routes.allocations.list, { options: { prefix, namespace } }),
     columns: ['ID', 'Job ID', 'Task Group', 'Desired', 'Status'],
     row: (alloc) => [
@@ -86,11 +86,11 @@ export function findAlloc(api: Api, given: string): Promise<AllocListStub> {
 }
 
 /** Finds an evaluation by unique ID prefix. */
-export function findEval(api: Api, given: string): Promise<Evaluation> {
+export function findEval(api: Api, input: string): Promise<Evaluation> {
   const namespace = anyNamespace(api);
   return findByPrefix<Evaluation>({
     what: 'evaluation',
-    given,
+    input,
     find: (prefix) => api.client.value(routes.evaluations.list, { options: { prefix, namespace } }),
     columns: ['ID', 'Priority', 'Triggered By', 'Job ID', 'Status'],
     row: (e) => [shortId(e.ID), String(e.Priority), e.TriggeredBy, e.JobID, e.Status],
@@ -98,11 +98,11 @@ export function findEval(api: Api, given: string): Promise<Evaluation> {
 }
 
 /** Finds a deployment by unique ID prefix. */
-export function findDeployment(api: Api, given: string): Promise<Deployment> {
+export function findDeployment(api: Api, input: string): Promise<Deployment> {
   const namespace = anyNamespace(api);
   return findByPrefix<Deployment>({
     what: 'deployment',
-    given,
+    input,
     find: (prefix) => api.client.value(routes.deployments.list, { options: { prefix, namespace } }),
     columns: ['ID', 'Job ID', 'Job Version', 'Status'],
     row: (d) => [shortId(d.ID), d.JobID, String(d.JobVersion), d.Status],
@@ -112,15 +112,15 @@ export function findDeployment(api: Api, given: string): Promise<Deployment> {
 /** Finds a job by ID or unique prefix. An exact match wins; `ofKind` filters only prefix matches. */
 export async function findJob(
   api: Api,
-  given: string,
+  input: string,
   ofKind: (job: JobListStub) => boolean = () => true,
 ): Promise<JobListStub> {
-  const options = { prefix: given, namespace: api.namespace };
+  const options = { prefix: input, namespace: api.namespace };
   const jobs = (await api.client.value(routes.jobs.list, { options })) ?? [];
-  const exact = jobs.filter((job) => job.ID === given);
+  const exact = jobs.filter((job) => job.ID === input);
   const found = exact.length > 0 ? exact : jobs.filter(ofKind);
   const [first] = found;
-  if (!first) throw new Error(`No job(s) with prefix or ID ${JSON.stringify(given)} found`);
+  if (!first) throw new Error(`No job(s) with prefix or ID ${JSON.stringify(input)} found`);
   if (found.length === 1) return first;
   const rows = found.map((job) => [job.ID, job.Namespace ?? '', job.Type, String(job.Priority), job.Status]);
   const table = formatList([['ID', 'Namespace', 'Type', 'Priority', 'Status'], ...rows]);
@@ -136,9 +136,9 @@ export function jobTarget(
 }
 
 /** Awaits an API call and returns undefined if it fails with 404. */
-export async function orMissing<T>(answer: Promise<T>): Promise<T | undefined> {
+export async function undefinedIfNotFound<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return undefined;
     throw error;

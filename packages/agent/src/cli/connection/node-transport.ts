@@ -3,13 +3,13 @@
 
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import { AppError, HttpPool, type HttpStream, type HttpTls, openHttp, readBody } from '#base';
-import { tlsReason } from './tls-reason.ts';
+import { explainTlsError } from './tls-error.ts';
 
 /**
  * Maximum size in bytes of an API response that the CLI reads into one string. Larger ones fail unless they are
  * streamed.
  */
-export const maxAnswerBytes = 256 * 1024 * 1024;
+export const maxResponseBytes = 256 * 1024 * 1024;
 
 /** TLS options of the HTTP transport, loaded from `-ca-cert`, `-client-cert` and related flags. */
 export type TransportTls = HttpTls;
@@ -99,7 +99,7 @@ export class NodeTransport {
   #explain(error: NodeJS.ErrnoException, request: ApiRequest): AppError {
     if (error.name === 'AbortError') return new AppError('canceled', 'request canceled', { cause: error });
     const reason =
-      reasons[error.code ?? ''] ?? tlsReason(error, this.#target.secure, this.#caFile) ?? error.message;
+      reasons[error.code ?? ''] ?? explainTlsError(error, this.#target.secure, this.#caFile) ?? error.message;
     return new AppError(
       'unavailable',
       `cannot reach the agent at ${this.#address} for ${request.method} ${request.path.split('?', 1)[0]}: ${reason}`,
@@ -159,8 +159,8 @@ class NodeResponse implements ApiResponse {
 
   async text(): Promise<string> {
     const error = (): AppError =>
-      new AppError('limit', `the response is larger than ${maxAnswerBytes} bytes`);
-    return (await readBody(this.chunks(), { maxBytes: maxAnswerBytes, error })).toString('utf8');
+      new AppError('limit', `the response is larger than ${maxResponseBytes} bytes`);
+    return (await readBody(this.chunks(), { maxBytes: maxResponseBytes, error })).toString('utf8');
   }
 
   async *chunks(): AsyncGenerator<Uint8Array> {

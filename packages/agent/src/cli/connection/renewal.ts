@@ -13,12 +13,12 @@ import { type CliCertificate, requestCliCertificate } from '../context/cli-certi
 import { type SavedContext, writeContext } from '../context/saved-context.ts';
 import type { Ui } from '../output/ui.ts';
 import { agentTransport } from './agent-transport.ts';
-import { whileTrustChanges } from './changing-trust.ts';
+import { retryDuringCaChange } from './ca-change-retry.ts';
 import { NodeTransport } from './node-transport.ts';
 import { transportTls } from './tls-files.ts';
 
 /** Remaining lifetime in milliseconds below which a failed renewal prints a warning. */
-const tellBelowMs = 6 * 3_600_000;
+const warnBelowMs = 6 * 3_600_000;
 /**
  * Maximum length in characters of the `user.host` label of a CLI certificate. Longer labels are truncated, leaving
  * space for the suffix that distinguishes it from a revoked one.
@@ -39,7 +39,7 @@ export async function renewContext(
 ): Promise<void> {
   const leftMs = saved.expiresMs - clock.nowMs();
   try {
-    await (leftMs > 0 ? renewOver(saved, clock) : saveContext(saved));
+    await (leftMs > 0 ? renewCertificate(saved, clock) : saveContext(saved));
   } catch (error) {
     const { message } = AppError.from(error);
     const where = `${saved.directory}/context.json`;
@@ -49,13 +49,13 @@ export async function renewContext(
         `the certificate of ${where} has expired and could not be replaced: ${message}; "serai up" on the server's machine issues a new one`,
       );
     }
-    if (leftMs < tellBelowMs)
+    if (leftMs < warnBelowMs)
       ui.warn(`The certificate of ${where} expires soon and was not renewed: ${message}`);
   }
 }
 
 /** Renews the certificate with the same key, authenticating with the current certificate. */
-async function renewOver(saved: SavedContext, clock: Clock): Promise<void> {
+async function renewCertificate(saved: SavedContext, clock: Clock): Promise<void> {
   const { address, serverName, caCert, clientCert, clientKey } = saved;
   const transport = new NodeTransport({
     address,
@@ -66,11 +66,11 @@ async function renewOver(saved: SavedContext, clock: Clock): Promise<void> {
     const { certified } = peerIdentity(new X509Certificate(await readFile(clientCert, 'utf8')));
     const issued = await requestCliCertificate(transport.send, {
       key,
-      label: certified?.holder ?? usualLabel(),
+      label: certified?.holder ?? defaultLabel(),
       token: saved.token,
     });
     const texts = { issued, key: new Secret(pem) };
-    await whileTrustChanges(clock, () => writeProven({ ...saved, ...issued }, texts));
+    await retryDuringCaChange(clock, () => verifyAndWriteContext({ ...saved, ...issued }, texts));
   } finally {
     transport.close();
   }
@@ -83,18 +83,18 @@ export async function saveContext(
   const transport = agentTransport({ ...context, files: issuedFiles(context.dataDir, 'server') });
   try {
     const key = newKey();
-    const issued = await underFreeLabel((label) =>
+    const issued = await requestWithUsableLabel((label) =>
       requestCliCertificate(transport.send, { key, label, token: context.token }),
     );
     const { renewAtMs, expiresMs } = issued;
-    return await writeProven({ ...context, renewAtMs, expiresMs }, { issued, key: keyPem(key) });
+    return await verifyAndWriteContext({ ...context, renewAtMs, expiresMs }, { issued, key: keyPem(key) });
   } finally {
     transport.close();
   }
 }
 
 /** Writes the context after verifying that the agent accepts the new certificate. @throws AppError otherwise */
-async function writeProven(
+async function verifyAndWriteContext(
   context: Parameters<typeof writeContext>[0],
   { issued, key }: { readonly issued: CliCertificate; readonly key: Secret },
 ): Promise<SavedContext> {
@@ -119,10 +119,12 @@ async function writeProven(
  * Requests a certificate under the default label. If that label was revoked (for example, after a theft), appends a
  * number. It always takes the first usable label, so that certificates do not accumulate.
  */
-async function underFreeLabel(request: (label: string) => Promise<CliCertificate>): Promise<CliCertificate> {
+async function requestWithUsableLabel(
+  request: (label: string) => Promise<CliCertificate>,
+): Promise<CliCertificate> {
   for (let number = 1; ; number++) {
     try {
-      return await request(number === 1 ? usualLabel() : `${usualLabel()}.${number}`);
+      return await request(number === 1 ? defaultLabel() : `${defaultLabel()}.${number}`);
     } catch (error) {
       const revoked = hasApiReason(error, 'label-revoked');
       if (!revoked || number === maxLabels) throw error;
@@ -134,7 +136,7 @@ async function underFreeLabel(request: (label: string) => Promise<CliCertificate
  * Returns `user.host`, which identifies the certificate in listings, limited to the characters valid in an
  * identity.
  */
-function usualLabel(): string {
+function defaultLabel(): string {
   return `${userName()}.${hostname()}`.replaceAll(/[^A-Za-z0-9_.-]/g, '-').slice(0, maxLabelLength);
 }
 

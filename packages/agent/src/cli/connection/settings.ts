@@ -2,10 +2,10 @@
 // Connection flags of commands that call the API, and how they combine with the environment and the saved context.
 
 import { AppError } from '#base';
-import { readServers } from '../context/known-servers.ts';
+import { readKnownServers } from '../context/known-servers.ts';
 import { readContext, type SavedContext } from '../context/saved-context.ts';
-import { type FlagSpecs, type Flags, goBool } from '../flags.ts';
-import { isSamePortHere } from './this-machine.ts';
+import { type FlagSpecs, type Flags, parseGoBool } from '../flags.ts';
+import { isSameLocalEndpoint } from './local-endpoint.ts';
 
 /** The "General Options" of every command that calls the API: address, region, namespace, token, TLS and color. */
 export const apiFlags: FlagSpecs = {
@@ -103,13 +103,13 @@ export function apiSettings(
   env: Environment,
   read: (env: Environment) => SavedContext | undefined = readContext,
 ): ApiSettings {
-  const given = (flag: string, variable: string): string | undefined => {
+  const lookup = (flag: string, variable: string): string | undefined => {
     if (flags.has(flag)) return flags.text(flag);
     return env[variable] || undefined;
   };
-  const pick = (flag: string, variable: string): string => given(flag, variable) ?? '';
-  const asked = given('address', 'NOMAD_ADDR');
-  const saved = contextFor(asked, () => read(env));
+  const pick = (flag: string, variable: string): string => lookup(flag, variable) ?? '';
+  const explicitAddress = lookup('address', 'NOMAD_ADDR');
+  const saved = contextFor(explicitAddress, () => read(env));
   const tls: TlsSettings = {
     caCert: pick('ca-cert', 'NOMAD_CACERT'),
     caPath: pick('ca-path', 'NOMAD_CAPATH'),
@@ -118,16 +118,17 @@ export function apiSettings(
     serverName: pick('tls-server-name', 'NOMAD_TLS_SERVER_NAME'),
     skipVerify: flags.has('tls-skip-verify')
       ? flags.bool('tls-skip-verify')
-      : truth(env['NOMAD_SKIP_VERIFY']),
+      : parseSkipVerify(env['NOMAD_SKIP_VERIFY']),
   };
   return {
-    address: asked === undefined ? (saved?.address ?? 'http://127.0.0.1:4646') : url(asked),
-    anyServer: asked === undefined,
+    address:
+      explicitAddress === undefined ? (saved?.address ?? 'http://127.0.0.1:4646') : url(explicitAddress),
+    anyServer: explicitAddress === undefined,
     region: pick('region', 'NOMAD_REGION'),
     namespace: pick('namespace', 'NOMAD_NAMESPACE'),
-    token: given('token', 'NOMAD_TOKEN') ?? saved?.token?.reveal() ?? '',
+    token: lookup('token', 'NOMAD_TOKEN') ?? saved?.token?.reveal() ?? '',
     httpAuth: env['NOMAD_HTTP_AUTH'] ?? '',
-    tls: saved ? completed(tls, saved) : tls,
+    tls: saved ? withSavedTls(tls, saved) : tls,
     ...(saved ? { saved } : {}),
   };
 }
@@ -141,23 +142,23 @@ function url(address: string): string {
  * Returns the saved context if it applies to the address. It is not read for plain HTTP, so it may be corrupt then.
  */
 function contextFor(
-  asked: string | undefined,
+  explicitAddress: string | undefined,
   read: () => SavedContext | undefined,
 ): SavedContext | undefined {
-  if (asked === undefined) return read();
-  if (!asked.startsWith('https://')) return undefined;
+  if (explicitAddress === undefined) return read();
+  if (!explicitAddress.startsWith('https://')) return undefined;
   const saved = read();
   if (!saved) return undefined;
-  const address = url(asked);
+  const address = url(explicitAddress);
   const isOurs =
     saved.address === address ||
-    readServers(saved.directory).others.includes(address) ||
-    isSamePortHere(saved.address, address);
+    readKnownServers(saved.directory).others.includes(address) ||
+    isSameLocalEndpoint(saved.address, address);
   return isOurs ? saved : undefined;
 }
 
 /** Fills unset TLS settings from the saved context, in pairs: certificate with key, and CA with server name. */
-function completed(tls: TlsSettings, saved: SavedContext): TlsSettings {
+function withSavedTls(tls: TlsSettings, saved: SavedContext): TlsSettings {
   const ownCa = tls.caCert !== '' || tls.caPath !== '';
   const ownCertificate = tls.clientCert !== '' || tls.clientKey !== '';
   return {
@@ -169,9 +170,9 @@ function completed(tls: TlsSettings, saved: SavedContext): TlsSettings {
 }
 
 /** Parses NOMAD_SKIP_VERIFY. An invalid value is an error: false would be surprising, and true would be unsafe. */
-function truth(value: string | undefined): boolean {
+function parseSkipVerify(value: string | undefined): boolean {
   if (value === undefined || value === '') return false;
-  const known = goBool(value);
+  const known = parseGoBool(value);
   if (known === undefined) {
     throw new AppError('invalid', `NOMAD_SKIP_VERIFY=${value} is neither true nor false`);
   }

@@ -12,11 +12,11 @@ import { CommandFailure } from '../failure.ts';
  */
 export async function checkStreamEnd(
   { signal }: Pick<CommandContext, 'signal'>,
-  askAgain: () => Promise<ApiResponse>,
+  retry: () => Promise<ApiResponse>,
 ): Promise<void> {
   if (signal.aborted) return;
   try {
-    (await askAgain()).close();
+    (await retry()).close();
   } catch (error) {
     // Other errors count as a normal end: the object or the agent may be gone.
     if (error instanceof ApiError && (error.status === 401 || error.status === 403))

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { TestCa } from '#testing';
 import type { TlsSettings } from './settings.ts';
+import { explainTlsError } from './tls-error.ts';
 import { transportTls } from './tls-files.ts';
-import { tlsReason } from './tls-reason.ts';
 
 const ca = await TestCa.create();
 const nothing: TlsSettings = {
@@ -85,11 +85,11 @@ test('a wrong name is told with the names there are and two ways out', () => {
     cert: { subjectaltname: 'DNS:server.eu.nomad, DNS:localhost, IP Address:127.0.0.1' },
   });
   assert.equal(
-    tlsReason(error, true, 'my-ca.pem'),
+    explainTlsError(error, true, 'my-ca.pem'),
     'x509: certificate is valid for server.eu.nomad, localhost, 127.0.0.1, not 10.0.0.5; use -tls-server-name server.eu.nomad, or create a certificate with this name: serai tls cert create -server -additional-ipaddress 10.0.0.5 -ca my-ca.pem',
   );
   assert.match(
-    tlsReason({ ...error, cert: undefined, host: 'nomad.example' } as never, true) ?? '',
+    explainTlsError({ ...error, cert: undefined, host: 'nomad.example' } as never, true) ?? '',
     /valid for no names, not nomad\.example; create a certificate .* -additional-dnsname nomad\.example/,
   );
 });
@@ -98,10 +98,10 @@ test('a closed connection is blamed on the certificate only where one is shown',
   const reset = Object.assign(new Error('x'), { code: 'ECONNRESET' });
   const asked = Object.assign(new Error('x'), { code: 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED' });
   assert.match(
-    tlsReason(asked, true, 'my-ca.pem') ?? '',
+    explainTlsError(asked, true, 'my-ca.pem') ?? '',
     /create one with: serai tls cert create -cli -ca my-ca\.pem$/,
   );
-  assert.match(tlsReason(reset, true) ?? '', /may not accept this client certificate/);
-  assert.doesNotMatch(tlsReason(reset, false) ?? '', /certificate/);
-  assert.equal(tlsReason(Object.assign(new Error('x'), { code: 'EPIPE' }), true), undefined);
+  assert.match(explainTlsError(reset, true) ?? '', /may not accept this client certificate/);
+  assert.doesNotMatch(explainTlsError(reset, false) ?? '', /certificate/);
+  assert.equal(explainTlsError(Object.assign(new Error('x'), { code: 'EPIPE' }), true), undefined);
 });

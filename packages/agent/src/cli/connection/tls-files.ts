@@ -44,11 +44,11 @@ async function authorities({ caCert, caPath }: TlsSettings): Promise<string | un
 async function ownCertificate({ clientCert, clientKey }: TlsSettings): Promise<TransportTls> {
   if (clientCert === '' && clientKey === '') return {};
   if (clientCert === '' || clientKey === '') {
-    const [missing, given] =
+    const [missing, present] =
       clientCert === '' ? ['-client-cert', '-client-key'] : ['-client-key', '-client-cert'];
     throw new AppError(
       'invalid',
-      `${given} is given without ${missing}: a certificate and its key belong together`,
+      `${present} is given without ${missing}: a certificate and its key belong together`,
     );
   }
   const cert = await certificates(clientCert, '-client-cert');

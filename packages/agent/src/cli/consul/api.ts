@@ -5,7 +5,7 @@ import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
-import { type FlagSpecs, type Flags, goBool } from '../flags.ts';
+import { type FlagSpecs, type Flags, parseGoBool } from '../flags.ts';
 
 const text = (hint: string, help: string): FlagSpecs[string] => ({ kind: 'text', hint, help });
 
@@ -191,7 +191,7 @@ function apiOf(context: CommandContext, flags: Flags): ConsulApi {
     flags.has(flag) ? flags.text(flag) : (env[variable] ?? '');
   const truth = (name: string, fallback: boolean): boolean => {
     const value = env[name] ?? '';
-    const known = value === '' ? fallback : goBool(value);
+    const known = value === '' ? fallback : parseGoBool(value);
     if (known === undefined) throw new AppError('invalid', `${name}=${value} is neither true nor false`);
     return known;
   };

@@ -4,7 +4,7 @@
 
 import { join } from 'node:path';
 import { writeFileAtomic } from '#base';
-import { readOwn } from './saved-context.ts';
+import { readContextFile } from './saved-context.ts';
 
 const fileName = 'servers.json';
 /** Maximum number of server addresses that the CLI context remembers. Further ones are ignored. */
@@ -20,40 +20,40 @@ export interface KnownServers {
   readonly atMs: number;
 }
 
-const nobody: KnownServers = { others: [], atMs: 0 };
+const noServers: KnownServers = { others: [], atMs: 0 };
 
 /**
  * Reads the cached failover servers. A missing or corrupt file counts as empty. @throws AppError if others can
  * write it
  */
-export function readServers(directory: string): KnownServers {
+export function readKnownServers(directory: string): KnownServers {
   try {
-    const text = readOwn(join(directory, fileName));
+    const text = readContextFile(join(directory, fileName));
     const { others, at } = JSON.parse(text ?? '{}') as { others?: unknown; at?: unknown };
     const atMs = Date.parse(String(at));
-    if (!Array.isArray(others) || Number.isNaN(atMs)) return nobody;
+    if (!Array.isArray(others) || Number.isNaN(atMs)) return noServers;
     return { others: others.filter((each) => typeof each === 'string' && URL.canParse(each)), atMs };
   } catch (error) {
-    if (error instanceof SyntaxError) return nobody;
+    if (error instanceof SyntaxError) return noServers;
     throw error;
   }
 }
 
 /** Caches the failover servers in the context directory. */
-export async function writeServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
+export async function writeKnownServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
   const stored = { others, at: new Date(atMs).toISOString() };
   await writeFileAtomic(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
 }
 
 /** Whether the cached server list is old enough to be fetched again. */
-export function isStale({ others, atMs }: KnownServers, nowMs: number): boolean {
+export function isServerListStale({ others, atMs }: KnownServers, nowMs: number): boolean {
   return nowMs - atMs >= (others.length > 0 ? freshMs.some : freshMs.none);
 }
 
 /**
  * Derives the HTTP URLs of the other servers from their RPC addresses, assuming the same HTTP port as `address`.
  */
-export function othersOf(address: string, peers: readonly string[]): readonly string[] {
+export function otherServerUrls(address: string, peers: readonly string[]): readonly string[] {
   const known = new URL(address);
   const urls = peers.map((peer) => {
     const url = new URL(address);

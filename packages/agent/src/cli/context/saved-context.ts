@@ -68,12 +68,12 @@ export function readContext(env: Environment): SavedContext | undefined {
   const directory = contextDirectory(env);
   if (directory === undefined) return undefined;
   const path = join(directory, contextFile);
-  const text = readOwn(path);
+  const text = readContextFile(path);
   return text === undefined ? undefined : parseContext(text, directory);
 }
 
 /** Reads the saved CLI context, treating an unreadable one as missing. For commands that replace it. */
-export function soundContext(env: Environment): SavedContext | undefined {
+export function readContextIfValid(env: Environment): SavedContext | undefined {
   try {
     return readContext(env);
   } catch {
@@ -82,7 +82,7 @@ export function soundContext(env: Environment): SavedContext | undefined {
 }
 
 /** Reads a file of the CLI context. Returns undefined if it is missing. @throws AppError if others can write it */
-export function readOwn(path: string): string | undefined {
+export function readContextFile(path: string): string | undefined {
   let fd: number;
   try {
     fd = openSync(path, 'r');
@@ -137,7 +137,7 @@ export function parseContext(text: string, directory: string): SavedContext {
     return ms;
   };
   const tokenFile = fields['token_file'] === undefined ? undefined : resolve(directory, word('token_file'));
-  const token = tokenFile === undefined ? undefined : readOwn(tokenFile);
+  const token = tokenFile === undefined ? undefined : readContextFile(tokenFile);
   return {
     directory,
     ...(token === undefined || tokenFile === undefined ? {} : { token: new Secret(token.trim()), tokenFile }),

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 import type { CommandContext } from '../command.ts';
 import { EscapeFilter } from './escape-filter.ts';
 import { type LocalTerminal, processTerminal } from './local-terminal.ts';
-import { dialWebSocket, type SocketTarget, untilOpen } from './socket.ts';
+import { dialWebSocket, type SocketTarget, waitUntilOpen } from './socket.ts';
 
 /** Interval between heartbeats that keep an idle session open, in milliseconds. */
 const heartbeatMs = 10_000;
@@ -43,7 +43,7 @@ export async function runExec(context: CommandContext, options: ExecOptions): Pr
   const stop = (): void => socket.close(1000);
   context.signal.addEventListener('abort', stop, { once: true });
   try {
-    await untilOpen(socket, options.target.address);
+    await waitUntilOpen(socket, options.target.address);
     return await withTerminal(context, { terminal, socket, options }, end);
   } finally {
     context.signal.removeEventListener('abort', stop);
@@ -61,15 +61,15 @@ interface Wiring {
 async function withTerminal(context: CommandContext, wiring: Wiring, end: Promise<number>): Promise<number> {
   const { terminal, socket, options } = wiring;
   const raw = options.tty && options.interactive && terminal.isTty;
-  const tellSize = (): void => {
+  const sendSize = (): void => {
     const { rows, columns } = terminal.size();
-    tell(socket, { tty_size: { height: rows, width: columns } });
+    sendMessage(socket, { tty_size: { height: rows, width: columns } });
   };
-  const heartbeat = context.clock.every(heartbeatMs, () => tell(socket, {}));
-  let forgetSize = (): void => {};
+  const heartbeat = context.clock.every(heartbeatMs, () => sendMessage(socket, {}));
+  let unsubscribeResize = (): void => {};
   if (options.tty) {
-    tellSize();
-    forgetSize = terminal.onResize(tellSize);
+    sendSize();
+    unsubscribeResize = terminal.onResize(sendSize);
   }
   try {
     if (raw) terminal.setRaw(true);
@@ -77,7 +77,7 @@ async function withTerminal(context: CommandContext, wiring: Wiring, end: Promis
     return await end;
   } finally {
     heartbeat.cancel();
-    forgetSize();
+    unsubscribeResize();
     if (raw) terminal.setRaw(false);
   }
 }
@@ -85,27 +85,27 @@ async function withTerminal(context: CommandContext, wiring: Wiring, end: Promis
 function passInput({ terminal, socket, options }: Wiring, raw: boolean): void {
   const { input } = terminal;
   if (!options.interactive) {
-    tell(socket, { stdin: { close: true } });
+    sendMessage(socket, { stdin: { close: true } });
     return;
   }
   const filter = new EscapeFilter(raw ? options.escapeKey : 'none');
   input.on('data', (chunk: Buffer) => {
     const { data, leave } = filter.push(chunk);
     if (data.length > 0) {
-      tell(socket, { stdin: { data: data.toString('base64') } }, () => input.resume());
+      sendMessage(socket, { stdin: { data: data.toString('base64') } }, () => input.resume());
       if (socket.bufferedAmount > maxUnsentBytes) input.pause();
     }
     if (leave) socket.close(1000);
   });
   input.on('end', () => {
     const rest = filter.end();
-    if (rest.length > 0) tell(socket, { stdin: { data: rest.toString('base64') } });
-    tell(socket, { stdin: { close: true } });
+    if (rest.length > 0) sendMessage(socket, { stdin: { data: rest.toString('base64') } });
+    sendMessage(socket, { stdin: { close: true } });
   });
-  input.on('error', () => tell(socket, { stdin: { close: true } }));
+  input.on('error', () => sendMessage(socket, { stdin: { close: true } }));
 }
 
-function tell(socket: WebSocket, message: unknown, sent: () => void = () => {}): void {
+function sendMessage(socket: WebSocket, message: unknown, sent: () => void = () => {}): void {
   if (socket.readyState === socket.OPEN) socket.send(JSON.stringify(message), sent);
 }
 

@@ -4,7 +4,7 @@
 import { WebSocket } from 'ws';
 import { AppError } from '#base';
 import type { TransportTls } from '../connection/node-transport.ts';
-import { tlsReason } from '../connection/tls-reason.ts';
+import { explainTlsError } from '../connection/tls-error.ts';
 
 /**
  * Maximum size in bytes of a WebSocket message from the agent in an exec session, enough for 64 KiB of output in
@@ -47,7 +47,7 @@ export function socketUrl(address: string, path: string): string {
 }
 
 /** Resolves when the WebSocket is open. @throws AppError with the agent's response if it rejects the handshake */
-export function untilOpen(socket: WebSocket, address: string): Promise<void> {
+export function waitUntilOpen(socket: WebSocket, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('open', () => resolve());
     socket.once('unexpected-response', (_, response) => {
@@ -61,7 +61,7 @@ export function untilOpen(socket: WebSocket, address: string): Promise<void> {
       response.on('error', reject);
     });
     socket.on('error', (cause: NodeJS.ErrnoException) => {
-      const reason = tlsReason(cause, address.startsWith('https://')) ?? cause.message;
+      const reason = explainTlsError(cause, address.startsWith('https://')) ?? cause.message;
       reject(new AppError('unavailable', `cannot reach the agent at ${address}: ${reason}`, { cause }));
     });
   });

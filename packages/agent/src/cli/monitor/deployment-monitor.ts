@@ -13,7 +13,7 @@ import { taskProblems } from './task-problems.ts';
 import { Timeline } from './timeline.ts';
 
 /** Number of polls for a rollback deployment before giving up. */
-const rollbackLooks = 20;
+const rollbackPolls = 20;
 
 /** Interval between polls of task events, in milliseconds. */
 const tasksEveryMs = 1_000;
@@ -33,7 +33,7 @@ export class DeploymentMonitor {
   readonly #verbose: boolean;
   readonly #everyMs: number | undefined;
   readonly #timeline: Timeline;
-  #shown: readonly string[] = [];
+  #display: readonly string[] = [];
   #problems: readonly string[] = [];
   #tasksAtMs = 0;
 
@@ -52,10 +52,10 @@ export class DeploymentMonitor {
     const { ui, env } = this.#context;
     const screen = ui.interactive && env['TERM'] !== 'dumb' ? new LiveBlock(ui) : undefined;
     const input = { params: { id: deploymentId } };
-    const wanted = { route: routes.deployments.get, input, everyMs: this.#everyMs };
-    return await this.#timeline.follow(this.#api, wanted, async (deployment) => {
+    const watch = { route: routes.deployments.get, input, everyMs: this.#everyMs };
+    return await this.#timeline.follow(this.#api, watch, async (deployment) => {
       const waits = waitsForPromotion(deployment);
-      await this.#lookAtTasks(deployment);
+      await this.#refreshTaskProblems(deployment);
       if (screen) await this.#draw(screen, deployment, waits);
       else this.#print(deployment, waits);
       if (isOver(deployment)) {
@@ -67,7 +67,7 @@ export class DeploymentMonitor {
   }
 
   /** Refreshes the list of task problems while any group has allocations that are not healthy. */
-  async #lookAtTasks(deployment: Deployment): Promise<void> {
+  async #refreshTaskProblems(deployment: Deployment): Promise<void> {
     const { clock } = this.#context;
     const isDue = isOver(deployment) || clock.monotonicMs() >= this.#tasksAtMs;
     const open = Object.values(deployment.TaskGroups ?? {}).some((g) => g.HealthyAllocs < g.PlacedAllocs);
@@ -79,7 +79,7 @@ export class DeploymentMonitor {
   /** Monitors the rollback that a failed deployment started, if any. Its result does not affect the exit code. */
   async #followRollback(failed: Deployment): Promise<void> {
     if (failed.Status !== 'failed' || !/rolling back/i.test(failed.StatusDescription)) return;
-    for (let look = 0; look < rollbackLooks; look++) {
+    for (let poll = 0; poll < rollbackPolls; poll++) {
       const latest = await this.#api.client.value(routes.jobs.deployment, {
         params: { id: failed.JobID },
         options: { namespace: failed.Namespace },
@@ -99,11 +99,11 @@ export class DeploymentMonitor {
     const over = isOver(deployment) || waits;
     const id = JSON.stringify(shortId(deployment.ID, this.#verbose));
     const sign = over ? endSign(ui, deployment) : screen.spin();
-    const shown = { verbose: this.#verbose, ui, nowMs: clock.nowMs() };
+    const display = { verbose: this.#verbose, ui, nowMs: clock.nowMs() };
     // The final output is not truncated.
     const width = over ? Infinity : ui.width - bodyIndent.length - 1;
-    const parts = [deploymentText(deployment, shown, width)];
-    if (this.#verbose) parts.push(allocationsText(await this.#allocations(deployment), shown));
+    const parts = [deploymentText(deployment, display, width)];
+    if (this.#verbose) parts.push(allocationsText(await this.#allocations(deployment), display));
     if (this.#problems.length > 0) parts.push(this.#problems.join('\n'));
     const body = parts.join('\n\n').split('\n');
     const lines = [
@@ -124,8 +124,8 @@ export class DeploymentMonitor {
   #print(deployment: Deployment, waits: boolean): void {
     const id = JSON.stringify(shortId(deployment.ID, this.#verbose));
     const lines = [...progress(deployment), ...this.#problems];
-    for (const line of lines) if (!this.#shown.includes(line)) this.#timeline.line(line);
-    this.#shown = lines;
+    for (const line of lines) if (!this.#display.includes(line)) this.#timeline.line(line);
+    this.#display = lines;
     if (isOver(deployment)) {
       this.#timeline.headline(`Deployment ${id} ${deployment.Status}`);
       if (deployment.Status !== 'successful') this.#timeline.line(deployment.StatusDescription);

@@ -37,10 +37,10 @@ export class DrainMonitor {
   async #follow(): Promise<number> {
     const id = JSON.stringify(this.#options.nodeId);
     let draining = true;
-    const wanted = { route: routes.nodes.allocations, input: this.#of() };
-    await this.#timeline.follow(this.#api, wanted, async (allocs) => {
+    const watch = { route: routes.nodes.allocations, input: this.#of() };
+    await this.#timeline.follow(this.#api, watch, async (allocs) => {
       const node = await this.#api.client.value(routes.nodes.get, this.#of());
-      const left = this.#look(allocs ?? []);
+      const left = this.#printChanges(allocs ?? []);
       if (draining && node.DrainStrategy === null) {
         draining = false;
         this.#timeline.headline(`Drain complete for node ${id}`);
@@ -56,7 +56,7 @@ export class DrainMonitor {
   }
 
   /** Prints changes since the last poll. Returns the number of allocations that have not stopped. */
-  #look(all: readonly Allocation[]): number {
+  #printChanges(all: readonly Allocation[]): number {
     const allocs = all.filter((alloc) => !this.#options.ignoreSystem || !isSystem(alloc));
     for (const alloc of allocs) this.#show(alloc, this.#seen.get(alloc.ID));
     this.#seen = new Map(allocs.map((alloc) => [alloc.ID, alloc]));

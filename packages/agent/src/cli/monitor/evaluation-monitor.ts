@@ -6,10 +6,10 @@ import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { shortId } from '../output/format.ts';
 import { paint, type Ui } from '../output/ui.ts';
-import { hasFailures } from '../sections/placement-failures.ts';
+import { hasPlacementFailures } from '../sections/placement-failures.ts';
 import { DeploymentMonitor } from './deployment-monitor.ts';
 import { hintIfInterrupted } from './interrupted.ts';
-import { explainEvaluation, untold } from './missing-drivers.ts';
+import { explainEvaluation, withoutRepeatedAdvice } from './missing-drivers.ts';
 import { Timeline } from './timeline.ts';
 
 /** Exit codes of commands that follow an evaluation. */
@@ -18,7 +18,7 @@ export const monitorExit = { ok: 0, error: 1, placementFailure: 2 } as const;
 interface MonitorOptions {
   readonly verbose: boolean;
   /** Warnings already printed, which are not repeated as advice. */
-  readonly told?: string | undefined;
+  readonly printedWarnings?: string | undefined;
 }
 
 interface Seen {
@@ -35,7 +35,7 @@ export class EvaluationMonitor {
   readonly #context: CommandContext;
   readonly #ui: Ui;
   readonly #verbose: boolean;
-  readonly #told: string;
+  readonly #printedWarnings: string;
   readonly #timeline: Timeline;
   #seen: Seen = { status: '', job: '', nodeId: '', deploymentId: '', allocs: new Map() };
 
@@ -44,7 +44,7 @@ export class EvaluationMonitor {
     this.#context = context;
     this.#ui = context.ui;
     this.#verbose = options.verbose;
-    this.#told = options.told ?? '';
+    this.#printedWarnings = options.printedWarnings ?? '';
     this.#timeline = new Timeline(context);
   }
 
@@ -58,12 +58,12 @@ export class EvaluationMonitor {
     const id = quote(this.#id(evalId));
     this.#timeline.headline(`Monitoring evaluation ${id}`);
     const of = { params: { id: evalId }, signal: this.#context.signal };
-    const wanted = { route: routes.evaluations.get, input: of };
-    const evaluation = await this.#timeline.follow(this.#api, wanted, async (found) => {
+    const watch = { route: routes.evaluations.get, input: of };
+    const evaluation = await this.#timeline.follow(this.#api, watch, async (found) => {
       this.#show(found, (await this.#api.client.value(routes.evaluations.allocations, of)) ?? []);
       return isOver(found) ? found : undefined;
     });
-    const failed = hasFailures(evaluation);
+    const failed = hasPlacementFailures(evaluation);
     this.#timeline.headline(
       `Evaluation ${id} finished with status ${quote(evaluation.Status)}${failed ? ' but failed to place all allocations:' : ''}`,
     );
@@ -133,7 +133,7 @@ export class EvaluationMonitor {
       this.#timeline.line(paint(this.#ui, 'yellow', title));
       for (const text of reasons) this.#ui.output(`      ${text}`);
     }
-    for (const text of untold(advice, this.#told)) this.#ui.output(`      ${text}`);
+    for (const text of withoutRepeatedAdvice(advice, this.#printedWarnings)) this.#ui.output(`      ${text}`);
     if (evaluation.BlockedEval === '') return;
     const id = quote(this.#id(evaluation.BlockedEval));
     this.#timeline.line(`Evaluation ${id} waiting for additional capacity to place remainder`);

@@ -14,7 +14,7 @@ interface FollowOptions {
   /** Message to print with -detach, or if there is no evaluation. By default, only the ID is printed. */
   readonly done?: string;
   /** Warnings already printed, which are not repeated as advice. */
-  readonly told?: string;
+  readonly printedWarnings?: string;
 }
 
 /** Monitors an evaluation, or just prints its ID with `-detach`. Resolves with the exit code. */
@@ -23,9 +23,9 @@ export async function followUnlessDetached(
   context: CommandContext,
   options: FollowOptions,
 ): Promise<number> {
-  const { flags, evalId, done, told } = options;
+  const { flags, evalId, done, printedWarnings } = options;
   if (evalId !== '' && !flags.bool('detach'))
-    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), told }).follow(evalId);
+    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings }).follow(evalId);
   if (done !== undefined) context.ui.output(done);
   if (evalId !== '') context.ui.output(done === undefined ? evalId : `Evaluation ID: ${evalId}`);
   return 0;

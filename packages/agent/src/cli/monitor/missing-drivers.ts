@@ -15,7 +15,7 @@ import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { isCanceled } from '../failure.ts';
 import {
-  driversOf,
+  groupDrivers,
   type FailedGroup,
   failedGroups,
   missingDriversReason,
@@ -48,11 +48,11 @@ export async function explainFailures(
     api.client.value(routes.nodes.list, { signal }).catch(unless),
   ]);
   const groups = failedGroups(of.failed, job);
-  return { groups, advice: job && nodes ? missingDrivers(job, lacking, nodes) : [] };
+  return { groups, advice: job && nodes ? missingDriverAdvice(job, lacking, nodes) : [] };
 }
 
 /** Returns the advice that the job's warnings do not already contain. */
-export function untold(advice: readonly string[], warnings: string): readonly string[] {
+export function withoutRepeatedAdvice(advice: readonly string[], warnings: string): readonly string[] {
   return advice.filter((text) => !warnings.includes(text.slice(text.indexOf(': ') + 2)));
 }
 
@@ -68,13 +68,13 @@ export function explainEvaluation(
 }
 
 /** Returns installation advice for each driver that the groups need and no node has. */
-export function missingDrivers(
+export function missingDriverAdvice(
   job: JobDrivers,
   groups: readonly string[],
   nodes: readonly Pick<NodeListStub, 'Name' | 'Drivers'>[],
 ): string[] {
-  const wanted = new Set(groups.flatMap((name) => driversOf(job, name)));
-  return [...wanted]
+  const required = new Set(groups.flatMap((name) => groupDrivers(job, name)));
+  return [...required]
     .filter((driver) => !nodes.some((node) => isDriverUsable(driver, node)))
     .map((driver) => `No client has the driver ${driver}: ${driverAdvice(driver, nodes)}`);
 }

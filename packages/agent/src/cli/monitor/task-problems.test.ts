@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, NodeListStub, TaskEvent, TaskState } from '@serai/api';
 import { mockTask, mockTaskGroup } from '#testing';
-import { missingDrivers } from './missing-drivers.ts';
+import { missingDriverAdvice } from './missing-drivers.ts';
 import { taskProblems } from './task-problems.ts';
 
 test('the events of tasks say once why they fail', () => {
@@ -35,12 +35,12 @@ test('a driver that is off, or that nobody has, is named with the way on', () =>
   });
   const node = (Healthy: boolean) => make(NodeListStub, { Drivers: { raw_exec: driver(Healthy) } });
   assert.match(
-    missingDrivers(job, ['raw_exec'], [node(false)]).join(),
+    missingDriverAdvice(job, ['raw_exec'], [node(false)]).join(),
     /plugin "raw_exec" \{ config \{ enabled = true/,
   );
-  assert.deepEqual(missingDrivers(job, ['raw_exec'], [node(false), node(true)]), []);
+  assert.deepEqual(missingDriverAdvice(job, ['raw_exec'], [node(false), node(true)]), []);
   assert.match(
-    missingDrivers(job, ['docker'], [node(true)]).join(),
+    missingDriverAdvice(job, ['docker'], [node(true)]).join(),
     /^No client has the driver docker: on a client, install Docker/,
   );
 });

@@ -42,17 +42,17 @@ export class Timeline {
     ui.error(`    ${this.#now()}: ${text}`);
   }
 
-  /** Calls `look` with the route's response now and after each change, until it returns a result. */
+  /** Calls `onValue` with the route's response now and after each change, until it returns a result. */
   async follow<R extends Route, T>(
     { client }: Api,
     of: { readonly route: R; readonly input: RouteInput<R>; readonly everyMs?: number | undefined },
-    look: (value: ResponseOf<R>) => Promise<T | undefined>,
+    onValue: (value: ResponseOf<R>) => Promise<T | undefined>,
   ): Promise<T> {
     const { signal } = this.#context;
     const input = { ...of.input, options: { ...of.input.options, wait: longestWait }, signal };
     let result: T | undefined;
     for await (const { value } of client.follow(of.route, input)) {
-      result = await look(value);
+      result = await onValue(value);
       if (result !== undefined) break;
       await this.pause(of.everyMs);
     }

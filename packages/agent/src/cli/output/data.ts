@@ -42,7 +42,7 @@ export async function printData(
 }
 
 function wantsJson(flags: Flags): boolean {
-  return flags.knows('json') && flags.bool('json');
+  return flags.declares('json') && flags.bool('json');
 }
 
 async function templateText(text: string, { value, schema }: Data): Promise<string> {

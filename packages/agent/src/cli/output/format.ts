@@ -84,7 +84,7 @@ export function formatUntil(timeMs: number, nowMs: number): string {
 }
 
 /** Formats a boolean as `true` or `false`. */
-export function yesNo(value: boolean): string {
+export function formatBool(value: boolean): string {
   return value ? 'true' : 'false';
 }
 

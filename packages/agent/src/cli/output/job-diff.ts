@@ -42,7 +42,7 @@ export function formatJobDiff(diff: JobDiff, options: Options): string {
   const lines = [
     `${mark(diff.Type, markWidth(diff.Type), options)}${paint(options.ui, 'bold', `Job: ${JSON.stringify(diff.ID)}`)}`,
   ];
-  const fields = shown(diff.Fields, options);
+  const fields = visibleFields(diff.Fields, options);
   const objects = diff.Objects ?? [];
   const groups = diff.TaskGroups ?? [];
   const width = widestMark([...fields, ...objects, ...groups]);
@@ -72,7 +72,7 @@ function groupLines(group: TaskGroupDiff, width: number, options: Options): stri
   const suffix = updates.length > 0 ? ` (${updates.join(', ')})` : '';
   const lines = [`${mark(group.Type, width, options)}Task Group: ${JSON.stringify(group.Name)}${suffix}`];
   const indent = width - markWidth(group.Type) + 2;
-  const fields = shown(group.Fields, options);
+  const fields = visibleFields(group.Fields, options);
   const objects = group.Objects ?? [];
   const tasks = group.Tasks ?? [];
   const inner = widestMark([...fields, ...objects, ...tasks]);
@@ -84,31 +84,31 @@ function groupLines(group: TaskGroupDiff, width: number, options: Options): stri
 }
 
 /** The indentation and marker width of one nesting level. */
-interface Place {
+interface Layout {
   readonly indent: number;
   readonly width: number;
   readonly options: Options;
 }
 
-function taskLines(task: TaskDiff, { indent, width, options }: Place): string[] {
+function taskLines(task: TaskDiff, { indent, width, options }: Layout): string[] {
   const name = `Task: ${JSON.stringify(task.Name)}${notes(task.Annotations)}`;
   const lines = [`${' '.repeat(indent)}${mark(task.Type, width, options)}${name}`];
   if (task.Type === 'None' || ((task.Type === 'Deleted' || task.Type === 'Added') && !options.verbose))
     return lines;
-  const fields = shown(task.Fields, options);
+  const fields = visibleFields(task.Fields, options);
   const objects = task.Objects ?? [];
   const inner = widestMark([...fields, ...objects]);
   return [...lines, ...details(fields, objects, { indent: indent + 2, width: inner, options })];
 }
 
 /** Drops unchanged empty fields, unless `verbose` is set. */
-const shown = (fields: readonly FieldDiff[] | null, options: Options): FieldDiff[] =>
+const visibleFields = (fields: readonly FieldDiff[] | null, options: Options): FieldDiff[] =>
   (fields ?? []).filter((field) => options.verbose || field.Type !== 'None' || field.Old !== '');
 
 function details(
   fields: readonly FieldDiff[],
   objects: readonly ObjectDiff[],
-  { indent, width, options }: Place,
+  { indent, width, options }: Layout,
 ): string[] {
   const pad = ' '.repeat(indent);
   const longest = Math.max(0, ...fields.map((field) => field.Name.length));
@@ -117,7 +117,7 @@ function details(
     return `${pad}${mark(field.Type, width, options)}${label}${values(field)}${notes(field.Annotations)}`;
   });
   for (const object of objects) {
-    const inner = shown(object.Fields, options);
+    const inner = visibleFields(object.Fields, options);
     const nested = object.Objects ?? [];
     lines.push(
       `${pad}${mark(object.Type, width, options)}${object.Name} {`,

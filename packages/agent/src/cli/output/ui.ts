@@ -106,10 +106,10 @@ export function formatList(rows: readonly (readonly string[])[]): string {
     .map((row) =>
       row
         .map((cell, i) => {
-          const shown = cell === '' ? none : cell;
+          const content = cell === '' ? none : cell;
           return i === row.length - 1
-            ? shown
-            : shown + ' '.repeat((widths[i] ?? 0) - visibleLength(shown) + 2);
+            ? content
+            : content + ' '.repeat((widths[i] ?? 0) - visibleLength(content) + 2);
         })
         .join('')
         .trimEnd(),

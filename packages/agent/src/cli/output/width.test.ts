@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { formatList } from './ui.ts';
-import { fitTo, visibleLength } from './width.ts';
+import { truncateToWidth, visibleLength } from './width.ts';
 
 test('wide letters and emoji take two columns, marks and colours none', () => {
   for (const [text, columns] of [
@@ -35,18 +35,18 @@ test('tables with wide letters stay aligned', () => {
 });
 
 test('what is too long ends with an ellipsis, and its colour ends too', () => {
-  assert.equal(fitTo('abcdef', 6), 'abcdef');
-  assert.equal(fitTo('abcdef', 5), 'abcd…');
-  assert.equal(fitTo('日本語', 4), '日…');
-  assert.equal(fitTo('\u001b[31mabcdef\u001b[0m', 4), '\u001b[31mabc…\u001b[0m');
-  assert.equal(fitTo('abc', 1), '…');
-  assert.equal(fitTo('abc', 0), '');
+  assert.equal(truncateToWidth('abcdef', 6), 'abcdef');
+  assert.equal(truncateToWidth('abcdef', 5), 'abcd…');
+  assert.equal(truncateToWidth('日本語', 4), '日…');
+  assert.equal(truncateToWidth('\u001b[31mabcdef\u001b[0m', 4), '\u001b[31mabc…\u001b[0m');
+  assert.equal(truncateToWidth('abc', 1), '…');
+  assert.equal(truncateToWidth('abc', 0), '');
 });
 
 test('whatever the text, it fits', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.integer({ min: 0, max: 40 }), (text, columns) => {
-      assert.ok(visibleLength(fitTo(text, columns)) <= columns);
+      assert.ok(visibleLength(truncateToWidth(text, columns)) <= columns);
     }),
   );
 });

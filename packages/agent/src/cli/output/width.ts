@@ -34,7 +34,7 @@ function segmentWidth(segment: string): number {
 }
 
 /** Truncates text to a number of terminal columns, ending with an ellipsis. Colors are preserved and reset. */
-export function fitTo(text: string, columns: number): string {
+export function truncateToWidth(text: string, columns: number): string {
   if (visibleLength(text) <= columns) return text;
   if (columns <= 0) return '';
   let out = '';

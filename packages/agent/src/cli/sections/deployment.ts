@@ -2,10 +2,10 @@
 // Output sections that describe deployments.
 
 import type { Deployment, DeploymentState } from '@serai/api';
-import { formatTime, shortId, yesNo } from '../output/format.ts';
+import { formatTime, shortId, formatBool } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
 import { visibleLength } from '../output/width.ts';
-import { heading, type Shown } from './job.ts';
+import { heading, type DisplayOptions } from './job.ts';
 
 /** Formats deployments as a table. `withJob` adds the Job ID column. */
 export function deploymentTable(
@@ -24,33 +24,33 @@ export function deploymentTable(
 }
 
 /** Formats the "Latest Deployment" section of `job status`. */
-export function latestDeploymentText(deployment: Deployment, shown: Shown): string {
+export function latestDeploymentText(deployment: Deployment, display: DisplayOptions): string {
   return [
-    heading(shown.ui, 'Latest Deployment'),
+    heading(display.ui, 'Latest Deployment'),
     formatKeyValue([
-      ['ID', shortId(deployment.ID, shown.verbose)],
+      ['ID', shortId(deployment.ID, display.verbose)],
       ['Status', deployment.Status],
       ['Description', deployment.StatusDescription],
     ]),
     '',
-    deployedText(deployment, shown),
+    deployedText(deployment, display),
   ].join('\n');
 }
 
 /**
  * Formats a deployment and the progress of its groups. Optional columns are dropped if the table exceeds `width`.
  */
-export function deploymentText(deployment: Deployment, shown: Shown, width = Infinity): string {
+export function deploymentText(deployment: Deployment, display: DisplayOptions, width = Infinity): string {
   return [
     formatKeyValue([
-      ['ID', shortId(deployment.ID, shown.verbose)],
+      ['ID', shortId(deployment.ID, display.verbose)],
       ['Job ID', deployment.JobID],
       ['Job Version', String(deployment.JobVersion)],
       ['Status', deployment.Status],
       ['Description', deployment.StatusDescription],
     ]),
     '',
-    deployedText(deployment, shown, width),
+    deployedText(deployment, display, width),
   ].join('\n');
 }
 
@@ -66,8 +66,8 @@ interface Column {
 const hasCanaries = (group: DeploymentState): boolean => group.DesiredCanaries > 0;
 
 const columns: readonly Column[] = [
-  { name: 'Auto Revert', fixed: true, when: (g) => g.AutoRevert, cell: (g) => yesNo(g.AutoRevert) },
-  { name: 'Promoted', when: hasCanaries, cell: (g) => (hasCanaries(g) ? yesNo(g.Promoted) : 'N/A') },
+  { name: 'Auto Revert', fixed: true, when: (g) => g.AutoRevert, cell: (g) => formatBool(g.AutoRevert) },
+  { name: 'Promoted', when: hasCanaries, cell: (g) => (hasCanaries(g) ? formatBool(g.Promoted) : 'N/A') },
   { name: 'Desired', cell: (g) => String(g.DesiredTotal) },
   { name: 'Canaries', when: hasCanaries, cell: (g) => (hasCanaries(g) ? String(g.DesiredCanaries) : 'N/A') },
   { name: 'Placed', cell: (g) => String(g.PlacedAllocs) },
@@ -80,15 +80,15 @@ const columns: readonly Column[] = [
   },
 ];
 
-function deployedText(deployment: Deployment, { ui }: Shown, width = Infinity): string {
+function deployedText(deployment: Deployment, { ui }: DisplayOptions, width = Infinity): string {
   const groups = Object.entries(deployment.TaskGroups ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  const wanted = columns.filter(({ when }) => when === undefined || groups.some(([, group]) => when(group)));
-  const table = (shown: readonly Column[]): string =>
+  const relevant = columns.filter(({ when }) => when === undefined || groups.some(([, group]) => when(group)));
+  const table = (display: readonly Column[]): string =>
     formatList([
-      ['Task Group', ...shown.map(({ name }) => name)],
-      ...groups.map(([name, group]) => [name, ...shown.map(({ cell }) => cell(group))]),
+      ['Task Group', ...display.map(({ name }) => name)],
+      ...groups.map(([name, group]) => [name, ...display.map(({ cell }) => cell(group))]),
     ]);
-  const full = table(wanted);
+  const full = table(relevant);
   const fits = full.split('\n').every((line) => visibleLength(line) <= width);
-  return `${heading(ui, 'Deployed')}\n${fits ? full : table(wanted.filter(({ fixed }) => !fixed))}`;
+  return `${heading(ui, 'Deployed')}\n${fits ? full : table(relevant.filter(({ fixed }) => !fixed))}`;
 }

@@ -4,10 +4,10 @@
 import type { AllocListStub, Evaluation, Job, JobListStub } from '@serai/api';
 import { formatAge, formatUnixNano, formatUntil, shortId } from '../output/format.ts';
 import { formatList, paint, type Ui } from '../output/ui.ts';
-import { failedGroups, hasFailures } from './placement-failures.ts';
+import { failedGroups, hasPlacementFailures } from './placement-failures.ts';
 
 /** Options shared by output sections: verbosity, color and the current time. */
-export interface Shown {
+export interface DisplayOptions {
   readonly verbose: boolean;
   readonly ui: Pick<Ui, 'color'>;
   readonly nowMs: number;
@@ -25,7 +25,7 @@ export function jobTable(jobs: readonly JobListStub[], allNamespaces: boolean): 
     ...(allNamespaces ? [job.Namespace ?? ''] : []),
     jobType(job),
     String(job.Priority),
-    jobStatus(job),
+    jobStatusText(job),
     formatUnixNano(job.SubmitTime),
   ]);
   const head = ['ID', ...(allNamespaces ? ['Namespace'] : []), 'Type', 'Priority', 'Status', 'Submit Date'];
@@ -40,12 +40,12 @@ function jobType(job: Pick<JobListStub, 'Type' | 'Periodic' | 'ParameterizedJob'
 }
 
 /** Formats a job's status, adding "(stopped)" for a stopped job. */
-export function jobStatus(job: { readonly Status: string; readonly Stop: boolean }): string {
+export function jobStatusText(job: { readonly Status: string; readonly Stop: boolean }): string {
   return job.Stop ? `${job.Status} (stopped)` : job.Status;
 }
 
 /** Formats a job's "Summary" section, or "Children Job Summary" for a periodic or parameterized job. */
-export function summaryText(stub: JobListStub, ui: Pick<Ui, 'color'>): string {
+export function jobSummaryText(stub: JobListStub, ui: Pick<Ui, 'color'>): string {
   const { JobSummary: summary } = stub;
   if (!summary) return '';
   const children = summary.Children;
@@ -64,20 +64,20 @@ export function summaryText(stub: JobListStub, ui: Pick<Ui, 'color'>): string {
 }
 
 /** Formats the "Placement Failures" cell of an evaluation. */
-export function failureText(evaluation: Evaluation): string {
+export function placementFailureCell(evaluation: Evaluation): string {
   if (evaluation.Status === 'blocked') return 'N/A - In Progress';
-  return hasFailures(evaluation) ? 'true' : 'false';
+  return hasPlacementFailures(evaluation) ? 'true' : 'false';
 }
 
 /** Formats the "Evaluations" section, or '' if there are none. */
-export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: Shown): string {
+export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: DisplayOptions): string {
   if (evals.length === 0) return '';
   const rows = evals.map((e) => [
     shortId(e.ID, verbose),
     String(e.Priority),
     e.TriggeredBy,
     e.Status,
-    failureText(e),
+    placementFailureCell(e),
   ]);
   const head = ['ID', 'Priority', 'Triggered By', 'Status', 'Placement Failures'];
   return `${heading(ui, 'Evaluations')}\n${formatList([head, ...rows])}`;
@@ -87,10 +87,10 @@ export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: S
 export function placementFailureText(
   evals: readonly Evaluation[],
   job: Pick<Job, 'TaskGroups'>,
-  { ui }: Shown,
+  { ui }: DisplayOptions,
 ): string {
   const blocked = evals.some((e) => e.Status === 'blocked');
-  const latest = evals.find(hasFailures);
+  const latest = evals.find(hasPlacementFailures);
   if (!blocked || !latest) return '';
   const lines = failedGroups(latest.FailedTGAllocs, job).flatMap(({ title, reasons }) => [
     title,
@@ -103,7 +103,7 @@ export function placementFailureText(
 export function reschedulingText(
   evals: readonly Evaluation[],
   allocs: readonly AllocListStub[],
-  { verbose, ui, nowMs }: Shown,
+  { verbose, ui, nowMs }: DisplayOptions,
 ): string {
   const rows = evals
     .filter((e) => e.Status === 'pending' && Date.parse(e.WaitUntil) > nowMs)
@@ -118,9 +118,9 @@ export function reschedulingText(
 }
 
 /** Formats the "Allocations" section. */
-export function allocationsText(allocs: readonly AllocListStub[], shown: Shown): string {
-  const text = allocs.length === 0 ? 'No allocations placed' : allocationTable(allocs, shown);
-  return `${heading(shown.ui, 'Allocations')}\n${text}`;
+export function allocationsText(allocs: readonly AllocListStub[], display: DisplayOptions): string {
+  const text = allocs.length === 0 ? 'No allocations placed' : allocationTable(allocs, display);
+  return `${heading(display.ui, 'Allocations')}\n${text}`;
 }
 
 /** The fields of an allocation that `allocationTable` shows. */
@@ -143,7 +143,7 @@ export type AllocRow = Pick<
 /** Formats allocations as a table, newest first. */
 export function allocationTable(
   allocs: readonly AllocRow[],
-  { verbose, nowMs }: Pick<Shown, 'verbose' | 'nowMs'>,
+  { verbose, nowMs }: Pick<DisplayOptions, 'verbose' | 'nowMs'>,
 ): string {
   const time = (ns: number): string => (verbose ? formatUnixNano(ns) : formatAge(ns / 1e6, nowMs));
   const rows = allocs

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocMetric, make } from '@serai/api';
-import { failedGroups, hasFailures, placementFailures } from './placement-failures.ts';
+import { failedGroups, hasPlacementFailures, placementFailures } from './placement-failures.ts';
 
 test('each reason has its line', () => {
   const metric = make(AllocMetric, {
@@ -39,8 +39,8 @@ test('groups by name, with the number of allocations that could not be placed', 
     ['Task Group "a" (failed to place 1 allocation):', 'Task Group "b" (failed to place 3 allocations):'],
   );
   assert.deepEqual(failedGroups(null), []);
-  assert.ok(hasFailures({ FailedTGAllocs: failed }));
-  assert.ok(!hasFailures({ FailedTGAllocs: null }));
+  assert.ok(hasPlacementFailures({ FailedTGAllocs: failed }));
+  assert.ok(!hasPlacementFailures({ FailedTGAllocs: null }));
 });
 
 test('a driver that is missing is named where the job is known', () => {

@@ -69,19 +69,19 @@ export function failedGroups(
       const what = count === 1 ? '1 allocation' : `${count} allocations`;
       return {
         title: `Task Group ${JSON.stringify(group)} (failed to place ${what}):`,
-        reasons: placementFailures(metric, driversOf(job, group)),
+        reasons: placementFailures(metric, groupDrivers(job, group)),
       };
     });
 }
 
 /** Returns the distinct task drivers of a group, sorted. */
-export function driversOf(job: JobDrivers | undefined, groupName: string): readonly string[] {
+export function groupDrivers(job: JobDrivers | undefined, groupName: string): readonly string[] {
   const group = (job?.TaskGroups ?? []).find(({ Name }) => Name === groupName);
   return [...new Set((group?.Tasks ?? []).map(({ Driver }) => Driver ?? ''))].sort();
 }
 
 /** Whether an evaluation or plan failed to place any task group. */
-export function hasFailures(of: {
+export function hasPlacementFailures(of: {
   readonly FailedTGAllocs: Readonly<Record<string, unknown>> | null;
 }): boolean {
   return Object.keys(of.FailedTGAllocs ?? {}).length > 0;

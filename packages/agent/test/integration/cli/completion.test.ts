@@ -19,8 +19,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { candidates } from '../../../src/cli/completion/complete.ts';
-import { install, uninstall } from '../../../src/cli/completion/install.ts';
+import { completionCandidates } from '../../../src/cli/completion/complete.ts';
+import { installCompletion, uninstallCompletion } from '../../../src/cli/completion/install.ts';
 import { completionScript, shells } from '../../../src/cli/completion/script.ts';
 
 const main = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
@@ -99,8 +99,8 @@ test('bash offers commands, flags and jobs of the agent', { skip: !hasShell('bas
 test('a shell that knows no words in words gets them whole', async (t) => {
   const { address } = await agent(t);
   const env = { COMP_LINE: 'serai eval list -job=we', NOMAD_ADDR: address };
-  assert.deepEqual(await candidates({ env, argv: [] }), ['-job=web', '-job=web-2']);
-  assert.deepEqual(await candidates({ env, argv: ['serai', 'we', '='] }), ['web', 'web-2']);
+  assert.deepEqual(await completionCandidates({ env, argv: [] }), ['-job=web', '-job=web-2']);
+  assert.deepEqual(await completionCandidates({ env, argv: ['serai', 'we', '='] }), ['web', 'web-2']);
 });
 
 test('an agent that is not there, or says no, is no candidate', async (t) => {
@@ -109,7 +109,7 @@ test('an agent that is not there, or says no, is no candidate', async (t) => {
   t.after(() => server.close());
   const refusing = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   for (const NOMAD_ADDR of ['http://127.0.0.1:1', 'nonsense://x', refusing])
-    assert.deepEqual(await candidates({ env: { COMP_LINE: 'serai job stop w', NOMAD_ADDR }, argv: [] }), []);
+    assert.deepEqual(await completionCandidates({ env: { COMP_LINE: 'serai job stop w', NOMAD_ADDR }, argv: [] }), []);
 });
 
 test('each script is read by its shell', (t) => {
@@ -136,7 +136,7 @@ test('installing twice is installing once, and uninstalling gives back what was 
   writeFileSync(zshrc, 'export A=1\n');
   chmodSync(bashrc, 0o600);
   const options = { home, configHome, program: '/opt/serai' };
-  const first = await install(options);
+  const first = await installCompletion(options);
   assert.deepEqual(
     first.map(({ shell, changed }) => [shell, changed]),
     [
@@ -148,41 +148,41 @@ test('installing twice is installing once, and uninstalling gives back what was 
   const text = readFileSync(bashrc, 'utf8');
   assert.ok(text.startsWith('alias ll="ls -l" # no line feed at the end\n# serai completion: begin\n'));
   assert.equal(statSync(bashrc).mode & 0o777, 0o600);
-  assert.ok((await install(options)).every(({ changed }) => !changed));
+  assert.ok((await installCompletion(options)).every(({ changed }) => !changed));
   assert.equal(readFileSync(bashrc, 'utf8'), text);
   // What comes after it stays after it; another path replaces the old part.
   writeFileSync(bashrc, `${text}export B=2\n`);
-  await install({ ...options, program: '/usr/bin/serai' });
+  await installCompletion({ ...options, program: '/usr/bin/serai' });
   const moved = readFileSync(bashrc, 'utf8');
   assert.equal(moved.split('serai completion: begin').length, 2);
   assert.ok(
     moved.includes('export B=2') && moved.includes('/usr/bin/serai') && !moved.includes('/opt/serai'),
   );
-  await uninstall(options);
+  await uninstallCompletion(options);
   assert.equal(readFileSync(bashrc, 'utf8'), 'alias ll="ls -l" # no line feed at the end\nexport B=2\n');
   assert.equal(readFileSync(zshrc, 'utf8'), 'export A=1\n');
   assert.throws(() => statSync(join(configHome, 'fish/completions/serai.fish')));
-  assert.deepEqual(await uninstall(options), []);
+  assert.deepEqual(await uninstallCompletion(options), []);
 });
 
 test('a start-up file that is a link stays one', async (t) => {
   const home = folder(t);
   writeFileSync(join(home, 'dotfile'), 'x=1\n');
   symlinkSync(join(home, 'dotfile'), join(home, '.bashrc'));
-  await install({ home, configHome: join(home, '.config'), program: 'serai' });
+  await installCompletion({ home, configHome: join(home, '.config'), program: 'serai' });
   assert.match(readFileSync(join(home, 'dotfile'), 'utf8'), /^x=1\n# serai completion: begin/);
 });
 
 test('a part whose end is gone is not touched', async (t) => {
   const home = folder(t);
   writeFileSync(join(home, '.bashrc'), 'a\n# serai completion: begin\nmine now\n');
-  await uninstall({ home, configHome: join(home, '.config') });
+  await uninstallCompletion({ home, configHome: join(home, '.config') });
   assert.equal(readFileSync(join(home, '.bashrc'), 'utf8'), 'a\n# serai completion: begin\nmine now\n');
 });
 
 test('without any start-up file nothing is written', async (t) => {
   const home = folder(t);
-  assert.deepEqual(await install({ home, configHome: join(home, '.config'), program: 'serai' }), []);
+  assert.deepEqual(await installCompletion({ home, configHome: join(home, '.config'), program: 'serai' }), []);
 });
 
 test('-autocomplete-install and -uninstall from the command line', async (t) => {

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { download, isRemote, localPath, maxRedirects } from '../../../src/cli/connection/download.ts';
+import { downloadText, isRemoteSource, fileUrlPath, maxRedirects } from '../../../src/cli/connection/download.ts';
 
 const text = 'job "web" {}\n';
 const sha256 = createHash('sha256').update(text).digest('hex');
@@ -22,7 +22,7 @@ async function serve(t: TestContext, listener: RequestListener): Promise<string>
 
 const never = new AbortController().signal;
 const get = (url: string, maxBytes = 1000): Promise<string> =>
-  download(url, { maxBytes, signal: never }).then((file) => file.text);
+  downloadText(url, { maxBytes, signal: never }).then((file) => file.text);
 
 test('a file over http, under the name that its address has', async (t) => {
   const asked: string[] = [];
@@ -30,7 +30,7 @@ test('a file over http, under the name that its address has', async (t) => {
     asked.push(request.url ?? '');
     response.end(text);
   });
-  const file = await download(`${url}/web.nomad.hcl?token=a&checksum=sha256:${sha256}`, {
+  const file = await downloadText(`${url}/web.nomad.hcl?token=a&checksum=sha256:${sha256}`, {
     maxBytes: 100,
     signal: never,
   });
@@ -80,7 +80,7 @@ test('what is no job file', async (t) => {
   await assert.rejects(get(`${url}/bytes`), /not valid UTF-8/);
   await assert.rejects(get(`${url}/elsewhere`), /redirects to .*not secure/);
   await assert.rejects(
-    download(`${url}/slow`, { maxBytes: 100, signal: never, timeoutMs: 50 }),
+    downloadText(`${url}/slow`, { maxBytes: 100, signal: never, timeoutMs: 50 }),
     /no complete response within 0.05 s/,
   );
   await assert.rejects(get('http://127.0.0.1:1/x'), /connection refused/);
@@ -92,7 +92,7 @@ test('a user who gives up ends the download', async (t) => {
     response.write('job');
     abort.abort();
   });
-  await assert.rejects(download(url, { maxBytes: 100, signal: abort.signal }), { name: 'AbortError' });
+  await assert.rejects(downloadText(url, { maxBytes: 100, signal: abort.signal }), { name: 'AbortError' });
 });
 
 test('other kinds of sources are refused by their name', async () => {
@@ -104,7 +104,7 @@ test('other kinds of sources are refused by their name', async () => {
     ['https://host/x?archive=zip', /option "archive"/],
     ['https://', /no URL/],
   ] as const) {
-    assert.ok(isRemote(source), source);
+    assert.ok(isRemoteSource(source), source);
     await assert.rejects(get(source), reason);
   }
 });
@@ -118,7 +118,7 @@ test('paths are no sources', () => {
     'C:\\jobs\\web.hcl',
     'jobs/github.com/x',
   ])
-    assert.equal(isRemote(path), false, path);
-  assert.equal(localPath('file:///etc/web%20a.hcl'), '/etc/web a.hcl');
-  assert.equal(localPath('https://host/x'), undefined);
+    assert.equal(isRemoteSource(path), false, path);
+  assert.equal(fileUrlPath('file:///etc/web%20a.hcl'), '/etc/web a.hcl');
+  assert.equal(fileUrlPath('https://host/x'), undefined);
 });

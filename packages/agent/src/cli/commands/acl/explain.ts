@@ -5,7 +5,7 @@ import { parseAction } from '#acl';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { jsonFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { tokenId } from '../../connection/find-acl.ts';
+import { findTokenAccessorId } from '../../connection/find-acl.ts';
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
@@ -66,7 +66,7 @@ Exits with 0 if the action is allowed and 2 if it is denied.`,
     }
     // Only the agent can validate operation names.
     if (!operation.test(text)) parseAction(text);
-    const accessor = flags.has('accessor') ? await tokenId(api, flags.text('accessor')) : '';
+    const accessor = flags.has('accessor') ? await findTokenAccessorId(api, flags.text('accessor')) : '';
     const explanation = await client.value(routes.aclExplain.action, { query: { action: text, accessor } });
     if (flags.bool('json')) context.ui.output(formatJson(explanation));
     else show(context, explanation);

@@ -23,7 +23,7 @@ export const indexRows = (object: {
 ];
 
 /** Formats an API timestamp in local time. Returns '' for null or Go's zero time. */
-export const isoTime = (time: string | null): string =>
+export const formatApiTime = (time: string | null): string =>
   time === null || time === zeroTime ? '' : formatTime(Date.parse(time));
 
 export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): string {
@@ -34,8 +34,8 @@ export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): strin
     ['Name', token.Name],
     ['Type', token.Type],
     ['Global', String(token.Global)],
-    ['Create Time', isoTime(token.CreateTime)],
-    ['Expiry Time', isoTime(token.ExpirationTime)],
+    ['Create Time', formatApiTime(token.CreateTime)],
+    ['Expiry Time', formatApiTime(token.ExpirationTime)],
     ...indexRows(token),
     ['Policies', management ? 'n/a' : `[${(token.Policies ?? []).join(' ')}]`],
   ]);
@@ -89,8 +89,8 @@ export function bindingRuleText(rule: ACLBindingRule): string {
     ['Selector', rule.Selector],
     ['Bind Type', rule.BindType],
     ['Bind Name', rule.BindName],
-    ['Create Time', isoTime(rule.CreateTime)],
-    ['Modify Time', isoTime(rule.ModifyTime)],
+    ['Create Time', formatApiTime(rule.CreateTime)],
+    ['Modify Time', formatApiTime(rule.ModifyTime)],
     ...indexRows(rule),
   ]);
 }

@@ -4,7 +4,7 @@ import { type ACLTokenResponse, hasApiReason, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { orMissing } from '../../connection/find.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
@@ -25,7 +25,7 @@ token, it also counts the cluster's tokens, policies and roles.`,
       );
       return 0;
     }
-    const token = await orMissing(api.client.value(routes.aclTokens.self, {}));
+    const token = await undefinedIfNotFound(api.client.value(routes.aclTokens.self, {}));
     const rows: (readonly [string, string])[] = [['ACLs', 'enabled']];
     if (!token) {
       const anonymous =

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import { type Command, UsageError } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { findAlloc, findJob, jobTarget } from '../../connection/find.ts';
-import { openSession, sessionFlags } from './exec.ts';
+import { openExecSession, execSessionFlags } from './exec.ts';
 
 export const command: Command = {
   usage: 'job action [options] <action>',
@@ -14,7 +14,7 @@ Runs an action, a command that the job file defines for a task, in a running all
 By default, it uses the newest running allocation and the only task that defines the action. Exits with the command's
 exit code, or with 1 if the command could not be started.`,
   flags: {
-    ...sessionFlags,
+    ...execSessionFlags,
     job: { kind: 'text', hint: 'job', help: 'Job that defines the action. Required.' },
     allocation: { kind: 'text', hint: 'allocation', help: 'Allocation to run the action in.' },
     group: { kind: 'text', hint: 'group', help: 'Task group, if several define the action.' },
@@ -30,14 +30,14 @@ exit code, or with 1 if the command could not be started.`,
     const api = connect(context, flags);
     const job = await findJob(api, id);
     const { params, options } = jobTarget(api, job);
-    const given = flags.text('allocation');
+    const input = flags.text('allocation');
     const query = {
       action,
-      ...(given === '' ? {} : { allocID: (await findAlloc(api, given)).ID }),
+      ...(input === '' ? {} : { allocID: (await findAlloc(api, input)).ID }),
       ...(flags.text('group') === '' ? {} : { group: flags.text('group') }),
       ...(flags.text('task') === '' ? {} : { task: flags.text('task') }),
     };
     const path = routes.jobs.action.path.replace(':id', encodeURIComponent(params.id));
-    return await openSession(context, flags, { path, query, namespace: options.namespace });
+    return await openExecSession(context, flags, { path, query, namespace: options.namespace });
   },
 };

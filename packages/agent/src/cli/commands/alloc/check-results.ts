@@ -18,7 +18,7 @@ export function taskOfCheck({ Task = '' }: CheckQueryResult): string {
 }
 
 /** Fetches an allocation's check results. Returns none if it is not running or its node is unreachable. */
-export async function checksOf(api: Api, alloc: Allocation): Promise<CheckQueryResult[]> {
+export async function fetchCheckResults(api: Api, alloc: Allocation): Promise<CheckQueryResult[]> {
   if (alloc.ClientStatus !== 'running' || !hasChecks(alloc)) return [];
   try {
     return sortedChecks((await api.client.value(routes.services.checks, { params: { id: alloc.ID } })) ?? {});
@@ -52,7 +52,7 @@ export function checkTable(ui: Ui, checks: readonly CheckQueryResult[]): string 
 }
 
 /** Sanitizes check output for the terminal: replaces control characters and indents continuation lines. */
-export function plainOutput(output: string): string {
+export function sanitizeCheckOutput(output: string): string {
   const visible = output.trim().replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '?');
   return visible.replaceAll('\n', '\n             ');
 }

@@ -9,7 +9,7 @@ import { attempting } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
-import { plainOutput, sortedChecks, taskOfCheck } from './check-results.ts';
+import { sanitizeCheckOutput, sortedChecks, taskOfCheck } from './check-results.ts';
 
 export const command: Command = {
   usage: 'alloc checks [options] <allocation>',
@@ -45,7 +45,7 @@ function sections(checks: readonly CheckQueryResult[], verbose: boolean): string
       ...(check.StatusCode === undefined ? [] : [['StatusCode', String(check.StatusCode)] as const]),
       ['Mode', check.Mode],
       ['Timestamp', formatTime(check.Timestamp * 1000)],
-      ['Output', plainOutput(check.Output)],
+      ['Output', sanitizeCheckOutput(check.Output)],
     ]),
   );
   return `Status of ${checks.length} Nomad Service Checks\n\n${parts.join('\n\n')}`;

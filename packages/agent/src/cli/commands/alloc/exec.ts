@@ -8,7 +8,7 @@ import type { FlagSpecs, Flags } from '../../flags.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
 /** Flags of the commands that run a process in a task: `alloc exec` and `job action`. */
-export const sessionFlags: FlagSpecs = {
+export const execSessionFlags: FlagSpecs = {
   i: { kind: 'bool', default: true, help: 'Forward standard input to the command.' },
   t: {
     kind: 'bool',
@@ -29,20 +29,20 @@ Runs a command in a task, with the task's working directory, environment and use
 
 Input and output are connected to this terminal. Exits with the command's exit code, or with 1 if the command could
 not be started.`,
-  flags: { ...sessionFlags, ...taskFlag, ...jobFlag },
+  flags: { ...execSessionFlags, ...taskFlag, ...jobFlag },
   usesApi: true,
   run: async (context, flags, args) => {
-    const [given, ...words] = args;
-    if (given === undefined || words.length === 0)
+    const [input, ...words] = args;
+    if (input === undefined || words.length === 0)
       throw new UsageError('this command takes at least two arguments: the allocation and the command');
     const api = connect(context, flags);
-    const alloc = await targetAlloc(api, flags, given);
+    const alloc = await targetAlloc(api, flags, input);
     const query = {
       task: targetTask(alloc, flags.text('task')),
       command: JSON.stringify(words),
     };
     const path = routes.client.allocExec.path.replace(':id', alloc.ID);
-    return await openSession(context, flags, { path, query, namespace: alloc.Namespace });
+    return await openExecSession(context, flags, { path, query, namespace: alloc.Namespace });
   },
 };
 
@@ -53,7 +53,7 @@ interface SessionRequest {
 }
 
 /** Opens an exec session as configured by `execSessionFlags`. Returns the remote process's exit code. */
-export async function openSession(
+export async function openExecSession(
   context: CommandContext,
   flags: Flags,
   { path, query, namespace }: SessionRequest,

@@ -6,7 +6,7 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { checkStreamEnd } from '../../connection/stream-end.ts';
 import type { Flags } from '../../flags.ts';
-import { cutToLines, lastLines, reachLines, type Window } from '../../tail.ts';
+import { cutToLines, lastLines, widenTailWindow, type TailWindow } from '../../tail.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
 /** Minimum number of bytes that -tail reads, and the line length assumed for -n. */
@@ -38,10 +38,10 @@ stops, and shows both streams unless -stdout or -stderr is set.`,
     const api = connect(context, flags);
     const alloc = await targetAlloc(api, flags, args[0] ?? '');
     const task = targetTask(alloc, args[1] ?? flags.text('task'));
-    const shown = types(flags);
+    const logTypes = types(flags);
     // A single log goes to stdout, whichever it is. With both, each goes to its own stream.
-    const apart = shown.length > 1;
-    await Promise.all(shown.map((type) => print({ api, context, flags, alloc, task, type, apart })));
+    const apart = logTypes.length > 1;
+    await Promise.all(logTypes.map((type) => print({ api, context, flags, alloc, task, type, apart })));
     if (flags.bool('f') && !context.signal.aborted) context.ui.warn(await whyEnded(api, flags, alloc.ID));
     return 0;
   },
@@ -83,7 +83,7 @@ async function print(target: Target): Promise<void> {
 }
 
 async function copyLog({ api, context, flags, alloc, task, type, apart }: Target): Promise<void> {
-  const asked = tailWindow(flags);
+  const requested = tailWindow(flags);
   const follow = flags.bool('f');
   const params = { id: alloc.ID };
   const common = { task, type, plain: true };
@@ -94,20 +94,20 @@ async function copyLog({ api, context, flags, alloc, task, type, apart }: Target
   };
   const write = (piece: Uint8Array): Promise<void> =>
     type === 'stderr' && apart ? context.ui.writeError(piece) : context.ui.write(piece);
-  const { lines } = asked ?? {};
+  const { lines } = requested ?? {};
   const reached =
-    asked && lines !== undefined
-      ? await reachLines({ ...asked, lines }, (bytes) => open(false, bytes))
+    requested && lines !== undefined
+      ? await widenTailWindow({ ...requested, lines }, (bytes) => open(false, bytes))
       : undefined;
   if (reached && lines !== undefined && !follow) return await write(cutToLines(reached.text, lines));
-  const window = reached?.window ?? asked;
+  const window = reached?.window ?? requested;
   for await (const piece of lastLines(await open(follow, window?.bytes), window, follow)) await write(piece);
   if (!follow) return;
   const query = { ...common, follow: false, origin: 'end', offset: 0 };
   await checkStreamEnd(context, () => api.client.open(routes.fs.logs, { params, query }));
 }
 
-function tailWindow(flags: Flags): Window | undefined {
+function tailWindow(flags: Flags): TailWindow | undefined {
   if (!flags.bool('tail') && !flags.has('n') && !flags.has('c')) return undefined;
   // The agent would treat an offset of 0 as the whole newest file.
   if (flags.int('c') === 0) return { bytes: 1, lines: 0 };

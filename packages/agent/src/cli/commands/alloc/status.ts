@@ -17,7 +17,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge, formatBytes, formatTime, formatUnixNano, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList, paint } from '../../output/ui.ts';
 import { allocationTable } from '../../sections/job.ts';
-import { checksOf, checkTable } from './check-results.ts';
+import { fetchCheckResults, checkTable } from './check-results.ts';
 
 export const command: Command = {
   usage: 'alloc status [options] <allocation>',
@@ -36,7 +36,7 @@ export const command: Command = {
     const stub = await findAlloc(api, args[0]);
     const alloc = await api.client.value(routes.allocations.get, { params: { id: stub.ID } });
     if (await printData(context, flags, { value: alloc, schema: schemaOf(routes.allocations.get) })) return 0;
-    const checks = checkTable(context.ui, await checksOf(api, alloc));
+    const checks = checkTable(context.ui, await fetchCheckResults(api, alloc));
     const usage = flags.bool('short') ? undefined : await usageOf(api, alloc);
     context.ui.output(basics(alloc, { verbose: flags.bool('verbose'), nowMs: context.clock.nowMs() }));
     const addresses = addressText(alloc, context);

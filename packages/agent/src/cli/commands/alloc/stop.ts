@@ -21,13 +21,13 @@ export const command: Command = {
     exactArgs(args, 1, 'the allocation');
     const api = connect(context, flags);
     const alloc = await findAlloc(api, args[0] ?? '');
-    const answer = await attempting(
+    const response = await attempting(
       'Error stopping allocation',
       api.client.value(routes.allocations.stop, {
         params: { id: alloc.ID },
         query: { no_shutdown_delay: flags.bool('no-shutdown-delay') },
       }),
     );
-    return followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+    return followUnlessDetached(api, context, { flags, evalId: response.EvalID });
   },
 };

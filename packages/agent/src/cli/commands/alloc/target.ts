@@ -22,15 +22,15 @@ export const jobFlag: FlagSpecs = {
 };
 
 /** Fetches the allocation that an argument names: by ID prefix, or a random one of a job with `-job`. */
-export async function targetAlloc(api: Api, flags: Flags, given: string): Promise<Allocation> {
+export async function targetAlloc(api: Api, flags: Flags, input: string): Promise<Allocation> {
   const group = flags.text('group');
   if (group !== '' && !flags.bool('job')) throw new UsageError('-group requires -job');
-  const stub = flags.bool('job') ? await anyAllocOf(api, given, group) : await findAlloc(api, given);
+  const stub = flags.bool('job') ? await anyAllocOf(api, input, group) : await findAlloc(api, input);
   return api.client.value(routes.allocations.get, { params: { id: stub.ID } });
 }
 
-async function anyAllocOf(api: Api, given: string, group: string): Promise<AllocListStub> {
-  const job = await findJob(api, given);
+async function anyAllocOf(api: Api, input: string, group: string): Promise<AllocListStub> {
+  const job = await findJob(api, input);
   const all = (await api.client.value(routes.jobs.allocations, jobTarget(api, job))) ?? [];
   const allocs = all.filter((alloc) => group === '' || alloc.TaskGroup === group);
   const running = allocs.filter((alloc) => alloc.ClientStatus === 'running');

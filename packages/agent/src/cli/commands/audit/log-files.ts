@@ -11,7 +11,7 @@ import { readContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
 /** The `-data-dir` flag of the commands that read an audit log. */
-export const logFlags: FlagSpecs = {
+export const auditLogFlags: FlagSpecs = {
   'data-dir': {
     kind: 'text',
     hint: 'path',
@@ -29,7 +29,7 @@ interface LogFiles {
 }
 
 /** Resolves the audit log files that a command should read, including the rotated files of each log. */
-export async function logFiles(
+export async function findAuditLogFiles(
   context: CommandContext,
   flags: Flags,
   args: readonly string[],

@@ -9,8 +9,8 @@ import { apiFlags } from '../../connection/settings.ts';
 import { type Flags, parseFlags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { paint } from '../../output/ui.ts';
-import { logFlags } from './log-files.ts';
-import { sarifOf } from './sarif.ts';
+import { auditLogFlags } from './log-files.ts';
+import { toSarif } from './sarif.ts';
 import { usageFindings } from './usage.ts';
 import { withVaultRoles } from './vault-roles.ts';
 
@@ -28,7 +28,7 @@ nobody has used in 30 days. If tasks log in to Vault, set VAULT_ADDR and VAULT_T
 For CI and scheduled runs, it exits with 1 if a finding outside the baseline has at least the severity of -fail.`,
   flags: {
     ...dataFlags,
-    ...logFlags,
+    ...auditLogFlags,
     severity: {
       kind: 'text',
       hint: 'severity',
@@ -64,10 +64,10 @@ For CI and scheduled runs, it exits with 1 if a finding outside the baseline has
     );
     const report = { ...whole, Score: scoreOf(checked), Findings: findings };
     if (flags.bool('print-baseline')) context.ui.output(findings.map(lineOf).join('\n'));
-    else if (flags.bool('sarif')) context.ui.output(JSON.stringify(sarifOf(report), null, 2));
+    else if (flags.bool('sarif')) context.ui.output(JSON.stringify(toSarif(report), null, 2));
     else if (!(await printData(context, flags, { value: report, schema: schemaOf(routes.operator.posture) })))
       print(context, report, { accepted: baseline.size, skipped: usage.skipped });
-    if (flags.bool('fix')) await mend(context, flags, findings);
+    if (flags.bool('fix')) await applyFixes(context, flags, findings);
     const limit = severities.indexOf(severityOf(flags.text('fail'), 'medium'));
     return findings.some(({ Severity }) => severities.indexOf(Severity as Severity) <= limit) ? 1 : 0;
   },
@@ -111,26 +111,26 @@ function print(
 }
 
 /** The commands that `-fix` may run. */
-const menders: Readonly<Record<string, () => Promise<{ readonly command: Command }>>> = {
+const fixCommands: Readonly<Record<string, () => Promise<{ readonly command: Command }>>> = {
   'serai operator gossip keyring rotate': () => import('../keyring/rotate.ts'),
   'serai operator root keyring rotate': () => import('../operator/root/keyring-rotate.ts'),
   'serai sentinel apply': () => import('../sentinel/apply.ts'),
 };
 
 /** Runs each safe fix once, with this command's address and token. */
-async function mend(
+async function applyFixes(
   context: CommandContext,
   flags: Flags,
   findings: readonly PostureFinding[],
 ): Promise<void> {
   const lines = new Set(findings.filter(({ Safe }) => Safe).map(({ Fix }) => Fix));
   if (lines.size === 0) context.ui.output('None of these findings can be fixed automatically.');
-  const general = flags.given
+  const general = flags.inOrder
     .filter(({ name }) => name in apiFlags)
     .map(({ name, value }) => `-${name}=${value}`);
   for (const line of lines) {
-    const name = Object.keys(menders).find((each) => line.startsWith(each));
-    const load = name === undefined ? undefined : menders[name];
+    const name = Object.keys(fixCommands).find((each) => line.startsWith(each));
+    const load = name === undefined ? undefined : fixCommands[name];
     if (!load || name === undefined) continue;
     context.ui.output(`\n$ ${line}`);
     const { command: other } = await load();

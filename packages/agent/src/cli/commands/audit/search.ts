@@ -15,7 +15,7 @@ import { type Command, type CommandContext, UsageError } from '../../command.ts'
 import type { Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
-import { logFiles, logFlags } from './log-files.ts';
+import { findAuditLogFiles, auditLogFlags } from './log-files.ts';
 
 const outcomes = ['ok', 'denied', 'failed'] as const;
 const defaultCount = 100;
@@ -29,7 +29,7 @@ Without files, it reads the log of the agent that "serai up" started. Rotated fi
   usesApi: false,
   flagsAnywhere: true,
   flags: {
-    ...logFlags,
+    ...auditLogFlags,
     since: {
       kind: 'text',
       hint: 'time',
@@ -56,7 +56,7 @@ Without files, it reads the log of the agent that "serai up" started. Rotated fi
     json: { kind: 'bool', help: 'Print one JSON object per line.' },
   },
   run: async (context, flags, args) => {
-    const { files } = await logFiles(context, flags, args);
+    const { files } = await findAuditLogFiles(context, flags, args);
     const found = await search(linesOf(files), criteriaOf(context, flags), flags.int('limit'));
     if (flags.bool('json')) for (const call of found) context.ui.output(JSON.stringify(call));
     else context.ui.output(found.length === 0 ? 'No calls found' : tableOf(found));
@@ -86,15 +86,15 @@ async function search(
 }
 
 function criteriaOf(context: CommandContext, flags: Flags): SearchCriteria {
-  const given = (name: string): string | undefined => flags.text(name) || undefined;
+  const optionalFlag = (name: string): string | undefined => flags.text(name) || undefined;
   const outcome = outcomes.find((each) => each === flags.text('outcome'));
   if (flags.text('outcome') !== '' && !outcome) throw new UsageError(`-outcome takes ${outcomes.join(', ')}`);
   return {
     sinceMs: timeOf(context, flags, 'since'),
     untilMs: timeOf(context, flags, 'until'),
-    accessor: given('accessor'),
-    operation: given('operation'),
-    namespace: given('namespace'),
+    accessor: optionalFlag('accessor'),
+    operation: optionalFlag('operation'),
+    namespace: optionalFlag('namespace'),
     outcome,
   };
 }

@@ -9,7 +9,7 @@ import { dayMs, unusedPermissionFindings, usageDays } from '#posture';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { logFiles } from './log-files.ts';
+import { findAuditLogFiles } from './log-files.ts';
 
 /** Maximum number of ACL policies examined for a usage report, with one request each. Further ones are skipped. */
 const maxPolicies = 500;
@@ -22,7 +22,7 @@ export async function usageFindings(
 ): Promise<{ readonly findings: readonly PostureFinding[]; readonly skipped?: string }> {
   let files: readonly string[];
   try {
-    ({ files } = await logFiles(context, flags, []));
+    ({ files } = await findAuditLogFiles(context, flags, []));
   } catch (error) {
     return { findings: [], skipped: AppError.from(error).message };
   }

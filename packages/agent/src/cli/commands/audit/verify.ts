@@ -6,7 +6,7 @@ import { linesOf, loadHead, publicKeyFile, readPublicKey, type Verdict, Verifier
 import { AppError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { logFiles, logFlags } from './log-files.ts';
+import { findAuditLogFiles, auditLogFlags } from './log-files.ts';
 
 /** Maximum number of findings that audit log verification prints. Further ones are only counted. */
 const maxShownFindings = 100;
@@ -25,7 +25,7 @@ and pass it with -key, and ship the log to another machine as well.`,
   usesApi: false,
   flagsAnywhere: true,
   flags: {
-    ...logFlags,
+    ...auditLogFlags,
     key: {
       kind: 'text',
       hint: 'path',
@@ -33,7 +33,7 @@ and pass it with -key, and ship the log to another machine as well.`,
     },
   },
   run: async (context, flags, args) => {
-    const { files, directory, whole } = await logFiles(context, flags, args);
+    const { files, directory, whole } = await findAuditLogFiles(context, flags, args);
     const publicKey = await findKey(context, flags, directory);
     const end = whole ? await loadHead(directory) : undefined;
     const verifier = new Verifier({ publicKey, end, current: files.at(-1) });
@@ -48,10 +48,10 @@ and pass it with -key, and ship the log to another machine as well.`,
 };
 
 async function findKey(context: CommandContext, flags: Flags, directory: string) {
-  const given = flags.text('key');
-  const path = given === '' ? join(directory, publicKeyFile) : resolve(context.cwd, given);
+  const input = flags.text('key');
+  const path = input === '' ? join(directory, publicKeyFile) : resolve(context.cwd, input);
   const pem = await readFile(path, 'utf8').catch((cause: Error) => {
-    if (given === '') return undefined;
+    if (input === '') return undefined;
     throw new AppError('invalid', `can't read the key ${path}: ${cause.message}`, { cause });
   });
   if (pem === undefined) {

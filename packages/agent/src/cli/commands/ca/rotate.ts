@@ -34,8 +34,8 @@ chain with -cert.`,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const given = [flags.bool('finish'), flags.bool('csr'), flags.has('cert')].filter(Boolean).length;
-    if (given > 1) throw new UsageError('only one of -finish, -csr and -cert can be given');
+    const modeCount = [flags.bool('finish'), flags.bool('csr'), flags.has('cert')].filter(Boolean).length;
+    if (modeCount > 1) throw new UsageError('only one of -finish, -csr and -cert can be given');
     if (flags.has('key') && !flags.has('cert')) throw new UsageError('-key needs -cert');
     if (flags.bool('force') && !flags.bool('finish')) throw new UsageError('-force needs -finish');
     const document = (flag: string, what: string): Promise<string> | string =>
@@ -47,14 +47,14 @@ chain with -cert.`,
       CertificatePEM: await document('cert', 'CA certificate'),
       KeyPEM: await document('key', 'CA key'),
     };
-    if (body.Finish) await renewOwn(context, flags);
+    if (body.Finish) await renewCliCertificate(context, flags);
     const { client } = connect(context, flags);
     const reply = await attempting('Error rotating the CA', client.value(routes.pki.rotate, { body }));
     if (body.Request) context.ui.output(reply.RequestPEM.trimEnd());
     else if (body.Finish)
       context.ui.output(`The old root CA was removed; ${reply.ActiveRootID} is the only one.`);
     else {
-      await renewOwn(context, flags);
+      await renewCliCertificate(context, flags);
       context.ui.output(
         `The root CA is ${reply.ActiveRootID} now. Agents renew their certificates automatically: check "serai ca status", then finish with "serai ca rotate -finish".`,
       );
@@ -64,7 +64,7 @@ chain with -cert.`,
 };
 
 /** Renews the CLI's own certificate under the new root. Otherwise it would not be renewed for a day or more. */
-async function renewOwn(context: CommandContext, flags: Flags): Promise<void> {
+async function renewCliCertificate(context: CommandContext, flags: Flags): Promise<void> {
   const { saved } = apiSettings(flags, context.env);
   if (saved) await (await import('../../connection/renewal.ts')).renewContext(saved, context);
 }

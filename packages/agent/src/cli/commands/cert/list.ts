@@ -20,14 +20,14 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const all = (await connect(context, flags).client.value(routes.pki.certificates, {})) ?? [];
-    const wanted = all.filter(
+    const matching = all.filter(
       (each) =>
         (!flags.has('role') || each.Role === flags.text('role')) &&
         (!flags.bool('revoked') || each.Revoked !== zeroTime),
     );
-    if (await printData(context, flags, { value: wanted, schema: schemaOf(routes.pki.certificates) }))
+    if (await printData(context, flags, { value: matching, schema: schemaOf(routes.pki.certificates) }))
       return 0;
-    const rows = wanted
+    const rows = matching
       .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
       .map((each) => rowOf(each, context.clock.nowMs()));
     context.ui.output(

@@ -6,7 +6,7 @@ import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { agentFlags, contextCommand, flagValues } from '../agent.ts';
+import { agentFlags, contextCreateCommand, agentFlagValues } from '../agent.ts';
 
 export const command: Command = {
   usage: 'context create [options of the agent]',
@@ -37,7 +37,7 @@ automatically.`,
       throw new UsageError(
         `no server has started with this configuration yet: ${agent.files.caCert} does not exist. Start it ("serai agent" with the same options), then run this command again`,
       );
-    const again = contextCommand(flags);
+    const again = contextCreateCommand(flags);
     const directory = await saveAgentContext(context, dataDirLayout(config.dataDir), agent, again);
     if (directory === undefined) return 1;
     context.ui.output(`Commands now go to ${agent.address}: ${directory}/context.json`);
@@ -48,7 +48,7 @@ automatically.`,
 function configuredAgent({ env }: CommandContext, flags: Flags): LocalAgent {
   const raw = loadConfig({
     paths: flags.list('config'),
-    flags: flagValues(flags),
+    flags: agentFlagValues(flags),
     environment: agentEnvironment(env),
   });
   const { config } = compileConfig(raw, { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(env) });

@@ -18,15 +18,15 @@ export const command: Command = {
     exactArgs(args, 1, 'the deployment');
     const api = connect(context, flags);
     const { ID: id } = await findDeployment(api, args[0] ?? '');
-    const answer = await attempting(
+    const response = await attempting(
       'Error failing deployment',
       api.client.value(routes.deployments.fail, { params: { id }, body: { DeploymentID: id } }),
     );
     context.ui.output(
-      answer.RevertedJobVersion === null
+      response.RevertedJobVersion === null
         ? `Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} failed`
-        : `Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} failed. Auto-reverted to job version ${answer.RevertedJobVersion}.`,
+        : `Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} failed. Auto-reverted to job version ${response.RevertedJobVersion}.`,
     );
-    return followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+    return followUnlessDetached(api, context, { flags, evalId: response.EvalID });
   },
 };

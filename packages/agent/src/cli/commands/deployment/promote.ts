@@ -10,7 +10,7 @@ import type { FlagSpecs, Flags } from '../../flags.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
 /** The `-group` flag of `deployment promote` and `job promote`. */
-export const groupFlag: FlagSpecs = {
+export const promoteGroupFlag: FlagSpecs = {
   group: {
     kind: 'list',
     hint: 'group',
@@ -21,30 +21,30 @@ export const groupFlag: FlagSpecs = {
 export const command: Command = {
   usage: 'deployment promote [options] <deployment>',
   help: 'Promotes the canaries of a deployment, which continues the rollout.',
-  flags: { ...verboseFlag, ...detachFlag, ...groupFlag },
+  flags: { ...verboseFlag, ...detachFlag, ...promoteGroupFlag },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the deployment');
     const api = connect(context, flags);
     const { ID } = await findDeployment(api, args[0] ?? '');
-    return promote(api, context, { flags, deploymentId: ID });
+    return promoteDeployment(api, context, { flags, deploymentId: ID });
   },
 };
 
 /** Promotes a deployment's canaries and monitors the resulting evaluation. Returns the exit code. */
-export async function promote(
+export async function promoteDeployment(
   api: Api,
   context: CommandContext,
   of: { readonly flags: Flags; readonly deploymentId: string },
 ): Promise<number> {
   const { flags, deploymentId } = of;
   const groups = flags.list('group');
-  const answer = await attempting(
+  const response = await attempting(
     'Error promoting deployment',
-    api.client.value(routes.deployments.promote, {
+    api.client.value(routes.deployments.promoteDeployment, {
       params: { id: deploymentId },
       body: { DeploymentID: deploymentId, All: groups.length === 0, Groups: groups },
     }),
   );
-  return followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+  return followUnlessDetached(api, context, { flags, evalId: response.EvalID });
 }

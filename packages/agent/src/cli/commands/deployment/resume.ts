@@ -18,7 +18,7 @@ export const command: Command = {
     exactArgs(args, 1, 'the deployment');
     const api = connect(context, flags);
     const { ID: id } = await findDeployment(api, args[0] ?? '');
-    const answer = await attempting(
+    const response = await attempting(
       'Error resuming deployment',
       api.client.value(routes.deployments.pause, {
         params: { id },
@@ -26,6 +26,6 @@ export const command: Command = {
       }),
     );
     context.ui.output(`Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} resumed`);
-    return followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+    return followUnlessDetached(api, context, { flags, evalId: response.EvalID });
   },
 };

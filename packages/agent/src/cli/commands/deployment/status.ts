@@ -34,10 +34,10 @@ deployment until it finishes and exits with 1 if it fails. Without an argument, 
   run: async (context, flags, args) => {
     if (args.length > 1)
       throw new UsageError('this command takes either no arguments or one: the deployment');
-    const [given] = args;
-    if (given === undefined) return list.run(context, flags, []);
+    const [input] = args;
+    if (input === undefined) return list.run(context, flags, []);
     const api = connect(context, flags);
-    const { ID: id } = await findDeployment(api, given);
+    const { ID: id } = await findDeployment(api, input);
     if (!flags.bool('monitor')) return show(api, context, { flags, id });
     const monitor = new DeploymentMonitor(api, context, {
       verbose: flags.bool('verbose'),
@@ -54,10 +54,10 @@ async function show(api: Api, context: CommandContext, of: { flags: Flags; id: s
   const deployment = await api.client.value(routes.deployments.get, { params });
   if (await printData(context, of.flags, { value: deployment, schema: schemaOf(routes.deployments.get) }))
     return 0;
-  const shown = { verbose: of.flags.bool('verbose'), ui, nowMs: clock.nowMs() };
-  ui.output(deploymentText(deployment, shown));
-  if (!shown.verbose) return 0;
+  const display = { verbose: of.flags.bool('verbose'), ui, nowMs: clock.nowMs() };
+  ui.output(deploymentText(deployment, display));
+  if (!display.verbose) return 0;
   const allocs = (await api.client.value(routes.deployments.allocations, { params })) ?? [];
-  ui.output(`\n${allocationsText(allocs, shown)}`);
+  ui.output(`\n${allocationsText(allocs, display)}`);
   return 0;
 }

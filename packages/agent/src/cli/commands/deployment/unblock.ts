@@ -18,11 +18,11 @@ export const command: Command = {
     exactArgs(args, 1, 'the deployment');
     const api = connect(context, flags);
     const { ID: id } = await findDeployment(api, args[0] ?? '');
-    const answer = await attempting(
+    const response = await attempting(
       'Error unblocking deployment',
       api.client.value(routes.deployments.unblock, { params: { id }, body: { DeploymentID: id } }),
     );
     context.ui.output(`Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} unblocked`);
-    return answer.EvalID === '' ? 0 : followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+    return response.EvalID === '' ? 0 : followUnlessDetached(api, context, { flags, evalId: response.EvalID });
   },
 };

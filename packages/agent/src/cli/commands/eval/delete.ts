@@ -25,7 +25,7 @@ Deletes evaluations by ID or by filter. Pause the eval broker first with "operat
     const api = connect(context, flags);
     await checkPaused(api);
     const evals: Evaluation[] = [];
-    for (const given of args) evals.push(await findEval(api, given));
+    for (const input of args) evals.push(await findEval(api, input));
     const count = Filter === '' ? evals.length : await matching(api, Filter);
     if (count === 0) throw new Error('no evaluation matches the filter');
     if (!flags.bool('yes') && !(await confirmed(context, count))) return 0;
@@ -54,8 +54,8 @@ async function matching(api: Api, filter: string): Promise<number> {
 
 async function confirmed({ ask, ui }: CommandContext, count: number): Promise<boolean> {
   if (!ask) throw new Error('cannot prompt for confirmation without a terminal: pass -yes');
-  const answer = await ask(`Are you sure you want to delete ${count} ${plural(count)}? [y/N]`);
-  if (['y', 'yes'].includes(answer.toLowerCase())) return true;
+  const reply = await ask(`Are you sure you want to delete ${count} ${plural(count)}? [y/N]`);
+  if (['y', 'yes'].includes(reply.toLowerCase())) return true;
   ui.output('Cancelling eval deletion');
   return false;
 }

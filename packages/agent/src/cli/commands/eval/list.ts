@@ -7,7 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
-import { failureText } from '../../sections/job.ts';
+import { placementFailureCell } from '../../sections/job.ts';
 
 export const command: Command = {
   usage: 'eval list [options]',
@@ -45,7 +45,7 @@ function evalTable(evals: readonly Evaluation[], verbose: boolean): string {
     e.Namespace,
     shortId(e.NodeID, verbose),
     e.Status,
-    failureText(e),
+    placementFailureCell(e),
   ]);
   const head = [
     'ID',

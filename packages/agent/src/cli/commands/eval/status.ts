@@ -10,7 +10,7 @@ import { explainEvaluation } from '../../monitor/missing-drivers.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatUnixNano, shortId } from '../../output/format.ts';
 import { formatKeyValue, paint } from '../../output/ui.ts';
-import { failureText } from '../../sections/job.ts';
+import { placementFailureCell } from '../../sections/job.ts';
 
 export const command: Command = {
   usage: 'eval status [options] <evaluation>',
@@ -68,7 +68,7 @@ function basics(evaluation: Evaluation, verbose: boolean): string {
     ['Job ID', evaluation.JobID],
     ['Namespace', evaluation.Namespace],
     ['Priority', String(evaluation.Priority)],
-    ['Placement Failures', failureText(evaluation)],
+    ['Placement Failures', placementFailureCell(evaluation)],
   ];
   if (verbose) {
     pairs.push(

@@ -6,7 +6,7 @@ import { systemClock } from '#base';
 import type { MigratingTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import { type Command, UsageError } from '../../command.ts';
-import { command as agentCommand, agentFlags, readConfig } from '../agent.ts';
+import { command as agentCommand, agentFlags, loadAgentConfig } from '../agent.ts';
 import { undoClientImport } from './client-undo.ts';
 
 export const command: Command = {
@@ -36,7 +36,7 @@ Options are those of "serai agent".`,
       await runAdopter(flags.text('hold'), context.clock);
       return 0;
     }
-    const { config } = readConfig(context, flags);
+    const { config } = loadAgentConfig(context, flags);
     const { dataDir, client } = config;
     if (!client.enabled)
       throw new UsageError('this configuration has no client: set client { enabled = true }');

@@ -27,8 +27,8 @@ export const command: Command = {
       return 0;
     if (allocs.length === 0) context.ui.output('No allocations placed');
     else {
-      const shown = { verbose: flags.bool('verbose'), nowMs: context.clock.nowMs() };
-      context.ui.output(allocationTable(allocs, shown));
+      const display = { verbose: flags.bool('verbose'), nowMs: context.clock.nowMs() };
+      context.ui.output(allocationTable(allocs, display));
     }
     return 0;
   },

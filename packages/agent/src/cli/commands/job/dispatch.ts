@@ -50,7 +50,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
     const Payload = args[1] === undefined ? null : await readPayload(context, args[1]);
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '', (stub) => stub.ParameterizedJob);
-    const answer = await attempting(
+    const response = await attempting(
       'Failed to dispatch job',
       api.client.value(routes.jobs.dispatch, {
         ...jobTarget(api, job),
@@ -64,21 +64,21 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
         },
       }),
     );
-    context.ui.output(dispatchedText(answer, flags));
-    if (answer.EvalID === '' || flags.bool('detach')) return 0;
+    context.ui.output(dispatchedText(response, flags));
+    if (response.EvalID === '' || flags.bool('detach')) return 0;
     context.ui.output('');
-    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose') }).follow(answer.EvalID);
+    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose') }).follow(response.EvalID);
   },
 };
 
 /** Formats the dispatch result. There is no evaluation for a repeated idempotency token or a periodic job. */
 function dispatchedText(
-  answer: { readonly DispatchedJobID: string; readonly EvalID: string },
+  response: { readonly DispatchedJobID: string; readonly EvalID: string },
   flags: Flags,
 ): string {
-  const id = shortId(answer.EvalID, flags.bool('verbose'));
+  const id = shortId(response.EvalID, flags.bool('verbose'));
   return formatKeyValue([
-    ['Dispatched Job ID', answer.DispatchedJobID],
+    ['Dispatched Job ID', response.DispatchedJobID],
     ...(id === '' ? [] : [['Evaluation ID', id] as const]),
   ]);
 }

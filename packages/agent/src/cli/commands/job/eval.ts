@@ -24,7 +24,7 @@ export const command: Command = {
     exactArgs(args, 1, 'the job');
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '');
-    const answer = await attempting(
+    const response = await attempting(
       'Error evaluating job',
       api.client.value(routes.jobs.evaluate, {
         ...jobTarget(api, job),
@@ -33,7 +33,7 @@ export const command: Command = {
     );
     return followUnlessDetached(api, context, {
       flags,
-      evalId: answer.EvalID,
+      evalId: response.EvalID,
       done: 'Job evaluation created',
     });
   },

@@ -7,7 +7,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatJson, formatUnixNano, yesNo } from '../../output/format.ts';
+import { formatJson, formatUnixNano, formatBool } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
@@ -58,8 +58,8 @@ async function read(api: Api, stub: JobListStub, flags: Flags): Promise<readonly
   });
   const all = (Versions ?? []).map((job, i) => ({ job, diff: Diffs?.[i] }));
   if (!flags.has('version')) return all;
-  const wanted = all.filter(({ job }) => job.Version === flags.int('version'));
-  if (wanted.length > 0) return wanted;
+  const matching = all.filter(({ job }) => job.Version === flags.int('version'));
+  if (matching.length > 0) return matching;
   const known = all.map(({ job }) => job.Version).join(', ');
   throw new Error(
     `job ${JSON.stringify(stub.ID)} has no version ${flags.int('version')}; available versions: ${known}`,
@@ -70,7 +70,7 @@ function text({ job, diff }: Version, { ui }: CommandContext, flags: Flags): str
   if (flags.bool('full')) return `Version = ${job.Version}\n${formatJson(job)}`;
   const basics = formatKeyValue([
     ['Version', String(job.Version)],
-    ['Stable', yesNo(job.Stable)],
+    ['Stable', formatBool(job.Stable)],
     ['Submit Date', formatUnixNano(job.SubmitTime)],
     ...tagRows(job),
   ]);

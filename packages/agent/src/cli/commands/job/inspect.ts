@@ -4,7 +4,7 @@ import { type Job, type JobListStub, type JobSubmission, routes } from '@serai/a
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget, orMissing } from '../../connection/find.ts';
+import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
@@ -41,12 +41,12 @@ export const command: Command = {
 async function read(api: Api, stub: JobListStub, flags: Flags): Promise<Job> {
   const target = jobTarget(api, stub);
   if (!flags.has('version')) return api.client.value(routes.jobs.get, target);
-  const wanted = flags.int('version');
+  const requested = flags.int('version');
   const { Versions } = await api.client.value(routes.jobs.versions, target);
-  const version = (Versions ?? []).find((job) => job.Version === wanted);
+  const version = (Versions ?? []).find((job) => job.Version === requested);
   if (version) return version;
   const known = (Versions ?? []).map((job) => job.Version).join(', ');
-  throw new Error(`job ${JSON.stringify(stub.ID)} has no version ${wanted}; available versions: ${known}`);
+  throw new Error(`job ${JSON.stringify(stub.ID)} has no version ${requested}; available versions: ${known}`);
 }
 
 async function readSource(api: Api, stub: JobListStub, flags: Flags): Promise<JobSubmission> {
@@ -55,7 +55,7 @@ async function readSource(api: Api, stub: JobListStub, flags: Flags): Promise<Jo
     ? { Version: flags.int('version') }
     : await api.client.value(routes.jobs.get, target);
   const query = { version: Version };
-  const source = await orMissing(api.client.value(routes.jobs.submission, { ...target, query }));
+  const source = await undefinedIfNotFound(api.client.value(routes.jobs.submission, { ...target, query }));
   if (source) return source;
   throw new Error(
     `no source is stored for version ${Version} of job ${JSON.stringify(stub.ID)}: it was not submitted with one, or it was too large`,

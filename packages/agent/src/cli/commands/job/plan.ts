@@ -6,7 +6,7 @@ import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting, describeFailure } from '../../failure.ts';
 import { readJobFile } from '../../job-file.ts';
-import { type ExplainedFailures, explainFailures, untold } from '../../monitor/missing-drivers.ts';
+import { type ExplainedFailures, explainFailures, withoutRepeatedAdvice } from '../../monitor/missing-drivers.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatList, paint, type Ui } from '../../output/ui.ts';
@@ -44,7 +44,7 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
       const job = withVaultToken(written, context, flags);
       for (const warning of [...warnings, ...leftOut]) context.ui.warn(warning);
       const api = connect(context, flags);
-      const answer = await attempting(
+      const response = await attempting(
         'Error during plan',
         api.client.value(routes.jobs.plan, {
           params: { id: job.ID ?? '' },
@@ -52,13 +52,13 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
           ...(api.namespaceGiven ? { options: { namespace: api.namespace } } : {}),
         }),
       );
-      const { FailedTGAllocs: failed } = answer;
+      const { FailedTGAllocs: failed } = response;
       const failures = await explainFailures(
         { api, signal: context.signal },
         { failed, job: async () => job },
       );
-      show(context, answer, { verbose: flags.bool('verbose'), path, failures });
-      return changes(answer) ? exit.changes : exit.same;
+      show(context, response, { verbose: flags.bool('verbose'), path, failures });
+      return changes(response) ? exit.changes : exit.same;
     } catch (error) {
       const { message, hint } = describeFailure(error);
       context.ui.error(message);
@@ -68,13 +68,13 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
   },
 };
 
-interface ShownPlan {
+interface PlanDisplay {
   readonly verbose: boolean;
   readonly path: string;
   readonly failures: ExplainedFailures;
 }
 
-function show(context: CommandContext, plan: Plan, of: ShownPlan): void {
+function show(context: CommandContext, plan: Plan, of: PlanDisplay): void {
   const { ui } = context;
   if (plan.Diff) ui.output(`${formatJobDiff(plan.Diff, { ui, verbose: of.verbose })}\n`);
   ui.output(paint(ui, 'bold', 'Scheduler dry-run:'));
@@ -101,7 +101,7 @@ function dryRun(ui: Ui, plan: Plan, { groups: failed, advice }: ExplainedFailure
     lines.push(paint(ui, 'yellow', `  ${title}`));
     for (const reason of reasons) lines.push(`    ${reason}`);
   }
-  for (const text of untold(advice, plan.Warnings)) lines.push(`    ${text}`);
+  for (const text of withoutRepeatedAdvice(advice, plan.Warnings)) lines.push(`    ${text}`);
   const rolling = (plan.CreatedEvals ?? []).find((evaluation) => evaluation.TriggeredBy === 'rolling-update');
   if (rolling) lines.push('', '- Rolling update, next evaluation will be created after the stagger.');
   const nextMs = Date.parse(plan.NextPeriodicLaunch);

@@ -5,12 +5,12 @@ import type { Command } from '../../command.ts';
 import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { groupFlag, promote } from '../deployment/promote.ts';
+import { promoteGroupFlag, promoteDeployment } from '../deployment/promote.ts';
 
 export const command: Command = {
   usage: 'job promote [options] <job>',
   help: "Promotes the canaries of a job's latest deployment, which continues the rollout.",
-  flags: { ...verboseFlag, ...detachFlag, ...groupFlag },
+  flags: { ...verboseFlag, ...detachFlag, ...promoteGroupFlag },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
@@ -18,6 +18,6 @@ export const command: Command = {
     const job = await findJob(api, args[0] ?? '');
     const deployment = await api.client.value(routes.jobs.deployment, jobTarget(api, job));
     if (!deployment) throw new Error(`Job ${JSON.stringify(job.ID)} has no deployment to promote`);
-    return promote(api, context, { flags, deploymentId: deployment.ID });
+    return promoteDeployment(api, context, { flags, deploymentId: deployment.ID });
   },
 };

@@ -25,8 +25,8 @@ version numbers and tags.`,
     exactArgs(args, 2, 'the job and the version or its tag');
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '');
-    const version = await wantedVersion(api, job, args[1] ?? '');
-    const answer = await attempting(
+    const version = await resolveVersion(api, job, args[1] ?? '');
+    const response = await attempting(
       'Error reverting job',
       api.client.value(routes.jobs.revert, {
         ...jobTarget(api, job),
@@ -39,22 +39,22 @@ version numbers and tags.`,
         },
       }),
     );
-    if (answer.Warnings !== '')
-      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${answer.Warnings}\n`));
+    if (response.Warnings !== '')
+      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${response.Warnings}\n`));
     return followUnlessDetached(api, context, {
       flags,
-      evalId: answer.EvalID,
+      evalId: response.EvalID,
       done: 'Job revert successful',
     });
   },
 };
 
 /** Resolves a version number or tag to a version number. */
-async function wantedVersion(api: Api, job: JobListStub, given: string): Promise<number> {
-  const number = Number(given);
-  if (/^\d+$/.test(given) && Number.isSafeInteger(number)) return number;
+async function resolveVersion(api: Api, job: JobListStub, input: string): Promise<number> {
+  const number = Number(input);
+  if (/^\d+$/.test(input) && Number.isSafeInteger(number)) return number;
   const { Versions } = await api.client.value(routes.jobs.versions, jobTarget(api, job));
-  const tagged = (Versions ?? []).find(({ VersionTag }) => VersionTag?.Name === given);
+  const tagged = (Versions ?? []).find(({ VersionTag }) => VersionTag?.Name === input);
   if (tagged) return tagged.Version;
-  throw new UsageError(`job ${JSON.stringify(job.ID)} has no version with the tag ${JSON.stringify(given)}`);
+  throw new UsageError(`job ${JSON.stringify(job.ID)} has no version with the tag ${JSON.stringify(input)}`);
 }

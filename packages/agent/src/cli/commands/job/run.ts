@@ -64,11 +64,11 @@ failure, without waiting for the deployment. Exits with 1 on any other error or 
       },
       ...(api.namespaceGiven ? { options: { namespace: api.namespace } } : {}),
     });
-    const answer = await attempting('Error submitting job', submitted.catch(explainIndex));
-    if (answer.Warnings !== '') {
-      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${answer.Warnings}\n`));
+    const response = await attempting('Error submitting job', submitted.catch(explainIndex));
+    if (response.Warnings !== '') {
+      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${response.Warnings}\n`));
     }
-    return follow(api, context, { flags, job, evalId: answer.EvalID, told: answer.Warnings });
+    return follow(api, context, { flags, job, evalId: response.EvalID, printedWarnings: response.Warnings });
   },
 };
 
@@ -104,15 +104,15 @@ function explainIndex(error: unknown): never {
 async function follow(
   api: Api,
   context: CommandContext,
-  of: { flags: Flags; job: Input<JobSpec>; evalId: string; told: string },
+  of: { flags: Flags; job: Input<JobSpec>; evalId: string; printedWarnings: string },
 ): Promise<number> {
-  const { flags, job, evalId, told } = of;
+  const { flags, job, evalId, printedWarnings } = of;
   const launch =
     evalId === '' && job.Periodic ? `\n${await nextLaunch(api, job, context.clock.nowMs())}` : '';
   return followUnlessDetached(api, context, {
     flags,
     evalId,
-    told,
+    printedWarnings,
     done: `Job registration successful${launch}`,
   });
 }

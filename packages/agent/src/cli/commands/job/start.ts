@@ -4,7 +4,7 @@ import { type Job, type JobSubmission, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { findJob, jobTarget, orMissing } from '../../connection/find.ts';
+import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { paint } from '../../output/ui.ts';
@@ -36,7 +36,7 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
     const before = (Versions ?? []).find((version) => !version.Stop);
     if (!before) throw new Error(`Job ${name} has only stopped versions: run its job file again`);
     const Submission = await submissionOf(api, target, before);
-    const answer = await attempting(
+    const response = await attempting(
       'Error starting job',
       api.client.value(routes.jobs.register, {
         options: target.options,
@@ -46,10 +46,10 @@ Exits with 0 if all allocations were placed, 2 on a placement failure, and 1 on 
         },
       }),
     );
-    if (answer.Warnings !== '')
-      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${answer.Warnings}\n`));
+    if (response.Warnings !== '')
+      context.ui.output(paint(context.ui, 'yellow', `Job Warnings:\n${response.Warnings}\n`));
     const done = `Job ${name} started with version ${before.Version}`;
-    return followUnlessDetached(api, context, { flags, evalId: answer.EvalID, done });
+    return followUnlessDetached(api, context, { flags, evalId: response.EvalID, done });
   },
 };
 
@@ -59,5 +59,5 @@ function submissionOf(
   target: ReturnType<typeof jobTarget>,
   { Version: version }: Job,
 ): Promise<JobSubmission | undefined> {
-  return orMissing(api.client.value(routes.jobs.submission, { ...target, query: { version } }));
+  return undefinedIfNotFound(api.client.value(routes.jobs.submission, { ...target, query: { version } }));
 }

@@ -7,21 +7,21 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatTime, formatUnixNano, formatUntil, yesNo } from '../../output/format.ts';
+import { formatBool, formatTime, formatUnixNano, formatUntil } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { latestDeploymentText } from '../../sections/deployment.ts';
 import {
   allocationsText,
+  type DisplayOptions,
   evaluationsText,
   heading,
-  jobStatus,
+  jobStatusText,
+  jobSummaryText,
   jobTable,
   placementFailureText,
   reschedulingText,
-  type Shown,
-  summaryText,
 } from '../../sections/job.ts';
-import { waitingText } from '../../sections/waiting.ts';
+import { waitingTasksText } from '../../sections/waiting-tasks.ts';
 
 export const command: Command = {
   usage: 'job status [options] [job]',
@@ -39,7 +39,7 @@ export const command: Command = {
     const api = connect(context, flags);
     return args[0] === undefined
       ? listJobs(api, context, flags)
-      : showJob(api, context, { flags, given: args[0] });
+      : showJob(api, context, { flags, input: args[0] });
   },
 };
 
@@ -53,19 +53,19 @@ async function listJobs(api: Api, context: CommandContext, flags: Flags): Promis
 async function showJob(
   api: Api,
   context: CommandContext,
-  of: { flags: Flags; given: string },
+  of: { flags: Flags; input: string },
 ): Promise<number> {
   const { flags } = of;
   const { ui, clock } = context;
-  const stub = await findJob(api, of.given);
+  const stub = await findJob(api, of.input);
   const job = await api.client.value(routes.jobs.get, jobTarget(api, stub));
   if (await printData(context, flags, { value: job, schema: schemaOf(routes.jobs.get) })) return 0;
-  const shown = { verbose: flags.bool('verbose'), ui, nowMs: clock.nowMs() };
-  ui.output(await basics(job, shown.nowMs));
+  const display = { verbose: flags.bool('verbose'), ui, nowMs: clock.nowMs() };
+  ui.output(await basics(job, display.nowMs));
   if (flags.bool('short')) return 0;
   const sections = isParent(stub)
-    ? [parameterizedText(job, ui), summaryText(stub, ui), await childrenText(api, stub, shown)]
-    : await runningSections(api, stub, { job, shown, flags });
+    ? [parameterizedText(job, ui), jobSummaryText(stub, ui), await childrenText(api, stub, display)]
+    : await runningSections(api, stub, { job, display, flags });
   for (const section of sections) if (section !== '') ui.output(`\n${section}`);
   return 0;
 }
@@ -73,9 +73,9 @@ async function showJob(
 async function runningSections(
   api: Api,
   stub: JobListStub,
-  of: { job: Job; shown: Shown; flags: Flags },
+  of: { job: Job; display: DisplayOptions; flags: Flags },
 ): Promise<readonly string[]> {
-  const { job, shown, flags } = of;
+  const { job, display, flags } = of;
   const target = jobTarget(api, stub);
   const [allocs, evals, deployment] = await Promise.all([
     api.client.value(routes.jobs.allocations, { ...target, query: { all: flags.bool('all-allocs') } }),
@@ -83,13 +83,13 @@ async function runningSections(
     api.client.value(routes.jobs.deployment, target),
   ]);
   return [
-    summaryText(stub, shown.ui),
-    flags.bool('evals') || shown.verbose ? evaluationsText(evals ?? [], shown) : '',
-    placementFailureText(evals ?? [], job, shown),
-    reschedulingText(evals ?? [], allocs ?? [], shown),
-    deployment ? latestDeploymentText(deployment, shown) : '',
-    allocationsText(allocs ?? [], shown),
-    waitingText(allocs ?? [], shown),
+    jobSummaryText(stub, display.ui),
+    flags.bool('evals') || display.verbose ? evaluationsText(evals ?? [], display) : '',
+    placementFailureText(evals ?? [], job, display),
+    reschedulingText(evals ?? [], allocs ?? [], display),
+    deployment ? latestDeploymentText(deployment, display) : '',
+    allocationsText(allocs ?? [], display),
+    waitingTasksText(allocs ?? [], display),
   ];
 }
 
@@ -103,9 +103,9 @@ async function basics(job: Job, nowMs: number): Promise<string> {
     ['Datacenters', (job.Datacenters ?? []).join(',')],
     ['Namespace', job.Namespace],
     ['Node Pool', job.NodePool],
-    ['Status', jobStatus(job)],
-    ['Periodic', yesNo(job.Periodic !== null)],
-    ['Parameterized', yesNo(job.ParameterizedJob !== null && !job.Dispatched)],
+    ['Status', jobStatusText(job)],
+    ['Periodic', formatBool(job.Periodic !== null)],
+    ['Parameterized', formatBool(job.ParameterizedJob !== null && !job.Dispatched)],
     ...(job.Periodic?.Enabled && !job.Stop
       ? [['Next Periodic Launch', await nextLaunch(job.Periodic, nowMs)] as const]
       : []),
@@ -129,18 +129,18 @@ function isParent(stub: JobListStub): boolean {
 }
 
 /** Formats the payload and metadata requirements of a parameterized job. */
-function parameterizedText(job: Job, ui: Shown['ui']): string {
+function parameterizedText(job: Job, ui: DisplayOptions['ui']): string {
   if (!job.ParameterizedJob || job.Dispatched) return '';
   const { Payload, MetaRequired, MetaOptional } = job.ParameterizedJob;
-  const facts = formatKeyValue([
+  const rows = formatKeyValue([
     ['Payload', Payload],
     ['Required Metadata', (MetaRequired ?? []).join(', ')],
     ['Optional Metadata', (MetaOptional ?? []).join(', ')],
   ]);
-  return `${heading(ui, 'Parameterized Job')}\n${facts}`;
+  return `${heading(ui, 'Parameterized Job')}\n${rows}`;
 }
 
-async function childrenText(api: Api, stub: JobListStub, { ui }: Shown): Promise<string> {
+async function childrenText(api: Api, stub: JobListStub, { ui }: DisplayOptions): Promise<string> {
   const prefix = `${stub.ID}/${stub.ParameterizedJob ? 'dispatch' : 'periodic'}-`;
   const { options } = jobTarget(api, stub);
   const jobs = (await api.client.value(routes.jobs.list, { options: { ...options, prefix } })) ?? [];

@@ -30,9 +30,9 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
     if (args.length === 0) throw new UsageError('this command takes at least one argument: the job to stop');
     const api = connect(context, flags);
     let worst = 0;
-    for (const given of args) {
-      const job = await findJob(api, given);
-      if (job.ID !== given && !flags.bool('yes')) await confirmStop(context, job.ID);
+    for (const input of args) {
+      const job = await findJob(api, input);
+      if (job.ID !== input && !flags.bool('yes')) await confirmStop(context, job.ID);
       worst = Math.max(worst, await stop(api, context, { flags, job }));
     }
     return worst;
@@ -42,8 +42,8 @@ Stops jobs and their allocations. A stopped job remains visible and can be start
 async function confirmStop({ ask }: CommandContext, id: string): Promise<void> {
   const name = JSON.stringify(id);
   if (!ask) throw new Error(`the prefix matches job ${name}: use the full ID, or pass -yes`);
-  const answer = await ask(`Are you sure you want to stop job ${name}? [y/N]`);
-  if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error('Cancelling job stop');
+  const reply = await ask(`Are you sure you want to stop job ${name}? [y/N]`);
+  if (!['y', 'yes'].includes(reply.toLowerCase())) throw new Error('Cancelling job stop');
 }
 
 async function stop(
@@ -52,7 +52,7 @@ async function stop(
   of: { readonly flags: Flags; readonly job: JobListStub },
 ): Promise<number> {
   const { flags, job } = of;
-  const answer = await attempting(
+  const reply = await attempting(
     'Error deregistering job',
     api.client.value(routes.jobs.deregister, {
       ...jobTarget(api, job),
@@ -64,7 +64,7 @@ async function stop(
       },
     }),
   );
-  if (answer.EvalID !== '') return followUnlessDetached(api, context, { flags, evalId: answer.EvalID });
+  if (reply.EvalID !== '') return followUnlessDetached(api, context, { flags, evalId: reply.EvalID });
   context.ui.output(`Job ${JSON.stringify(job.ID)} stopped`);
   return 0;
 }

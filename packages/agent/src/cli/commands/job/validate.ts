@@ -23,32 +23,32 @@ valid and 1 otherwise.`,
     exactArgs(args, 1, 'the path of the job file');
     const { job, warnings, leftOut } = await readJobFile(context, flags, args[0] ?? '');
     const api = connect(context, flags);
-    const answer = await attempting(
+    const response = await attempting(
       'Error validating job',
       api.client.value(routes.jobs.validate, { body: { Job: withVaultToken(job, context, flags) } }),
     );
     for (const warning of warnings) context.ui.warn(warning);
-    if (answer.Error !== '' || (answer.ValidationErrors?.length ?? 0) > 0 || leftOut.length > 0) {
+    if (response.Error !== '' || (response.ValidationErrors?.length ?? 0) > 0 || leftOut.length > 0) {
       context.ui.error('Job validation errors:');
-      for (const line of [...leftOut, ...errorLines(answer)]) context.ui.error(`  * ${line}`);
+      for (const line of [...leftOut, ...errorLines(response)]) context.ui.error(`  * ${line}`);
       return 1;
     }
-    if (answer.Warnings !== '') context.ui.warn(`Job Warnings:\n${answer.Warnings}\n`);
+    if (response.Warnings !== '') context.ui.warn(`Job Warnings:\n${response.Warnings}\n`);
     context.ui.output('Job validation successful');
     return 0;
   },
 };
 
 /** Returns the validation errors, from the list or else by splitting Nomad's multi-error text. */
-function errorLines(answer: {
+function errorLines(response: {
   readonly Error: string;
   readonly ValidationErrors: readonly string[] | null;
 }): string[] {
-  const errors = answer.ValidationErrors ?? [];
-  if (answer.Error === '' && errors.length === 0) return [];
+  const errors = response.ValidationErrors ?? [];
+  if (response.Error === '' && errors.length === 0) return [];
   if (errors.length > 0)
     return errors.map((line) => line.trim().replaceAll('\t', '  ').replaceAll('\n', '\n  '));
-  const [first = '', ...rest] = answer.Error.trim().split('\n');
+  const [first = '', ...rest] = response.Error.trim().split('\n');
   return rest.length === 0
     ? [first]
     : rest.map((line) => line.replace(/^\s*\*\s*/, '').replaceAll('\t', '  '));

@@ -8,28 +8,28 @@ import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
 /** The hidden `-type` flag of the gossip keyring commands, accepted because some tutorials use it. */
-export const typeFlag: FlagSpecs = {
+export const gossipTypeFlag: FlagSpecs = {
   type: { kind: 'text', hint: 'server', help: 'Only servers have gossip keys.', hidden: true },
 };
 
 /** The hidden `-type` and `-key` flags of the commands that change a gossip key. `-key` replaces the argument. */
-export const otherSpelling: FlagSpecs = {
-  ...typeFlag,
+export const gossipKeyFlags: FlagSpecs = {
+  ...gossipTypeFlag,
   key: { kind: 'text', hint: 'key', help: 'The key, instead of an argument.', hidden: true },
 };
 
 /** Returns the gossip key from the single argument or from `-key`. */
-export function givenKey(flags: Flags, args: readonly string[]): string {
+export function gossipKeyArgument(flags: Flags, args: readonly string[]): string {
   const keys = [...args, ...(flags.text('key') === '' ? [] : [flags.text('key')])];
   const [key] = keys;
   if (key === undefined || keys.length !== 1)
     throw new UsageError('this command takes one argument: the key, in base64');
-  onlyServers(flags);
+  requireServerType(flags);
   return key;
 }
 
 /** Throws unless `-type` is unset or `server`, since only servers have gossip keys. */
-export function onlyServers(flags: Flags): void {
+export function requireServerType(flags: Flags): void {
   const type = flags.text('type');
   if (type === '' || type === 'server') return;
   throw new UsageError(
@@ -49,33 +49,33 @@ const changes = {
 } as const;
 
 /** An operation on the gossip keyring: install, use or remove. */
-export type KeyChange = keyof typeof changes;
+export type GossipKeyOperation = keyof typeof changes;
 
 /** Installs, activates or removes a gossip key on all servers, printing a progress line. */
-export async function changeKey(
+export async function changeGossipKey(
   context: CommandContext,
   client: Api['client'],
-  change: { readonly operation: KeyChange; readonly key: string },
+  change: { readonly operation: GossipKeyOperation; readonly key: string },
 ): Promise<GossipKeyring> {
   const { operation, key } = change;
   context.ui.output(`==> ${progress[operation]}`);
-  const answer = client.value(changes[operation], { body: { Key: key } });
-  return await attempting(`error: could not ${operation} the key`, answer);
+  const response = client.value(changes[operation], { body: { Key: key } });
+  return await attempting(`error: could not ${operation} the key`, response);
 }
 
 /** Fetches the gossip keys of all servers. */
-export async function listKeys(client: Api['client']): Promise<GossipKeyring> {
+export async function listGossipKeys(client: Api['client']): Promise<GossipKeyring> {
   return await attempting('error: could not list the keys', client.value(routes.agent.keyringList, {}));
 }
 
 /** Runs one gossip key operation as a command and prints the result. Returns the exit code. */
-export async function runChange(
+export async function runGossipKeyChange(
   context: CommandContext,
   flags: Flags,
-  change: { readonly operation: KeyChange; readonly key: string },
+  change: { readonly operation: GossipKeyOperation; readonly key: string },
 ): Promise<number> {
   const { client } = connect(context, flags);
-  const { NumNodes: servers } = await changeKey(context, client, change);
+  const { NumNodes: servers } = await changeGossipKey(context, client, change);
   context.ui.output(`Done on ${servers} of ${servers} servers`);
   return 0;
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GossipKeyring, make } from '@serai/api';
-import { successorOf } from './remove.ts';
+import { nextPrimaryKey } from './remove.ts';
 import { stepsToOneKey } from './rotate.ts';
 
 const ring = (keys: Record<string, number>, primary: Record<string, number>): GossipKeyring =>
@@ -24,9 +24,9 @@ test('a rotation that stopped anywhere is put in order before the next one', () 
 });
 
 test('a key in use can be removed when the newest other one is everywhere', () => {
-  assert.equal(successorOf('old', ring({ old: 5, new: 5 }, { old: 5 })), 'new');
-  assert.equal(successorOf('old', ring({ old: 5, new: 4 }, { old: 5 })), undefined);
-  assert.equal(successorOf('old', ring({ old: 5, before: 5, new: 5 }, { old: 5 })), 'new');
-  assert.equal(successorOf('old', ring({ old: 5, before: 5, new: 4 }, { old: 5 })), undefined);
-  assert.equal(successorOf('old', ring({ old: 5, new: 5 }, { new: 5 })), undefined);
+  assert.equal(nextPrimaryKey('old', ring({ old: 5, new: 5 }, { old: 5 })), 'new');
+  assert.equal(nextPrimaryKey('old', ring({ old: 5, new: 4 }, { old: 5 })), undefined);
+  assert.equal(nextPrimaryKey('old', ring({ old: 5, before: 5, new: 5 }, { old: 5 })), 'new');
+  assert.equal(nextPrimaryKey('old', ring({ old: 5, before: 5, new: 4 }, { old: 5 })), undefined);
+  assert.equal(nextPrimaryKey('old', ring({ old: 5, new: 5 }, { new: 5 })), undefined);
 });

@@ -4,14 +4,14 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
-import { listKeys, onlyServers, typeFlag } from './key-change.ts';
+import { listGossipKeys, requireServerType, gossipTypeFlag } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring list [options]',
   help: `
 Lists the gossip keys, with the number of servers that have each key and that use it as their primary key. These
 numbers differ during a rotation.`,
-  flags: typeFlag,
+  flags: gossipTypeFlag,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
@@ -19,10 +19,10 @@ numbers differ during a rotation.`,
       context.ui.output('Clients do not participate in gossip and have no gossip keys');
       return 0;
     }
-    onlyServers(flags);
+    requireServerType(flags);
     const { client } = connect(context, flags);
     context.ui.output('==> Gathering installed encryption keys...');
-    const { Keys: keys, PrimaryKeys: primary, NumNodes: servers, Messages: notes } = await listKeys(client);
+    const { Keys: keys, PrimaryKeys: primary, NumNodes: servers, Messages: notes } = await listGossipKeys(client);
     const rows = Object.entries(keys ?? {}).map(([key, count]) => [
       key,
       `${count} of ${servers}`,

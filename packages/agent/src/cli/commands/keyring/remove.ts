@@ -3,22 +3,22 @@
 import type { GossipKeyring } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { changeKey, givenKey, listKeys, otherSpelling } from './key-change.ts';
+import { changeGossipKey, gossipKeyArgument, listGossipKeys, gossipKeyFlags } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring remove [options] <key>',
   help: `
 Removes a gossip key from all servers. If it is the primary key, the most recently installed key replaces it, provided
 that all servers have that key. Otherwise, the primary key cannot be removed.`,
-  flags: otherSpelling,
+  flags: gossipKeyFlags,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
-    const key = givenKey(flags, args);
+    const key = gossipKeyArgument(flags, args);
     const { client } = connect(context, flags);
-    const successor = successorOf(key, await listKeys(client));
-    if (successor !== undefined) await changeKey(context, client, { operation: 'use', key: successor });
-    const { NumNodes: servers } = await changeKey(context, client, { operation: 'remove', key });
+    const successor = nextPrimaryKey(key, await listGossipKeys(client));
+    if (successor !== undefined) await changeGossipKey(context, client, { operation: 'use', key: successor });
+    const { NumNodes: servers } = await changeGossipKey(context, client, { operation: 'remove', key });
     context.ui.output(`Done on ${servers} of ${servers} servers`);
     return 0;
   },
@@ -28,7 +28,7 @@ that all servers have that key. Otherwise, the primary key cannot be removed.`,
  * Returns the gossip key that replaces a primary key being removed: the newest other key, if all servers have it.
  * Servers list keys by age.
  */
-export function successorOf(key: string, { Keys, PrimaryKeys, NumNodes }: GossipKeyring): string | undefined {
+export function nextPrimaryKey(key: string, { Keys, PrimaryKeys, NumNodes }: GossipKeyring): string | undefined {
   if ((PrimaryKeys?.[key] ?? 0) === 0) return undefined;
   const newest = Object.entries(Keys ?? {}).findLast(([each]) => each !== key);
   return newest?.[1] === NumNodes ? newest[0] : undefined;

@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { newGossipKey } from '../../gossip-key.ts';
-import { changeKey, type KeyChange, listKeys } from './key-change.ts';
+import { changeGossipKey, type GossipKeyOperation, listGossipKeys } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring rotate [options]',
@@ -20,12 +20,12 @@ key from the others when they return.`,
     const { client } = connect(context, flags);
     const run = async (steps: readonly KeyStep[]): Promise<void> => {
       for (const step of steps) {
-        const { NumNodes: servers } = await changeKey(context, client, step);
+        const { NumNodes: servers } = await changeGossipKey(context, client, step);
         context.ui.output(`    ${servers} of ${servers} servers`);
       }
     };
-    await run(stepsToOneKey(await listKeys(client)));
-    const old = Object.keys((await listKeys(client)).Keys ?? {});
+    await run(stepsToOneKey(await listGossipKeys(client)));
+    const old = Object.keys((await listGossipKeys(client)).Keys ?? {});
     const key = newGossipKey().reveal();
     await run([
       { operation: 'install', key },
@@ -39,7 +39,7 @@ key from the others when they return.`,
 
 /** One operation of a gossip key rotation. */
 export interface KeyStep {
-  readonly operation: KeyChange;
+  readonly operation: GossipKeyOperation;
   readonly key: string;
 }
 

@@ -32,14 +32,14 @@ Set NOMAD_TOKEN to the secret ID that is printed. Without -method, it uses the d
     exactArgs(args, 0, '');
     const api = connect(context, flags);
     const method = await methodOf(api, flags.text('method'));
-    const given = flags.text('login-token');
-    if (method.Type === 'JWT' && given === '') {
+    const input = flags.text('login-token');
+    if (method.Type === 'JWT' && input === '') {
       throw new UsageError(`the auth method ${method.Name} needs a token: -login-token`);
     }
     const token: ACLTokenResponse = await attempting(
       'Error performing login',
       method.Type === 'JWT'
-        ? api.client.value(routes.login.jwt, { body: { AuthMethodName: method.Name, LoginToken: given } })
+        ? api.client.value(routes.login.jwt, { body: { AuthMethodName: method.Name, LoginToken: input } })
         : oidcLogin(
             { context, api },
             { method: method.Name, callbackAddress: flags.text('oidc-callback-addr') },

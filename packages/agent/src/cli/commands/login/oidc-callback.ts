@@ -13,16 +13,16 @@ const path = '/oidc/callback';
  */
 const userTimeoutMs = 600_000;
 
-interface CallbackAnswer {
+interface AuthorizationResponse {
   readonly code: string;
   readonly issuer: string;
 }
 
-interface Told {
+interface BrowserResponse {
   /** Text to show in the browser. */
   readonly text: string;
   /** Called once the response has been sent. */
-  readonly told?: () => void;
+  readonly onSent?: () => void;
 }
 
 /** A loopback HTTP server that receives the authorization code when the identity provider redirects the browser. */
@@ -30,7 +30,7 @@ export class OidcCallback {
   /** The redirect URI. */
   readonly url: string;
   readonly #server: Server;
-  #onAnswer: (query: URLSearchParams) => Told = () => ({ text: 'No login is in progress.' });
+  #onCallback: (query: URLSearchParams) => BrowserResponse = () => ({ text: 'No login is in progress.' });
 
   private constructor(server: Server, url: string) {
     this.#server = server;
@@ -68,7 +68,7 @@ export class OidcCallback {
     readonly state: string;
     readonly signal: AbortSignal;
     readonly clock: Clock;
-  }): Promise<CallbackAnswer> {
+  }): Promise<AuthorizationResponse> {
     const { state, signal, clock } = login;
     return new Promise((resolve, reject) => {
       const timer = clock.after(userTimeoutMs, () =>
@@ -81,19 +81,19 @@ export class OidcCallback {
       signal.addEventListener('abort', () => end(() => reject(new AppError('canceled', 'interrupted'))), {
         once: true,
       });
-      this.#onAnswer = (query) => {
+      this.#onCallback = (query) => {
         if (query.get('state') !== state)
           return { text: 'This request does not match the login in progress.' };
         const code = query.get('code');
         if (code) {
-          const answer = { code, issuer: query.get('iss') ?? '' };
+          const result = { code, issuer: query.get('iss') ?? '' };
           const text = 'You are logged in. This window can be closed.';
-          return { text, told: () => end(() => resolve(answer)) };
+          return { text, onSent: () => end(() => resolve(result)) };
         }
         const reason = query.get('error_description') ?? query.get('error') ?? 'it gave no reason';
-        const refused = new AppError('denied', `the identity provider denied the login: ${reason}`);
+        const denied = new AppError('denied', `the identity provider denied the login: ${reason}`);
         const text = 'The login was denied. This window can be closed.';
-        return { text, told: () => end(() => reject(refused)) };
+        return { text, onSent: () => end(() => reject(denied)) };
       };
     });
   }
@@ -112,7 +112,7 @@ export class OidcCallback {
       'referrer-policy': 'no-referrer',
       connection: 'close',
     });
-    const { text, told }: Told = known ? this.#onAnswer(url.searchParams) : { text: 'Not found' };
-    response.end(`${text}\n`, told);
+    const { text, onSent }: BrowserResponse = known ? this.#onCallback(url.searchParams) : { text: 'Not found' };
+    response.end(`${text}\n`, onSent);
   }
 }

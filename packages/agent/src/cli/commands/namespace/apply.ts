@@ -8,7 +8,7 @@ import { parseNamespace } from '#jobspec';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
-import { orMissing } from '../../connection/find.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 
@@ -58,7 +58,7 @@ async function fromFlags(api: Api, flags: Flags, name: string): Promise<Namespac
     throw new UsageError(`${JSON.stringify(name)} is not a valid namespace name: ${why}`);
   }
   if (flags.bool('json')) throw new UsageError(`-json requires a file, but there is none named ${name}`);
-  const known = await orMissing(api.client.value(routes.namespaces.get, { params: { name } }));
+  const known = await undefinedIfNotFound(api.client.value(routes.namespaces.get, { params: { name } }));
   const namespace = known ?? make(Namespace, { Name: name });
   return {
     ...namespace,

@@ -7,7 +7,7 @@ import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { DrainMonitor } from '../../monitor/drain-monitor.ts';
-import { ownNode } from './target.ts';
+import { localNodeId } from './target.ts';
 
 /** The deadline that forces a drain. As in Nomad, any negative deadline means immediately. */
 const forceMs = -1_000;
@@ -41,9 +41,9 @@ other nodes. The command monitors the drain until they have stopped. Interruptin
   run: async (context, flags, args) => {
     check(flags, args);
     const api = connect(context, flags);
-    const given = args[0] ?? (await ownNode(api));
-    const node = await findNode(api, given);
-    if (node.ID !== given && !flags.bool('yes') && !flags.bool('monitor'))
+    const input = args[0] ?? (await localNodeId(api));
+    const node = await findNode(api, input);
+    if (node.ID !== input && !flags.bool('yes') && !flags.bool('monitor'))
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
       await change(api, node, flags);
@@ -74,8 +74,8 @@ function check(flags: Flags, args: readonly string[]): void {
 async function confirm({ ask }: CommandContext, node: NodeListStub, verb: string): Promise<void> {
   const name = `${JSON.stringify(node.Name)} (${node.ID})`;
   if (!ask) throw new Error(`the prefix matches node ${name}: use the full ID, or pass -yes`);
-  const answer = await ask(`Are you sure you want to ${verb} drain mode for node ${name}? [y/N]`);
-  if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error(`Canceling drain ${verb}`);
+  const reply = await ask(`Are you sure you want to ${verb} drain mode for node ${name}? [y/N]`);
+  if (!['y', 'yes'].includes(reply.toLowerCase())) throw new Error(`Canceling drain ${verb}`);
 }
 
 async function change(api: Api, node: NodeListStub, flags: Flags): Promise<void> {

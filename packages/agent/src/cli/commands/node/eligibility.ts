@@ -5,7 +5,7 @@ import { type Command, UsageError } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
-import { ownNode } from './target.ts';
+import { localNodeId } from './target.ts';
 
 export const command: Command = {
   usage: 'node eligibility [options] [node]',
@@ -22,7 +22,7 @@ export const command: Command = {
     if (args.length !== (flags.bool('self') ? 0 : 1))
       throw new UsageError('Node ID must be specified if -self isn’t being used');
     const api = connect(context, flags);
-    const node = await findNode(api, args[0] ?? (await ownNode(api)));
+    const node = await findNode(api, args[0] ?? (await localNodeId(api)));
     const eligibility = flags.bool('enable') ? 'eligible' : 'ineligible';
     await attempting(
       'Error updating scheduling eligibility',

@@ -4,12 +4,12 @@
 import { type NodeListStub, routes } from '@serai/api';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { shortId, yesNo } from '../../output/format.ts';
+import { shortId, formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 interface Column {
   readonly name: string;
-  readonly shown: boolean;
+  readonly visible: boolean;
   readonly cell: (node: NodeListStub) => string;
 }
 
@@ -19,23 +19,23 @@ export async function nodeTable(api: Api, nodes: readonly NodeListStub[], flags:
   const allocs = flags.bool('allocs');
   const running = allocs ? await runningAllocs(api) : new Map<string, number>();
   const columns: readonly Column[] = [
-    { name: 'ID', shown: true, cell: (node) => shortId(node.ID, verbose) },
-    { name: 'Node Pool', shown: true, cell: (node) => node.NodePool },
-    { name: 'DC', shown: true, cell: (node) => node.Datacenter },
-    { name: 'Name', shown: true, cell: (node) => node.Name },
-    { name: 'Class', shown: true, cell: (node) => node.NodeClass },
-    { name: 'OS', shown: flags.bool('os'), cell: (node) => node.Attributes?.['os.name'] ?? '' },
-    { name: 'Address', shown: verbose, cell: (node) => node.Address },
-    { name: 'Version', shown: verbose, cell: (node) => node.Version },
-    { name: 'Drain', shown: true, cell: (node) => yesNo(node.Drain) },
-    { name: 'Eligibility', shown: true, cell: (node) => node.SchedulingEligibility },
-    { name: 'Status', shown: true, cell: (node) => node.Status },
-    { name: 'Running Allocs', shown: allocs, cell: (node) => String(running.get(node.ID) ?? 0) },
+    { name: 'ID', visible: true, cell: (node) => shortId(node.ID, verbose) },
+    { name: 'Node Pool', visible: true, cell: (node) => node.NodePool },
+    { name: 'DC', visible: true, cell: (node) => node.Datacenter },
+    { name: 'Name', visible: true, cell: (node) => node.Name },
+    { name: 'Class', visible: true, cell: (node) => node.NodeClass },
+    { name: 'OS', visible: flags.bool('os'), cell: (node) => node.Attributes?.['os.name'] ?? '' },
+    { name: 'Address', visible: verbose, cell: (node) => node.Address },
+    { name: 'Version', visible: verbose, cell: (node) => node.Version },
+    { name: 'Drain', visible: true, cell: (node) => formatBool(node.Drain) },
+    { name: 'Eligibility', visible: true, cell: (node) => node.SchedulingEligibility },
+    { name: 'Status', visible: true, cell: (node) => node.Status },
+    { name: 'Running Allocs', visible: allocs, cell: (node) => String(running.get(node.ID) ?? 0) },
   ];
-  const shown = columns.filter((column) => column.shown);
+  const visible = columns.filter((column) => column.visible);
   return formatList([
-    shown.map(({ name }) => name),
-    ...nodes.map((node) => shown.map(({ cell }) => cell(node))),
+    visible.map(({ name }) => name),
+    ...nodes.map((node) => visible.map(({ cell }) => cell(node))),
   ]);
 }
 

@@ -2,15 +2,15 @@
 // Output sections of `node status` that describe the stored node.
 
 import { bridgeProblemAttribute, type HostStats, type ResponseOf, type routes } from '@serai/api';
-import { formatAge, formatTime, yesNo } from '../../output/format.ts';
+import { formatAge, formatTime, formatBool } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 
 /** A node as `GET /v1/node/:id` returns it. */
-export type ShownNode = ResponseOf<typeof routes.nodes.get>;
+export type NodeDetails = ResponseOf<typeof routes.nodes.get>;
 
 /** Formats the summary at the top of `node status`. */
-export function basicsText(node: ShownNode, stats: HostStats | undefined, nowMs: number): string {
+export function nodeSummaryText(node: NodeDetails, stats: HostStats | undefined, nowMs: number): string {
   const drivers = Object.entries(node.Drivers ?? {})
     .filter(([, driver]) => driver.Detected)
     .map(([name, driver]) => (driver.Healthy ? name : `${name} (unhealthy)`))
@@ -26,7 +26,7 @@ export function basicsText(node: ShownNode, stats: HostStats | undefined, nowMs:
     ['Node Pool', node.NodePool],
     ['Class', node.NodeClass],
     ['DC', node.Datacenter],
-    ['Drain', yesNo(node.DrainStrategy !== null)],
+    ['Drain', formatBool(node.DrainStrategy !== null)],
     ['Eligibility', node.SchedulingEligibility],
     ['Status', node.Status],
     ['CSI Controllers', names(node.CSIControllerPlugins)],
@@ -41,7 +41,7 @@ export function basicsText(node: ShownNode, stats: HostStats | undefined, nowMs:
 }
 
 /** Lists the network modes available besides `host`, and why bridge networking is unavailable if it is. */
-function groupNetworks({ NodeResources, Attributes }: ShownNode): string {
+function groupNetworks({ NodeResources, Attributes }: NodeDetails): string {
   const modes = (NodeResources?.Networks ?? []).map(({ Mode }) => Mode);
   const own = [...new Set(modes)].filter((mode) => mode !== '' && mode !== 'host').sort();
   const problem = Attributes?.[bridgeProblemAttribute];
@@ -51,13 +51,13 @@ function groupNetworks({ NodeResources, Attributes }: ShownNode): string {
 }
 
 /** Formats the "Drivers" section of `node status`. */
-export function driversText(node: ShownNode, ui: Ui): string {
+export function nodeDriversText(node: NodeDetails, ui: Ui): string {
   const rows = Object.entries(node.Drivers ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, driver]) => [
       name,
-      yesNo(driver.Detected),
-      yesNo(driver.Healthy),
+      formatBool(driver.Detected),
+      formatBool(driver.Healthy),
       driver.HealthDescription,
       formatTime(Date.parse(driver.UpdateTime)),
     ]);
@@ -65,7 +65,7 @@ export function driversText(node: ShownNode, ui: Ui): string {
 }
 
 /** Formats the "Node Events" section of `node status`, newest first. */
-export function eventsText(node: ShownNode, { ui, verbose }: { ui: Ui; verbose: boolean }): string {
+export function nodeEventsText(node: NodeDetails, { ui, verbose }: { ui: Ui; verbose: boolean }): string {
   const details = (map: Readonly<Record<string, string>> | null): string =>
     Object.entries(map ?? {})
       .map(([key, value]) => `${key} : ${value}`)
@@ -83,7 +83,7 @@ export function eventsText(node: ShownNode, { ui, verbose }: { ui: Ui; verbose: 
 }
 
 /** Formats a titled section of sorted key-value pairs, such as a node's attributes. */
-export function mapText(title: string, map: Readonly<Record<string, string>> | null, ui: Ui): string {
+export function keyValueSection(title: string, map: Readonly<Record<string, string>> | null, ui: Ui): string {
   const pairs = Object.entries(map ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   return `${heading(ui, title)}\n${pairs.length === 0 ? 'None' : formatKeyValue(pairs)}`;
 }

@@ -7,11 +7,11 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { allocationTable, heading, type Shown } from '../../sections/job.ts';
+import { allocationTable, heading, type DisplayOptions } from '../../sections/job.ts';
 import { nodeTable } from './node-table.ts';
-import { basicsText, driversText, eventsText, mapText } from './sections.ts';
-import { ownNode } from './target.ts';
-import { allocatedText, allocUsageText, devicesText, hostDetailText, hostStats, hostText } from './usage.ts';
+import { nodeSummaryText, nodeDriversText, nodeEventsText, keyValueSection } from './sections.ts';
+import { localNodeId } from './target.ts';
+import { allocatedResourcesText, allocUsageText, devicesText, hostDetailText, fetchHostStats, hostUsageText } from './usage.ts';
 
 export const command: Command = {
   usage: 'node status [options] [node]',
@@ -31,9 +31,9 @@ export const command: Command = {
   run: async (context, flags, args) => {
     if (args.length > 1) throw new UsageError('this command takes either no arguments or one: the node');
     const api = connect(context, flags);
-    const given = flags.bool('self') ? await ownNode(api) : args[0];
-    if (given === undefined) return listNodes(api, context, flags);
-    return showNode(api, context, { flags, id: (await findNode(api, given)).ID });
+    const input = flags.bool('self') ? await localNodeId(api) : args[0];
+    if (input === undefined) return listNodes(api, context, flags);
+    return showNode(api, context, { flags, id: (await findNode(api, input)).ID });
   },
 };
 
@@ -65,32 +65,32 @@ async function showNode(
   const verbose = flags.bool('verbose');
   const short = flags.bool('short');
   const allocs = (await api.client.value(routes.nodes.allocations, { params: { id } })) ?? [];
-  const stats = short ? undefined : await hostStats(api, id);
+  const stats = short ? undefined : await fetchHostStats(api, id);
   const full = short
     ? []
     : [
-        verbose ? driversText(node, ui) : '',
-        eventsText(node, { ui, verbose }),
-        await allocatedText(node, allocs, ui),
+        verbose ? nodeDriversText(node, ui) : '',
+        nodeEventsText(node, { ui, verbose }),
+        await allocatedResourcesText(node, allocs, ui),
         await devicesText(node, allocs, ui),
         stats ? await allocUsageText(api, { node, allocs, ui }) : '',
-        stats ? hostText(stats, node, ui) : '',
+        stats ? hostUsageText(stats, node, ui) : '',
         stats && flags.bool('stats') ? hostDetailText(stats, ui) : '',
       ];
   const sections = [
     ...full,
     allocsText(allocs, { verbose, ui, nowMs: clock.nowMs() }),
-    verbose ? mapText('Attributes', node.Attributes, ui) : '',
-    verbose ? mapText('Meta', node.Meta, ui) : '',
+    verbose ? keyValueSection('Attributes', node.Attributes, ui) : '',
+    verbose ? keyValueSection('Meta', node.Meta, ui) : '',
   ];
-  ui.output(basicsText(node, stats, clock.nowMs()));
+  ui.output(nodeSummaryText(node, stats, clock.nowMs()));
   for (const section of sections) if (section !== '') ui.output(`\n${section}`);
   return 0;
 }
 
-function allocsText(allocs: readonly Allocation[], shown: Shown): string {
-  const title = heading(shown.ui, 'Allocations');
+function allocsText(allocs: readonly Allocation[], display: DisplayOptions): string {
+  const title = heading(display.ui, 'Allocations');
   if (allocs.length === 0) return `${title}\nNo allocations placed`;
   const rows = allocs.map((alloc) => ({ ...alloc, JobVersion: alloc.Job?.Version ?? 0 }));
-  return `${title}\n${allocationTable(rows, shown)}`;
+  return `${title}\n${allocationTable(rows, display)}`;
 }

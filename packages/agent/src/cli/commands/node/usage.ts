@@ -6,7 +6,7 @@ import type { Api } from '../../connection/api.ts';
 import { formatBytes } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
-import type { ShownNode } from './sections.ts';
+import type { NodeDetails } from './sections.ts';
 
 const bytesPerMiB = 1024 * 1024;
 
@@ -14,13 +14,13 @@ const bytesPerMiB = 1024 * 1024;
 const maxRequests = 8;
 
 /** Fetches a node's host statistics. Returns undefined if the node is unreachable. */
-export function hostStats(api: Api, id: string): Promise<HostStats | undefined> {
+export function fetchHostStats(api: Api, id: string): Promise<HostStats | undefined> {
   return orUnreachable(api.client.value(routes.client.stats, { query: { node_id: id } }));
 }
 
-async function orUnreachable<T>(answer: Promise<T>): Promise<T | undefined> {
+async function orUnreachable<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof ApiError) return undefined;
     throw error;
@@ -28,7 +28,7 @@ async function orUnreachable<T>(answer: Promise<T>): Promise<T | undefined> {
 }
 
 /** Formats the "Allocated Resources" section, counted as the scheduler counts. Loads the model lazily. */
-export async function allocatedText(node: ShownNode, allocs: readonly Allocation[], ui: Ui): Promise<string> {
+export async function allocatedResourcesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): Promise<string> {
   const { allocResourcesTotal, isTerminal, nodeAvailableResources } = await import('#model');
   const total = nodeAvailableResources(node);
   const used = allocs.filter((alloc) => !isTerminal(alloc)).map(allocResourcesTotal);
@@ -47,7 +47,7 @@ export async function allocatedText(node: ShownNode, allocs: readonly Allocation
 }
 
 /** Formats the "Devices" section of `node status`, or '' if the node has none. */
-export async function devicesText(node: ShownNode, allocs: readonly Allocation[], ui: Ui): Promise<string> {
+export async function devicesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): Promise<string> {
   const kinds = node.NodeResources?.Devices ?? [];
   if (kinds.length === 0) return '';
   const { deviceKey, deviceKind, devicesInUse } = await import('#model');
@@ -63,7 +63,7 @@ export async function devicesText(node: ShownNode, allocs: readonly Allocation[]
 /** Formats the "Allocation Resource Utilization" section: the current usage of a node's running allocations. */
 export async function allocUsageText(
   api: Api,
-  of: { readonly node: ShownNode; readonly allocs: readonly Allocation[]; readonly ui: Ui },
+  of: { readonly node: NodeDetails; readonly allocs: readonly Allocation[]; readonly ui: Ui },
 ): Promise<string> {
   const { node, allocs, ui } = of;
   const { nodeAvailableResources } = await import('#model');
@@ -91,7 +91,7 @@ export async function allocUsageText(
 }
 
 /** Formats the "Host Resource Utilization" section of `node status`. */
-export function hostText(stats: HostStats, node: ShownNode, ui: Ui): string {
+export function hostUsageText(stats: HostStats, node: NodeDetails, ui: Ui): string {
   const { Memory: memory, AllocDirStats: disk } = stats;
   const table = formatList([
     ['CPU', 'Memory', 'Disk'],

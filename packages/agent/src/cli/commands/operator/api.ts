@@ -66,8 +66,8 @@ error response.`,
 };
 
 /** Returns a successful response. @throws ApiError for a status of 400 or above */
-async function accepted(answer: Promise<ApiResponse>): Promise<ApiResponse> {
-  const response = await answer;
+async function accepted(result: Promise<ApiResponse>): Promise<ApiResponse> {
+  const response = await result;
   if (response.status < 400) return response;
   throw new ApiError(response.status, (await response.text()).trim());
 }
@@ -76,12 +76,12 @@ async function accepted(answer: Promise<ApiResponse>): Promise<ApiResponse> {
 function addressed(
   context: CommandContext,
   flags: Flags,
-  given: string,
+  input: string,
 ): { readonly context: CommandContext; readonly target: string } {
-  if (!/^https?:\/\//.test(given)) return { context, target: given };
+  if (!/^https?:\/\//.test(input)) return { context, target: input };
   if (flags.has('address')) throw new UsageError('-address cannot be used with a full URL');
-  if (!URL.canParse(given)) throw new UsageError(`${JSON.stringify(given)} is not a valid URL`);
-  const { origin, pathname, search } = new URL(given);
+  if (!URL.canParse(input)) throw new UsageError(`${JSON.stringify(input)} is not a valid URL`);
+  const { origin, pathname, search } = new URL(input);
   return { context: { ...context, env: { ...context.env, NOMAD_ADDR: origin } }, target: pathname + search };
 }
 
@@ -94,9 +94,9 @@ async function readBody(context: CommandContext, flags: Flags, asked: boolean): 
   return text === '' ? undefined : text;
 }
 
-function requestPath(context: CommandContext, flags: Flags, given: string): string {
+function requestPath(context: CommandContext, flags: Flags, input: string): string {
   // Only the well-known paths are outside /v1.
-  const path = given.startsWith('/.well-known/') ? given : given.replace(/^\/?(?:v1\/)?/, '/v1/');
+  const path = input.startsWith('/.well-known/') ? input : input.replace(/^\/?(?:v1\/)?/, '/v1/');
   const url = new URL(path, 'http://agent');
   const settings = apiSettings(flags, context.env);
   const defaults: readonly [string, string][] = [

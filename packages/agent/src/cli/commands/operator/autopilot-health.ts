@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { dataFlags, printData } from '../../output/data.ts';
-import { yesNo } from '../../output/format.ts';
+import { formatBool } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 
 type Health = Static<typeof OperatorHealthResponse>;
@@ -38,7 +38,7 @@ async function read({ client }: Api): Promise<Health> {
 function text(health: Health): string {
   const servers = health.Servers ?? [];
   const basics = formatKeyValue([
-    ['Healthy', yesNo(health.Healthy)],
+    ['Healthy', formatBool(health.Healthy)],
     ['FailureTolerance', String(health.FailureTolerance)],
     ['Leader', servers.find(({ Leader }) => Leader)?.ID ?? '<none>'],
     [
@@ -55,12 +55,12 @@ function text(health: Health): string {
     server.Address,
     server.SerfStatus,
     server.Version,
-    yesNo(server.Leader),
-    yesNo(server.Voter),
-    yesNo(server.Healthy),
+    formatBool(server.Leader),
+    formatBool(server.Voter),
+    formatBool(server.Healthy),
   ]);
-  const troubles = servers.flatMap(({ Name, Troubles }) =>
+  const problems = servers.flatMap(({ Name, Troubles }) =>
     (Troubles ?? []).map((text) => `\n${Name}: ${text}`),
   );
-  return `${basics}\n\n${formatList([head, ...rows])}${troubles.length > 0 ? '\n' : ''}${troubles.join('')}`;
+  return `${basics}\n\n${formatList([head, ...rows])}${problems.length > 0 ? '\n' : ''}${problems.join('')}`;
 }

@@ -173,9 +173,9 @@ async function findTargets(context: CommandContext, flags: Flags, api: Api): Pro
     'Error querying servers',
     api.client.value(routes.agent.members, { options }),
   );
-  const wanted = namesOf(flags.text('server-id'));
+  const requested = namesOf(flags.text('server-id'));
   const names = (Members ?? []).map(({ Name }) => Name);
-  const servers = wanted.includes('all') ? names : wanted;
+  const servers = requested.includes('all') ? names : requested;
   const unknown = servers.find((name) => name !== 'leader' && !names.some((known) => known.startsWith(name)));
   if (unknown !== undefined)
     throw new UsageError(`there is no server ${JSON.stringify(unknown)} (available: ${names.join(', ')})`);
@@ -190,16 +190,16 @@ async function findTargets(context: CommandContext, flags: Flags, api: Api): Pro
 }
 
 async function findNodes(context: CommandContext, flags: Flags, api: Api): Promise<NodeListStub[]> {
-  const wanted = namesOf(flags.text('node-id'));
-  if (wanted.length === 0) return [];
+  const requested = namesOf(flags.text('node-id'));
+  if (requested.length === 0) return [];
   const all = (await attempting('Error querying nodes', api.client.value(routes.nodes.list, {}))) ?? [];
   const nodeClass = flags.text('node-class');
   const matching = all.filter(
     ({ ID, NodeClass, Status }) =>
-      (wanted.includes('all') ? Status === 'ready' : wanted.some((prefix) => ID.startsWith(prefix))) &&
+      (requested.includes('all') ? Status === 'ready' : requested.some((prefix) => ID.startsWith(prefix))) &&
       (nodeClass === '' || NodeClass === nodeClass),
   );
-  const missing = wanted.find((id) => id !== 'all' && !all.some(({ ID }) => ID.startsWith(id)));
+  const missing = requested.find((id) => id !== 'all' && !all.some(({ ID }) => ID.startsWith(id)));
   if (missing !== undefined) throw new UsageError(`no node matches the ID prefix ${JSON.stringify(missing)}`);
   const most = flags.int('max-nodes');
   if (most > 0 && matching.length > most) {

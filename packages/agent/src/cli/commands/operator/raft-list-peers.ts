@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
-import { yesNo } from '../../output/format.ts';
+import { formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
@@ -22,7 +22,7 @@ export const command: Command = {
       server.ID,
       server.Address,
       server.Leader ? 'leader' : 'follower',
-      yesNo(server.Voter),
+      formatBool(server.Voter),
       server.RaftProtocol,
     ]);
     context.ui.output(formatList([['Node', 'ID', 'Address', 'State', 'Voter', 'RaftProtocol'], ...rows]));

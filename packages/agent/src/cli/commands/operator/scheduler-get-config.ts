@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { yesNo } from '../../output/format.ts';
+import { formatBool } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
 export const command: Command = {
@@ -15,11 +15,11 @@ export const command: Command = {
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const answer = await connect(context, flags).client.value(routes.operator.schedulerConfiguration, {});
+    const response = await connect(context, flags).client.value(routes.operator.schedulerConfiguration, {});
     const schema = schemaOf(routes.operator.schedulerConfiguration);
-    if (await printData(context, flags, { value: answer, schema })) return 0;
-    if (!answer.SchedulerConfig) context.ui.output('No scheduler configuration found');
-    else context.ui.output(text(answer.SchedulerConfig));
+    if (await printData(context, flags, { value: response, schema })) return 0;
+    if (!response.SchedulerConfig) context.ui.output('No scheduler configuration found');
+    else context.ui.output(text(response.SchedulerConfig));
     return 0;
   },
 };
@@ -28,13 +28,13 @@ function text(config: SchedulerConfiguration): string {
   const { PreemptionConfig: preemption } = config;
   return formatKeyValue([
     ['Scheduler Algorithm', config.SchedulerAlgorithm],
-    ['Memory Oversubscription', yesNo(config.MemoryOversubscriptionEnabled)],
-    ['Reject Job Registration', yesNo(config.RejectJobRegistration)],
-    ['Pause Eval Broker', yesNo(config.PauseEvalBroker)],
-    ['Preemption System Scheduler', yesNo(preemption.SystemSchedulerEnabled)],
-    ['Preemption Service Scheduler', yesNo(preemption.ServiceSchedulerEnabled)],
-    ['Preemption Batch Scheduler', yesNo(preemption.BatchSchedulerEnabled)],
-    ['Preemption SysBatch Scheduler', yesNo(preemption.SysBatchSchedulerEnabled)],
+    ['Memory Oversubscription', formatBool(config.MemoryOversubscriptionEnabled)],
+    ['Reject Job Registration', formatBool(config.RejectJobRegistration)],
+    ['Pause Eval Broker', formatBool(config.PauseEvalBroker)],
+    ['Preemption System Scheduler', formatBool(preemption.SystemSchedulerEnabled)],
+    ['Preemption Service Scheduler', formatBool(preemption.ServiceSchedulerEnabled)],
+    ['Preemption Batch Scheduler', formatBool(preemption.BatchSchedulerEnabled)],
+    ['Preemption SysBatch Scheduler', formatBool(preemption.SysBatchSchedulerEnabled)],
     ['Modify Index', String(config.ModifyIndex)],
   ]);
 }

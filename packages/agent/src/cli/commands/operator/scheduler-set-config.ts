@@ -35,14 +35,14 @@ export const command: Command = {
     const { client } = connect(context, flags);
     const { SchedulerConfig: now } = await client.value(routes.operator.schedulerConfiguration, {});
     if (!now) throw new Error('the servers have no scheduler configuration yet: try again in a moment');
-    const answer = await attempting(
+    const response = await attempting(
       'Error updating scheduler configuration',
       client.value(routes.operator.setSchedulerConfiguration, {
         body: changed(now, flags),
         query: cas === undefined ? {} : { cas },
       }),
     );
-    if (!answer.Updated) {
+    if (!response.Updated) {
       context.ui.error('Scheduler configuration could not be atomically updated, please try again');
       return 1;
     }

@@ -24,10 +24,10 @@ export const command: Command = {
       throw new UsageError('this command takes at most one argument: the id of the plugin');
     if (!['', 'csi'].includes(flags.text('type'))) throw new UsageError('-type must be csi');
     const { client } = connect(context, flags);
-    const [given] = args;
-    const options = given === undefined ? {} : { prefix: given };
+    const [input] = args;
+    const options = input === undefined ? {} : { prefix: input };
     const plugins = (await client.value(routes.csi.plugins, { options })) ?? [];
-    if (given === undefined) {
+    if (input === undefined) {
       if (await printData(context, flags, { value: plugins, schema: schemaOf(routes.csi.plugins) })) return 0;
       const rows = plugins.map((plugin) => [
         plugin.ID,
@@ -39,8 +39,8 @@ export const command: Command = {
       context.ui.output(rows.length === 0 ? 'No CSI plugins' : formatList([head, ...rows]));
       return 0;
     }
-    const found = plugins.find(({ ID }) => ID === given) ?? (plugins.length === 1 ? plugins[0] : undefined);
-    if (!found) throw new Error(`${plugins.length} plugins match the ID prefix ${JSON.stringify(given)}`);
+    const found = plugins.find(({ ID }) => ID === input) ?? (plugins.length === 1 ? plugins[0] : undefined);
+    if (!found) throw new Error(`${plugins.length} plugins match the ID prefix ${JSON.stringify(input)}`);
     const plugin = await client.value(routes.csi.plugin, { params: { id: found.ID } });
     if (await printData(context, flags, { value: plugin, schema: schemaOf(routes.csi.plugin) })) return 0;
     context.ui.output(pluginText(plugin));

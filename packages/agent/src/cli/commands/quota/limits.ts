@@ -8,7 +8,7 @@ import { formatList } from '../../output/ui.ts';
 export function quotaLimitsText(spec: QuotaSpec, usage: QuotaUsage): string {
   const rows = (spec.Limits ?? []).map((limit) => {
     const used = usage.Used?.[limit.Hash ?? ''] ?? undefined;
-    const cell = (of: (each: QuotaLimit) => number | undefined): string => share(of, limit, used);
+    const cell = (of: (each: QuotaLimit) => number | undefined): string => usageCell(of, limit, used);
     return [
       limit.Region,
       cell((each) => each.RegionLimit?.CPU),
@@ -23,12 +23,12 @@ export function quotaLimitsText(spec: QuotaSpec, usage: QuotaUsage): string {
 }
 
 /** Formats a cell as `used / limit`. Usage in other regions is `-`, and no limit is `inf`. */
-function share(
+function usageCell(
   of: (limit: QuotaLimit) => number | undefined,
   limit: QuotaLimit,
   used: QuotaLimit | undefined,
 ): string {
   const allowed = of(limit) ?? 0;
-  const shown = allowed === 0 ? 'inf' : String(Math.max(0, allowed));
-  return `${used ? (of(used) ?? 0) : '-'} / ${shown}`;
+  const limitText = allowed === 0 ? 'inf' : String(Math.max(0, allowed));
+  return `${used ? (of(used) ?? 0) : '-'} / ${limitText}`;
 }

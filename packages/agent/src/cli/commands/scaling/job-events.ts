@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { formatUnixNano, yesNo } from '../../output/format.ts';
+import { formatUnixNano, formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
@@ -41,7 +41,7 @@ function table(events: readonly GroupEvent[], verbose: boolean): string {
     group,
     event.Count === null ? '' : String(event.Count),
     String(event.PreviousCount),
-    ...(verbose ? [yesNo(event.Error), event.Message, event.EvalID ?? ''] : []),
+    ...(verbose ? [formatBool(event.Error), event.Message, event.EvalID ?? ''] : []),
     formatUnixNano(event.Time),
   ]);
   return formatList([['Task Group', 'Count', 'PrevCount', ...more, 'Date'], ...rows]);

@@ -16,9 +16,9 @@ active deployment.`,
   flags: { ...detachFlag, ...verboseFlag },
   usesApi: true,
   run: async (context, flags, args) => {
-    const { given, named, count } = wanted(args);
+    const { input, named, count } = parseArguments(args);
     const api = connect(context, flags);
-    const job = await findJob(api, given);
+    const job = await findJob(api, input);
     const group = named ?? (await onlyGroup(api, job));
     const body = {
       Count: count,
@@ -28,23 +28,23 @@ active deployment.`,
       Meta: null,
       PolicyOverride: false,
     };
-    const answer = await attempting(
+    const response = await attempting(
       'Error submitting scaling request',
       api.client.value(routes.scaling.scaleJob, { ...jobTarget(api, job), body }),
     );
-    if (answer.Warnings !== '') context.ui.warn(`Job Warnings:\n${answer.Warnings}\n`);
+    if (response.Warnings !== '') context.ui.warn(`Job Warnings:\n${response.Warnings}\n`);
     const done = `Group ${JSON.stringify(group)} of job ${JSON.stringify(job.ID)} scaled to ${count}`;
-    return followUnlessDetached(api, context, { flags, evalId: answer.EvalID, done });
+    return followUnlessDetached(api, context, { flags, evalId: response.EvalID, done });
   },
 };
 
-function wanted(args: readonly string[]): { given: string; named: string | undefined; count: number } {
+function parseArguments(args: readonly string[]): { input: string; named: string | undefined; count: number } {
   if (args.length < 2 || args.length > 3)
     throw new UsageError('this command takes two or three arguments: <job> [<group>] <count>');
   const text = args.at(-1) ?? '';
   const count = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isNaN(count)) throw new UsageError(`the count ${JSON.stringify(text)} is not a whole number`);
-  return { given: args[0] ?? '', named: args.length === 3 ? args[1] : undefined, count };
+  return { input: args[0] ?? '', named: args.length === 3 ? args[1] : undefined, count };
 }
 
 async function onlyGroup(api: Api, job: JobListStub): Promise<string> {

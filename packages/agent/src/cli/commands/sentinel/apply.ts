@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { builtinText, policyFile } from './policy-file.ts';
+import { builtinPolicySource, readPolicyFile } from './policy-file.ts';
 
 export const command: Command = {
   usage: 'sentinel apply [options] <name> [<file>]',
@@ -39,8 +39,8 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       throw new AppError('invalid', 'This command takes the name of the policy, and its file');
     const isBuiltin = flags.bool('builtin');
     const found = isBuiltin
-      ? builtinText(name, flags.list('registry'))
-      : { text: await policyFile(context, name, path), description: '' };
+      ? builtinPolicySource(name, flags.list('registry'))
+      : { text: await readPolicyFile(context, name, path), description: '' };
     const namespace = flags.has('namespace') ? flags.text('namespace') : '';
     const stored = namespace === '' ? name : `${name}-${namespace}`;
     const policy = make(SentinelPolicy, {

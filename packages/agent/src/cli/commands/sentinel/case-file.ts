@@ -21,7 +21,7 @@ export interface PolicyCase {
 const caseSchema = schemaOf(['job'], { global: ['name'], param: ['name'], mock: ['import'], test: [] });
 
 /** Parses a Sentinel test case in HCL or JSON. @throws AppError with the line and column */
-export function parseCase(name: string, text: string): PolicyCase {
+export function parsePolicyCase(name: string, text: string): PolicyCase {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name, text }, { diagnostics });
   diagnostics.throwIfErrors();

@@ -9,26 +9,26 @@ import { readDocument } from '../../common-flags.ts';
 const imports = new Map([['nomad', nomadImport]]);
 
 /** Compiles a Sentinel policy, warning if it uses the `nomad` import. @throws AppError with the line and column */
-export function readPolicyText(context: Pick<CommandContext, 'ui'>, name: string, text: string): Policy {
+export function compilePolicy(context: Pick<CommandContext, 'ui'>, name: string, text: string): Policy {
   const policy = new Policy(name, text, { imports });
   if (policy.imports.includes('nomad')) context.ui.warn(`${name}: ${nomadImportWarning}`);
   return policy;
 }
 
 /** Reads and checks a Sentinel policy file and returns its source. The path defaults to `<name>.sentinel`. */
-export async function policyFile(
+export async function readPolicyFile(
   context: CommandContext,
   name: string,
   path: string | undefined,
 ): Promise<string> {
   const file = path ?? `${name}.sentinel`;
   const text = await readDocument(context, file, 'policy file');
-  readPolicyText(context, file === '-' ? 'stdin' : file, text);
+  compilePolicy(context, file === '-' ? 'stdin' : file, text);
   return text;
 }
 
 /** Returns a built-in Sentinel policy, with `registries` as the default of its `registries` parameter if given. */
-export function builtinText(
+export function builtinPolicySource(
   name: string,
   registries: readonly string[],
 ): { text: string; description: string } {

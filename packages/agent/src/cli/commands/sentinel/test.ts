@@ -21,7 +21,7 @@ import type { Command, CommandContext } from '../../command.ts';
 import { jobFileFlags, readDocument } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';
 import { readJobFile } from '../../job-file.ts';
-import { type PolicyCase, parseCase } from './case-file.ts';
+import { type PolicyCase, parsePolicyCase } from './case-file.ts';
 
 export const command: Command = {
   usage: 'sentinel test [options] [<policy file>...]',
@@ -62,8 +62,8 @@ async function policiesIn(directory: string): Promise<string[]> {
 async function testPolicy(context: CommandContext, flags: Flags, file: string): Promise<number> {
   const text = await readDocument(context, file, 'policy file');
   const name = basename(file).replace(/\.sentinel$/, '');
-  const folder = join(dirname(resolve(context.cwd, file)), 'test', name);
-  const found = (await readdir(folder).catch(() => [])).filter((each) => /\.(hcl|json)$/.test(each)).sort();
+  const caseDirectory = join(dirname(resolve(context.cwd, file)), 'test', name);
+  const found = (await readdir(caseDirectory).catch(() => [])).filter((each) => /\.(hcl|json)$/.test(each)).sort();
   const cases = found.filter((each) => `${name}/${each}`.includes(flags.text('run')));
   if (cases.length === 0) {
     new Policy(file, text, { imports: new Map([['nomad', nomadImport]]) });
@@ -73,7 +73,7 @@ async function testPolicy(context: CommandContext, flags: Flags, file: string): 
   const lines: string[] = [];
   let failed = 0;
   for (const each of cases) {
-    const path = join(folder, each);
+    const path = join(caseDirectory, each);
     const problems = await caseProblems(context, flags, { file, text, path });
     if (problems.length > 0) failed += 1;
     lines.push(`  ${problems.length > 0 ? 'FAIL' : 'PASS'} - ${join('test', name, each)}`);
@@ -88,15 +88,15 @@ async function caseProblems(
   flags: Flags,
   { file, text, path }: { readonly file: string; readonly text: string; readonly path: string },
 ): Promise<readonly string[]> {
-  const wanted = parseCase(path, await readDocument(context, path, 'case'));
-  const policy = new Policy(file, text, { imports: importsOf(wanted) });
-  const globals = { ...(await jobGlobals(context, flags, { path, wanted })), ...wanted.globals };
-  const input: PolicyInput = { globals, params: wanted.params, nowMs: context.clock.nowMs() };
+  const expected = parsePolicyCase(path, await readDocument(context, path, 'case'));
+  const policy = new Policy(file, text, { imports: importsOf(expected) });
+  const globals = { ...(await jobGlobals(context, flags, { path, expected })), ...expected.globals };
+  const input: PolicyInput = { globals, params: expected.params, nowMs: context.clock.nowMs() };
   const outcome = policy.explain(input);
   const report = formatTrace(policy, outcome.rules);
-  const problems = wanted.rules
+  const problems = expected.rules
     ? wrongRules(
-        wanted.rules,
+        expected.rules,
         new Map(outcome.rules.map((rule) => [rule.name ?? '', rule.value])),
         outcome.value,
       )
@@ -104,16 +104,16 @@ async function caseProblems(
       ? []
       : [outcome.message];
   if (problems.length === 0) return flags.bool('verbose') ? report : [];
-  const error = wanted.rules && outcome.value === null ? [outcome.message] : [];
+  const error = expected.rules && outcome.value === null ? [outcome.message] : [];
   return [...problems, ...error, ...report];
 }
 
 function wrongRules(
-  wanted: Readonly<Record<string, Value>>,
+  expected: Readonly<Record<string, Value>>,
   rules: ReadonlyMap<string, Value>,
   main: Value,
 ): string[] {
-  return Object.entries(wanted).flatMap(([name, value]) => {
+  return Object.entries(expected).flatMap(([name, value]) => {
     const found = name === 'main' ? main : rules.get(name);
     if (found === undefined) return [`rule ${JSON.stringify(name)} was not evaluated`];
     return valuesEqual(found, value, { charge: () => {} })
@@ -135,10 +135,10 @@ function importsOf({ mocks }: PolicyCase): ReadonlyMap<string, PolicyImport> {
 async function jobGlobals(
   context: CommandContext,
   flags: Flags,
-  { path, wanted }: { readonly path: string; readonly wanted: PolicyCase },
+  { path, expected }: { readonly path: string; readonly expected: PolicyCase },
 ): Promise<Readonly<Record<string, Value>>> {
-  if (wanted.job === undefined) return {};
-  const { job } = await readJobFile(context, flags, resolve(dirname(path), wanted.job));
+  if (expected.job === undefined) return {};
+  const { job } = await readJobFile(context, flags, resolve(dirname(path), expected.job));
   const canonical = canonicalizeJob(job, { region: 'global', namespace: 'default', nodePool: 'default' });
   return submissionGlobals({ job: canonical, existing: undefined, namespace: undefined, token: undefined });
 }

@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { yesNo } from '../../output/format.ts';
+import { formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {
@@ -20,8 +20,8 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { client } = connect(context, flags);
-    const answer = await client.value(routes.agent.members, {});
-    const members = (answer.Members ?? []).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
+    const response = await client.value(routes.agent.members, {});
+    const members = (response.Members ?? []).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
     if (
       await printData(context, flags, {
         value: members,
@@ -30,8 +30,8 @@ export const command: Command = {
     )
       return 0;
     const [leader, others] = await Promise.all([
-      client.value(routes.status.leader, { options: { region: answer.ServerRegion } }),
-      leadersElsewhere(client, members, answer.ServerRegion),
+      client.value(routes.status.leader, { options: { region: response.ServerRegion } }),
+      leadersElsewhere(client, members, response.ServerRegion),
     ]);
     const leaders = new Set([leader, ...others]);
     const verbose = flags.bool('verbose') || flags.bool('detailed');
@@ -42,7 +42,7 @@ export const command: Command = {
         member.Addr,
         String(member.Port),
         member.Status,
-        yesNo(leaders.has(`${tags['rpc_addr']}:${tags['port']}`)),
+        formatBool(leaders.has(`${tags['rpc_addr']}:${tags['port']}`)),
         ...(verbose ? [String(member.ProtocolCur)] : []),
         tags['raft_vsn'] ?? '3',
         tags['build'] ?? '',

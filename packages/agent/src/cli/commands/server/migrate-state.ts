@@ -2,7 +2,7 @@
 
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
-import { stoppedServer, stoppedServerFlags } from './stopped-server.ts';
+import { loadStoppedServer, stoppedServerFlags } from './stopped-server.ts';
 
 export const command: Command = {
   usage: 'server migrate-state -to=<engine> [options]',
@@ -21,7 +21,7 @@ continue from their previous values.`,
     exactArgs(args, 0, '');
     const to = flags.text('to');
     if (to !== 'etcd' && to !== 'embedded') throw new UsageError('-to must be etcd or embedded');
-    const { options, dependencies } = stoppedServer(context, flags);
+    const { options, dependencies } = loadStoppedServer(context, flags);
     const { migrateState } = await import('#storage');
     const { rows, index, kept } = await migrateState({ ...(await options()), to }, dependencies);
     context.ui.output(`Moved ${rows} rows to ${to}. Index: ${index.before}, now ${index.after}`);

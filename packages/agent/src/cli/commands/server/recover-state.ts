@@ -2,7 +2,7 @@
 
 import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
-import { stoppedServer, stoppedServerFlags } from './stopped-server.ts';
+import { loadStoppedServer, stoppedServerFlags } from './stopped-server.ts';
 
 export const command: Command = {
   usage: 'server recover-state -alone [options]',
@@ -26,7 +26,7 @@ on each.`,
   usesApi: false,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const { options, dependencies } = stoppedServer(context, flags);
+    const { options, dependencies } = loadStoppedServer(context, flags);
     const { recoverState, stateIndex } = await import('#storage');
     if (!flags.bool('alone')) {
       const index = await stateIndex(await options());

@@ -7,7 +7,7 @@ import { LogHub, nullMetrics, systemClock, systemRandom } from '#base';
 import { currentDataDirectory, dataDirLayout } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import type { CommandContext } from '../../command.ts';
-import { soundContext } from '../../context/saved-context.ts';
+import { readContextIfValid } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
 /** The `-config` and `-data-dir` flags that locate a stopped server's state. */
@@ -26,21 +26,21 @@ export const stoppedServerFlags = {
 
 /** Returns the `-config` paths, or else the file that "serai up" wrote. */
 function configuration({ cwd, env }: CommandContext, flags: Flags): readonly string[] {
-  const given = flags.list('config');
-  if (given.length > 0) return given;
+  const input = flags.list('config');
+  if (input.length > 0) return input;
   const of = { cwd, env, isRoot: process.getuid?.() === 0 };
   const { configFile } = dataDirLayout(
-    currentDataDirectory(flags.text('data-dir'), of, soundContext(env)?.dataDir),
+    currentDataDirectory(flags.text('data-dir'), of, readContextIfValid(env)?.dataDir),
   );
   return existsSync(configFile) ? [configFile] : [];
 }
 
 /** Loads a stopped server's configuration. Returns the options and dependencies for operating on its state. */
-export function stoppedServer(context: CommandContext, flags: Flags) {
-  const given = flags.text('data-dir');
+export function loadStoppedServer(context: CommandContext, flags: Flags) {
+  const input = flags.text('data-dir');
   const raw = loadConfig({
     paths: configuration(context, flags),
-    flags: { server: true, ...(given === '' ? {} : { 'data-dir': resolve(context.cwd, given) }) },
+    flags: { server: true, ...(input === '' ? {} : { 'data-dir': resolve(context.cwd, input) }) },
     environment: context.env,
   });
   const { config } = compileConfig(raw, { network: systemNetwork() });

@@ -3,7 +3,7 @@
 import { readCertificates } from '#pki';
 import { type Command, UsageError } from '../../command.ts';
 import { formatKeyValue } from '../../output/ui.ts';
-import { readText } from './certificate-files.ts';
+import { readPemFile } from './certificate-files.ts';
 import { caRows } from './certificate-info.ts';
 
 export const command: Command = {
@@ -16,7 +16,7 @@ Shows a CA certificate: its serial number, names, expiry and permitted DNS domai
     const [file, ...rest] = args;
     if (file === undefined || rest.length > 0)
       throw new UsageError('This command takes one argument: <CA file>');
-    const certificates = readCertificates(await readText(context.cwd, file), file);
+    const certificates = readCertificates(await readPemFile(context.cwd, file), file);
     context.ui.output(certificates.map((each) => formatKeyValue(caRows(each))).join('\n\n'));
     return 0;
   },

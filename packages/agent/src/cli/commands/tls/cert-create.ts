@@ -6,7 +6,7 @@ import { AppError, systemRandom } from '#base';
 import { dayMs, keyPem, newKey, type Role, signCertificate, tlsMaterial } from '#pki';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { type CaFiles, checkDomain, keyBeside, readCa, writeNewFiles } from './certificate-files.ts';
+import { type CaFiles, checkDomain, defaultCaKeyFile, readCa, writeNewFiles } from './certificate-files.ts';
 
 const defaultDays = 365;
 /** How far the certificate is backdated to tolerate clock skew, in milliseconds. */
@@ -73,13 +73,13 @@ these names, not host names. localhost and 127.0.0.1 are included for local acce
     checkDomain('domain', domain);
     checkDomain('region', region);
     const caFile = flags.text('ca').replaceAll('#DOMAIN#', domain);
-    const keyFile = flags.text('key').replaceAll('#DOMAIN#', domain) || keyBeside(context.cwd, caFile);
+    const keyFile = flags.text('key').replaceAll('#DOMAIN#', domain) || defaultCaKeyFile(context.cwd, caFile);
     const ca = await readCa(context.cwd, caFile, keyFile);
-    const made = await makeCertificate({ role, region, domain, ca }, flags, context);
+    const issued = await makeCertificate({ role, region, domain, ca }, flags, context);
     const stem = `${region}-${role}-${domain}`;
     await writeNewFiles(context.cwd, [
-      { name: `${stem}.pem`, text: made.certificatePem, secret: false },
-      { name: `${stem}-key.pem`, text: made.keyPem, secret: true },
+      { name: `${stem}.pem`, text: issued.certificatePem, secret: false },
+      { name: `${stem}-key.pem`, text: issued.keyPem, secret: true },
     ]);
     if (role === 'server') context.ui.warn(serverWarning);
     if (region !== 'global' && !flags.bool('exact-region')) {
@@ -99,9 +99,9 @@ const serverWarning = `==> WARNING: whoever has this certificate and its key can
     of the cluster, its keys and tokens. Keep them on servers only, as safe as the key of the CA.`;
 
 function roleOf(flags: Flags): Role {
-  const given = (['server', 'client', 'cli'] as const).filter((role) => flags.bool(role));
-  const [role] = given;
-  if (role !== undefined && given.length === 1) return role;
+  const roles = (['server', 'client', 'cli'] as const).filter((role) => flags.bool(role));
+  const [role] = roles;
+  if (role !== undefined && roles.length === 1) return role;
   throw new UsageError('Please provide either -server, -client, or -cli');
 }
 
@@ -117,7 +117,7 @@ interface CertificateOrder {
  * verify regardless of the domain. As in Nomad, they also include `<role>.global.nomad` unless `exactRegion` is
  * set.
  */
-export function dnsNames(
+export function certificateDnsNames(
   { role, region, domain }: Omit<CertificateOrder, 'ca'>,
   exactRegion = false,
 ): string[] {
@@ -151,8 +151,8 @@ async function makeCertificate(
       publicKey: key,
       notBeforeMs: Math.max(nowMs - backdateMs, validFromDate.getTime()),
       notAfterMs: Math.min(nowMs + days * dayMs, validToDate.getTime()),
-      dnsNames: [
-        ...dnsNames({ role, region, domain }, flags.bool('exact-region')),
+      certificateDnsNames: [
+        ...certificateDnsNames({ role, region, domain }, flags.bool('exact-region')),
         ...flags.list('additional-dnsname'),
       ],
       ipAddresses: [...(role === 'cli' ? [] : ['127.0.0.1']), ...addresses],
@@ -161,22 +161,22 @@ async function makeCertificate(
     { random: systemRandom },
   );
   const certificatePem = ca.isRoot ? leaf : leaf + ca.chainPem;
-  const made = { certificatePem, keyPem: keyPem(key, 'sec1').reveal() };
-  verify(made, order, nowMs);
-  return made;
+  const issued = { certificatePem, keyPem: keyPem(key, 'sec1').reveal() };
+  verify(issued, order, nowMs);
+  return issued;
 }
 
 /** Throws if the new certificate does not verify against its CA, so that it is never written. */
 function verify(
-  made: { certificatePem: string; keyPem: string },
+  issued: { certificatePem: string; keyPem: string },
   order: CertificateOrder,
   nowMs: number,
 ): void {
   const { ca, role, region } = order;
   const texts = {
     ca: { file: 'the CA', text: ca.issuer.certificatePem },
-    certificate: { file: 'the new certificate', text: made.certificatePem },
-    key: { file: 'the new key', text: made.keyPem },
+    certificate: { file: 'the new certificate', text: issued.certificatePem },
+    key: { file: 'the new key', text: issued.keyPem },
   };
   try {
     tlsMaterial(texts, { nowMs, expect: { roles: [role], region } });

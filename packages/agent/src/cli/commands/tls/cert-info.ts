@@ -3,7 +3,7 @@
 import { readCertificates } from '#pki';
 import { type Command, UsageError } from '../../command.ts';
 import { formatKeyValue } from '../../output/ui.ts';
-import { readText } from './certificate-files.ts';
+import { readPemFile } from './certificate-files.ts';
 import { certificateRows } from './certificate-info.ts';
 
 export const command: Command = {
@@ -16,7 +16,7 @@ Shows a certificate: its serial number, issuer, names, addresses and expiry. For
     const [file, ...rest] = args;
     if (file === undefined || rest.length > 0)
       throw new UsageError('This command takes one argument: <certificate file>');
-    const certificates = readCertificates(await readText(context.cwd, file), file);
+    const certificates = readCertificates(await readPemFile(context.cwd, file), file);
     context.ui.output(certificates.map((each) => formatKeyValue(certificateRows(each))).join('\n\n'));
     return 0;
   },

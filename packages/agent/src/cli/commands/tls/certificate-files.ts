@@ -44,7 +44,7 @@ export function checkDomain(what: string, domain: string): void {
 }
 
 /** Guesses a CA's key file from its certificate file: `<stem>-key.pem` (Serai, cfssl) or `<stem>.key` (OpenSSL). */
-export function keyBeside(directory: string, caFile: string): string {
+export function defaultCaKeyFile(directory: string, caFile: string): string {
   const stem = caFile.replace(/\.(pem|crt|cer)$/, '');
   const names = [`${stem}-key.pem`, `${stem}.key`];
   return names.find((name) => existsSync(resolve(directory, name))) ?? `${stem}-key.pem`;
@@ -61,7 +61,7 @@ export interface CaFiles {
 
 /** Loads a CA from its certificate and key files. @throws AppError `invalid` that names the file */
 export async function readCa(directory: string, caFile: string, keyFile: string): Promise<CaFiles> {
-  const text = await readText(
+  const text = await readPemFile(
     directory,
     caFile,
     '; pass your CA with -ca, or create one: serai tls ca create',
@@ -69,7 +69,7 @@ export async function readCa(directory: string, caFile: string, keyFile: string)
   const [certificate, ...above] = readCertificates(text, caFile);
   if (!certificate) throw tlsFileError(caFile, 'contains no certificate');
   const { pem } = readPrivateKey(
-    await readText(directory, keyFile, '; pass the key of your CA with -key'),
+    await readPemFile(directory, keyFile, '; pass the key of your CA with -key'),
     keyFile,
   );
   if (!certificate.ca) throw tlsFileError(caFile, 'the first certificate is not a CA');
@@ -84,7 +84,7 @@ export async function readCa(directory: string, caFile: string, keyFile: string)
 }
 
 /** Reads a certificate or key file as PEM. `hint` is appended to the error if the file does not exist. */
-export async function readText(directory: string, name: string, hint = ''): Promise<string> {
+export async function readPemFile(directory: string, name: string, hint = ''): Promise<string> {
   try {
     return pemText(await readFile(resolve(directory, name)));
   } catch (error) {

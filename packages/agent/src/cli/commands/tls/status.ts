@@ -9,7 +9,7 @@ import { formatTime, formatUntil } from '../../output/format.ts';
 import { formatList, paint } from '../../output/ui.ts';
 
 /** Maximum number of agents that `tls status` queries concurrently. Further ones wait. */
-const maxAsked = 8;
+const maxConcurrentQueries = 8;
 
 const TlsStatusReport = struct('TlsStatusReport', {
   Agents: list(AgentTlsStatus),
@@ -63,10 +63,10 @@ async function allAgents(
   const agents = [first];
   const silent: Silent[] = [];
   if (self) return { agents, silent };
-  const ask = async (others: readonly Target[]): Promise<void> => {
-    for (let from = 0; from < others.length; from += maxAsked) {
+  const queryAgents = async (others: readonly Target[]): Promise<void> => {
+    for (let from = 0; from < others.length; from += maxConcurrentQueries) {
       const answers = await Promise.all(
-        others.slice(from, from + maxAsked).map(async ({ name, query }) => {
+        others.slice(from, from + maxConcurrentQueries).map(async ({ name, query }) => {
           try {
             return await client.value(routes.agent.tlsStatus, { query });
           } catch (error) {
@@ -79,14 +79,14 @@ async function allAgents(
     }
   };
   const nodes = (await client.value(routes.nodes.list, {})) ?? [];
-  await ask(
+  await queryAgents(
     nodes
       .filter(({ ID, Status }) => ID !== first.NodeID && Status !== 'down')
       .map(({ ID, Name }) => ({ name: `${Name} (${ID})`, query: { node_id: ID } })),
   );
   const { Members } = await client.value(routes.agent.members, {});
   const known = new Set(agents.filter(({ Server }) => Server).map(({ Name, Region }) => `${Name}.${Region}`));
-  await ask(
+  await queryAgents(
     (Members ?? [])
       .filter(
         ({ Name, Status, Tags }) =>

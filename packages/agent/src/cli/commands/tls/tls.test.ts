@@ -10,7 +10,7 @@ import { systemClock } from '#base';
 import { altNames } from '#pki';
 import { FakeTerminal } from '#testing';
 import { dispatch } from '../../run.ts';
-import { dnsNames } from './cert-create.ts';
+import { certificateDnsNames } from './cert-create.ts';
 
 interface Stage {
   readonly directory: string;
@@ -76,7 +76,7 @@ test('what is there is never written over', async (t) => {
 });
 
 test('names follow region and domain as in Nomad', () => {
-  const names = (region: string, domain: string): string[] => dnsNames({ role: 'server', region, domain });
+  const names = (region: string, domain: string): string[] => certificateDnsNames({ role: 'server', region, domain });
   assert.deepEqual(names('global', 'nomad'), ['server.global.nomad', 'localhost']);
   assert.deepEqual(names('eu', 'nomad'), ['server.eu.nomad', 'server.global.nomad', 'localhost']);
   assert.deepEqual(names('global', 'foo'), ['server.global.nomad', 'server.global.foo', 'localhost']);
@@ -86,7 +86,7 @@ test('names follow region and domain as in Nomad', () => {
     'server.global.nomad',
     'localhost',
   ]);
-  assert.deepEqual(dnsNames({ role: 'client', region: 'eu', domain: 'nomad' }, true), [
+  assert.deepEqual(certificateDnsNames({ role: 'client', region: 'eu', domain: 'nomad' }, true), [
     'client.eu.nomad',
     'localhost',
   ]);

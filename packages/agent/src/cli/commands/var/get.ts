@@ -5,14 +5,14 @@ import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { outFlags, outOf, printVariable } from './shown.ts';
+import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
 
 export const command: Command = {
   usage: 'var get [options] <path>',
   help: 'Prints a variable with its items, or the value of one of them.',
   flags: {
     item: { kind: 'text', hint: 'key', help: 'Print only the value of this item.' },
-    ...outFlags,
+    ...variableOutputFlags,
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -21,7 +21,7 @@ export const command: Command = {
     const item = flags.text('item');
     if (item !== '' && (flags.has('out') || flags.has('template')))
       throw new UsageError('-item cannot be used with -out or -template');
-    const out = item === '' ? outOf(context, flags) : '';
+    const out = item === '' ? variableOutputFormat(context, flags) : '';
     const { client } = connect(context, flags);
     const variable = await attempting(
       'Error retrieving variable',

@@ -8,7 +8,7 @@ import { attempting } from '../../failure.ts';
 import { schemaOf } from '../../output/data.ts';
 import { formatJson, formatUnixNano } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
-import { filled, outOf } from './shown.ts';
+import { renderGoTemplate, variableOutputFormat } from './output.ts';
 
 const formats = ['go-template', 'json', 'table', 'terse'];
 
@@ -27,7 +27,7 @@ export const command: Command = {
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length > 1) throw new UsageError('this command takes at most one argument: a prefix');
-    const out = outOf(context, flags, formats);
+    const out = variableOutputFormat(context, flags, formats);
     const { client } = connect(context, flags);
     const options = { ...pageOptions(flags), ...(args[0] ? { prefix: args[0] } : {}) };
     const { value, meta } = await attempting(
@@ -38,7 +38,7 @@ export const command: Command = {
     const { ui } = context;
     if (out === 'json') ui.output(formatJson(variables));
     else if (out === 'go-template')
-      ui.output(await filled(flags.text('template'), variables, schemaOf(routes.variables.list)));
+      ui.output(await renderGoTemplate(flags.text('template'), variables, schemaOf(routes.variables.list)));
     else if (out === 'terse') ui.output(variables.map(({ Path }) => Path).join('\n'));
     else if (variables.length === 0) ui.output('No variables found');
     else {

@@ -6,7 +6,7 @@ import { type Command, type CommandContext, UsageError } from '../../command.ts'
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
-import { givenVariable } from './given.ts';
+import { variableFromArgs } from './arguments.ts';
 
 /** Delay between attempts to acquire a lock that is already held, in milliseconds. */
 const retryMs = 2_000;
@@ -44,15 +44,15 @@ Exits with the command's exit code.`,
   },
   usesApi: true,
   run: async (context, flags, args) => {
-    const [place, ...program] = args;
-    if (place === undefined || program.length === 0)
+    const [target, ...program] = args;
+    if (target === undefined || program.length === 0)
       throw new UsageError('specify the path of a variable and a command to run');
     const [TTL, LockDelay] = [durationOf(flags, 'ttl'), durationOf(flags, 'delay')];
-    const given = await givenVariable(context, [place], '');
+    const arg = await variableFromArgs(context, [target], '');
     const api = connect(context, flags);
-    const wanted = { ...given, Lock: { ID: '', TTL, LockDelay } };
-    const id = await acquire(context, flags, { api, wanted });
-    const held = { ...wanted, Items: null, Lock: { ID: id, TTL, LockDelay } };
+    const lockRequest = { ...arg, Lock: { ID: '', TTL, LockDelay } };
+    const id = await acquire(context, flags, { api, lockRequest });
+    const held = { ...lockRequest, Items: null, Lock: { ID: id, TTL, LockDelay } };
     const child = start(program, flags.bool('shell'));
     try {
       return await guarded(context, { api, held, child });
@@ -71,15 +71,15 @@ function durationOf(flags: Flags, name: string): number {
 async function acquire(
   { clock, signal, ui }: CommandContext,
   flags: Flags,
-  of: { readonly api: Api; readonly wanted: Variable },
+  of: { readonly api: Api; readonly lockRequest: Variable },
 ): Promise<string> {
   const most = flags.int('max-retry');
   for (let attempt = 1; ; attempt++) {
     try {
       const reply = await of.api.client.value(routes.variables.put, {
-        params: { path: of.wanted.Path },
+        params: { path: of.lockRequest.Path },
         query: { 'lock-acquire': true },
-        body: of.wanted,
+        body: of.lockRequest,
         signal,
       });
       return reply.Lock?.ID ?? '';
@@ -87,7 +87,7 @@ async function acquire(
       if (!(error instanceof ApiError) || error.status !== 409)
         return await attempting('Error acquiring the lock', Promise.reject(error));
       if (most > 0 && attempt >= most)
-        throw new Error(`the lock on ${JSON.stringify(of.wanted.Path)} is held by another process`);
+        throw new Error(`the lock on ${JSON.stringify(of.lockRequest.Path)} is held by another process`);
       if (flags.bool('verbose')) ui.error('The lock is held by another process: waiting');
       await clock.sleep(retryMs, signal);
     }

@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { checkIndex, tellConflict } from './put.ts';
+import { variableCasIndex, printCasConflict } from './put.ts';
 
 export const command: Command = {
   usage: 'var purge [options] <path>',
@@ -21,7 +21,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the path of the variable');
     const path = args[0] ?? '';
-    const cas = checkIndex(flags, 0);
+    const cas = variableCasIndex(flags, 0);
     const { client } = connect(context, flags);
     try {
       const query = cas === undefined ? {} : { cas };
@@ -29,7 +29,7 @@ export const command: Command = {
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 409)
         return await attempting('Error purging variable', Promise.reject(error));
-      tellConflict(context, error, cas);
+      printCasConflict(context, error, cas);
       return 1;
     }
     context.ui.output(`Successfully purged variable ${JSON.stringify(path)}!`);

@@ -6,8 +6,8 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { formatUnixNano } from '../../output/format.ts';
-import { givenVariable } from './given.ts';
-import { outFlags, outOf, printVariable } from './shown.ts';
+import { variableFromArgs } from './arguments.ts';
+import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
 
 const http = { conflict: 409 } as const;
 
@@ -29,30 +29,30 @@ since. -force skips this check.`,
     force: { kind: 'bool', help: 'Store the variable regardless of its modify index.' },
     in: { kind: 'text', hint: 'hcl|json', help: 'Format of the file. Default: detected from its content.' },
     verbose: { kind: 'bool', help: 'Print progress messages.' },
-    ...outFlags,
+    ...variableOutputFlags,
   },
   usesApi: true,
   flagsAnywhere: false,
   run: async (context, flags, args) => {
     const format = flags.text('in');
     if (!['', 'hcl', 'json'].includes(format)) throw new UsageError('-in takes hcl or json');
-    const out = outOf(context, flags);
-    const given = await givenVariable(context, args, format);
-    const cas = checkIndex(flags, given.ModifyIndex);
+    const out = variableOutputFormat(context, flags);
+    const input = await variableFromArgs(context, args, format);
+    const cas = variableCasIndex(flags, input.ModifyIndex);
     const { client } = connect(context, flags);
-    const options = given.Namespace === '' ? {} : { options: { namespace: given.Namespace } };
+    const options = input.Namespace === '' ? {} : { options: { namespace: input.Namespace } };
     const query = cas === undefined ? {} : { cas };
-    const params = { path: given.Path };
-    if (flags.bool('verbose')) context.ui.error(`Writing to path ${JSON.stringify(given.Path)}`);
+    const params = { path: input.Path };
+    if (flags.bool('verbose')) context.ui.error(`Writing to path ${JSON.stringify(input.Path)}`);
     try {
-      const variable = await client.value(routes.variables.put, { params, query, body: given, ...options });
+      const variable = await client.value(routes.variables.put, { params, query, body: input, ...options });
       await printVariable(context, flags, { out, variable });
       return 0;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== http.conflict) {
         return await attempting('Error creating variable', Promise.reject(error));
       }
-      tellConflict(context, error, cas);
+      printCasConflict(context, error, cas);
       return 1;
     }
   },
@@ -62,20 +62,20 @@ since. -force skips this check.`,
  * Returns the check-and-set index of a variable write: `-check-index`, or else `known` unless that is 0. `-force`
  * disables the check.
  */
-export function checkIndex(flags: Flags, known: number): number | undefined {
-  const given = flags.text('check-index');
-  if (flags.knows('force') && flags.bool('force')) {
-    if (given !== '') throw new UsageError('-force and -check-index are mutually exclusive');
+export function variableCasIndex(flags: Flags, known: number): number | undefined {
+  const input = flags.text('check-index');
+  if (flags.declares('force') && flags.bool('force')) {
+    if (input !== '') throw new UsageError('-force and -check-index are mutually exclusive');
     return undefined;
   }
-  if (given === '') return known === 0 ? undefined : known;
-  if (!/^\d{1,15}$/.test(given))
-    throw new UsageError(`-check-index takes a number, not ${JSON.stringify(given)}`);
-  return Number(given);
+  if (input === '') return known === 0 ? undefined : known;
+  if (!/^\d{1,15}$/.test(input))
+    throw new UsageError(`-check-index takes a number, not ${JSON.stringify(input)}`);
+  return Number(input);
 }
 
 /** Prints why a check-and-set write of a variable failed, without revealing its items. */
-export function tellConflict(
+export function printCasConflict(
   { ui }: Pick<CommandContext, 'ui'>,
   { text }: ApiError,
   cas: number | undefined,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Command } from '../../command.ts';
-import { putFlags, putVolume } from './put.ts';
+import { putVolumeFlags, putVolume } from './put.ts';
 
 export const command: Command = {
   usage: 'volume create [options] <input>',
@@ -9,7 +9,7 @@ export const command: Command = {
 Creates a host volume or a CSI volume from a specification file and waits until tasks can mount it. Use "-" for
 standard input. If the file contains the ID of an existing volume, that volume is updated. "volume init" writes an
 example.`,
-  flags: putFlags,
+  flags: putVolumeFlags,
   usesApi: true,
   run: (context, flags, args) => putVolume(context, flags, { args, made: true }),
 };

@@ -14,12 +14,12 @@ import { pageOptions, verboseFlag } from '../../common-flags.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { printData } from '../../output/data.ts';
-import { formatBytes, yesNo } from '../../output/format.ts';
+import { formatBytes, formatBool } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { allocationsText, heading } from '../../sections/job.ts';
 
 /** The `-secret` flag, which passes secrets to a CSI plugin. */
-export const secretFlag: FlagSpecs = {
+export const csiSecretFlag: FlagSpecs = {
   secret: {
     kind: 'list',
     hint: 'key=value',
@@ -33,14 +33,14 @@ export const csiStatusFlags: FlagSpecs = {
 };
 
 /** Returns the header that carries `-secret` values, which keeps them out of URLs and logs. */
-export function secretHeaders(flags: Flags): Readonly<Record<string, string>> {
-  const given = pairsOf(flags.list('secret'), '-secret');
-  const text = Object.entries(given).map(([key, value]) => `${key}=${value}`);
+export function csiSecretHeaders(flags: Flags): Readonly<Record<string, string>> {
+  const arg = parseKeyValuePairs(flags.list('secret'), '-secret');
+  const text = Object.entries(arg).map(([key, value]) => `${key}=${value}`);
   return text.length === 0 ? {} : { 'X-Nomad-CSI-Secrets': text.join(',') };
 }
 
 /** Parses the `key=value` values of a repeated flag. `flag` is its name, for errors. */
-export function pairsOf(texts: readonly string[], flag: string): Readonly<Record<string, string>> {
+export function parseKeyValuePairs(texts: readonly string[], flag: string): Readonly<Record<string, string>> {
   return Object.fromEntries(
     texts.map((text) => {
       const at = text.indexOf('=');
@@ -51,24 +51,24 @@ export function pairsOf(texts: readonly string[], flag: string): Readonly<Record
 }
 
 /** Finds a CSI volume by ID or unique ID prefix. Returns undefined if none matches, and throws if several do. */
-export async function findCsiVolume(client: ApiClient, given: string): Promise<CSIVolListStub | undefined> {
-  const input = { query: { type: 'csi' }, options: { prefix: given } };
+export async function findCsiVolume(client: ApiClient, arg: string): Promise<CSIVolListStub | undefined> {
+  const input = { query: { type: 'csi' }, options: { prefix: arg } };
   const volumes = ((await client.value(routes.volumes.list, input)) ?? []) as CSIVolListStub[];
-  const exact = volumes.filter(({ ID }) => ID === given);
+  const exact = volumes.filter(({ ID }) => ID === arg);
   const found = exact.length > 0 ? exact : volumes;
   if (found.length > 1)
     throw new Error(
-      `${found.length} volumes match ${JSON.stringify(given)}: specify one by ID\n${found.map(({ ID, Namespace }) => `  ${ID}  in namespace ${Namespace}`).join('\n')}`,
+      `${found.length} volumes match ${JSON.stringify(arg)}: specify one by ID\n${found.map(({ ID, Namespace }) => `  ${ID}  in namespace ${Namespace}`).join('\n')}`,
     );
   return found[0];
 }
 
 /** Finds a CSI volume by ID or unique ID prefix. Throws if none or several match. */
-export async function csiVolumeOf(client: ApiClient, given: string): Promise<CSIVolListStub> {
-  const volume = await findCsiVolume(client, given);
+export async function requireCsiVolume(client: ApiClient, arg: string): Promise<CSIVolListStub> {
+  const volume = await findCsiVolume(client, arg);
   if (!volume)
     throw new Error(
-      `No CSI volume with the id ${JSON.stringify(given)}: see "serai volume status -type=csi"`,
+      `No CSI volume with the id ${JSON.stringify(arg)}: see "serai volume status -type=csi"`,
     );
   return volume;
 }
@@ -116,8 +116,8 @@ export async function showCsiVolume(
     context.ui.output(`\n${heading(context.ui, 'Topologies')}\n${topologies.join('\n')}`);
   if (flags.bool('short')) return 0;
   const { ui, clock } = context;
-  const shown = { verbose: flags.bool('verbose'), ui, nowMs: clock.nowMs() };
-  ui.output(`\n${allocationsText(volume.Allocations ?? [], shown)}`);
+  const display = { verbose: flags.bool('verbose'), ui, nowMs: clock.nowMs() };
+  ui.output(`\n${allocationsText(volume.Allocations ?? [], display)}`);
   return 0;
 }
 
@@ -138,7 +138,7 @@ function volumeText(volume: CSIVolume): string {
     ['Provider', volume.Provider],
     ['Version', volume.ProviderVersion],
     ['Capacity', volume.Capacity === 0 ? '<unknown>' : formatBytes(volume.Capacity)],
-    ['Schedulable', yesNo(volume.Schedulable)],
+    ['Schedulable', formatBool(volume.Schedulable)],
     ['Controllers Healthy', String(volume.ControllersHealthy)],
     ['Controllers Expected', String(volume.ControllersExpected)],
     ['Nodes Healthy', String(volume.NodesHealthy)],
@@ -172,7 +172,7 @@ export function csiVolumesText(volumes: readonly CSIVolListStub[]): string {
     volume.Name,
     volume.Namespace,
     volume.PluginID,
-    yesNo(volume.Schedulable),
+    formatBool(volume.Schedulable),
     volume.AccessMode || '<none>',
   ]);
   return formatList([['ID', 'Name', 'Namespace', 'Plugin ID', 'Schedulable', 'Access Mode'], ...rows]);

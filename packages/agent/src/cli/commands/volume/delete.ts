@@ -5,8 +5,8 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { findCsiVolume, secretFlag, secretHeaders } from './csi.ts';
-import { findVolume, volumeType } from './find.ts';
+import { findCsiVolume, csiSecretFlag, csiSecretHeaders } from './csi.ts';
+import { findHostVolume, volumeType } from './find.ts';
 
 export const command: Command = {
   usage: 'volume delete [options] <volume>',
@@ -23,28 +23,28 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       hint: 'host|csi',
       help: 'Type of the volume, if a host volume and a CSI volume have the same name.',
     },
-    ...secretFlag,
+    ...csiSecretFlag,
   },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id or name of the volume');
     const { client } = connect(context, flags);
-    const given = args[0] ?? '';
+    const arg = args[0] ?? '';
     const type = volumeType(flags);
-    const volume = type === 'host' ? undefined : await findCsiVolume(client, given);
-    if (volume && (type === 'csi' || volume.ID === given)) {
+    const volume = type === 'host' ? undefined : await findCsiVolume(client, arg);
+    if (volume && (type === 'csi' || volume.ID === arg)) {
       const { ID, Namespace } = volume;
       const input = {
         params: { id: ID },
         options: { namespace: Namespace },
-        headers: secretHeaders(flags),
+        headers: csiSecretHeaders(flags),
       };
       await attempting('Error deleting volume', client.value(routes.csi.delete, input));
       context.ui.output(`Successfully deleted volume ${JSON.stringify(ID)}!`);
       return 0;
     }
-    if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(given)}`);
-    const { ID, Namespace } = await findVolume(client, given);
+    if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}`);
+    const { ID, Namespace } = await findHostVolume(client, arg);
     const input = {
       params: { id: ID },
       query: { force: flags.bool('force') },

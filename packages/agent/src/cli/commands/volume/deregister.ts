@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { csiVolumeOf } from './csi.ts';
+import { requireCsiVolume } from './csi.ts';
 
 export const command: Command = {
   usage: 'volume deregister [options] <volume>',
@@ -22,7 +22,7 @@ deregistered.`,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the volume');
     const { client } = connect(context, flags);
-    const { ID, Namespace } = await csiVolumeOf(client, args[0] ?? '');
+    const { ID, Namespace } = await requireCsiVolume(client, args[0] ?? '');
     const input = {
       params: { id: ID },
       query: { force: flags.bool('force') },

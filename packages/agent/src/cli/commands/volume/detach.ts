@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { csiVolumeOf } from './csi.ts';
+import { requireCsiVolume } from './csi.ts';
 
 export const command: Command = {
   usage: 'volume detach [options] <volume> <node>',
@@ -17,12 +17,12 @@ after a storage or node failure.`,
   run: async (context, flags, args) => {
     exactArgs(args, 2, 'the volume ID and the node ID');
     const { client } = connect(context, flags);
-    const [volume = '', given = ''] = args;
-    const { ID, Namespace } = await csiVolumeOf(client, volume);
-    const nodes = (await client.value(routes.nodes.list, { options: { prefix: given } })) ?? [];
+    const [volume = '', arg = ''] = args;
+    const { ID, Namespace } = await requireCsiVolume(client, volume);
+    const nodes = (await client.value(routes.nodes.list, { options: { prefix: arg } })) ?? [];
     // The volume may still be attached to a node that no longer exists.
-    if (nodes.length > 1) throw new Error(`${nodes.length} nodes match the ID prefix ${given}`);
-    const node = nodes[0]?.ID ?? given;
+    if (nodes.length > 1) throw new Error(`${nodes.length} nodes match the ID prefix ${arg}`);
+    const node = nodes[0]?.ID ?? arg;
     const input = { params: { id: ID }, query: { node }, options: { namespace: Namespace } };
     await attempting('Error detaching volume', client.value(routes.csi.detach, input));
     context.ui.output(`Successfully detached volume ${JSON.stringify(ID)} from node ${node}!`);

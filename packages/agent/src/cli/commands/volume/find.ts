@@ -13,18 +13,18 @@ export function volumeType(flags: Flags): '' | 'host' | 'csi' {
 }
 
 /** Finds a dynamic host volume by name or ID prefix. Throws if none or several match. */
-export async function findVolume(client: ApiClient, given: string): Promise<HostVolumeStub> {
+export async function findHostVolume(client: ApiClient, input: string): Promise<HostVolumeStub> {
   const all = (await client.value(routes.volumes.list, { query: { type: 'host' } })) as
     | HostVolumeStub[]
     | null;
   const volumes = all ?? [];
-  const found = volumes.filter(({ ID, Name }) => Name === given || (given !== '' && ID.startsWith(given)));
+  const found = volumes.filter(({ ID, Name }) => Name === input || (input !== '' && ID.startsWith(input)));
   const [volume, second] = found;
   if (!volume)
-    throw new Error(`No volume with the id or name ${JSON.stringify(given)}: see "serai volume status"`);
+    throw new Error(`No volume with the id or name ${JSON.stringify(input)}: see "serai volume status"`);
   if (second)
     throw new Error(
-      `${found.length} volumes match ${JSON.stringify(given)}: specify one by ID\n${found.map(({ ID, Name, NodeID }) => `  ${ID}  ${Name} on node ${NodeID}`).join('\n')}`,
+      `${found.length} volumes match ${JSON.stringify(input)}: specify one by ID\n${found.map(({ ID, Name, NodeID }) => `  ${ID}  ${Name} on node ${NodeID}`).join('\n')}`,
     );
   return volume;
 }

@@ -13,7 +13,7 @@ import { shortId } from '../../output/format.ts';
 import { putCsiVolume } from './csi.ts';
 
 /** The flags of `volume create` and `volume register`. */
-export const putFlags: FlagSpecs = {
+export const putVolumeFlags: FlagSpecs = {
   json: { kind: 'bool', help: "Parse the file as JSON in the HTTP API's format." },
   detach: { kind: 'bool', help: 'Return immediately instead of waiting until tasks can mount the volume.' },
   ...verboseFlag,

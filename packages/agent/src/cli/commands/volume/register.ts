@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Command } from '../../command.ts';
-import { putFlags, putVolume } from './put.ts';
+import { putVolumeFlags, putVolume } from './put.ts';
 
 export const command: Command = {
   usage: 'volume register [options] <input>',
   help: `
 Registers existing storage as a volume: a directory on a node (node_id and host_path), or a volume of a CSI storage
 provider (external_id). Deleting a registered host volume does not delete its directory.`,
-  flags: putFlags,
+  flags: putVolumeFlags,
   usesApi: true,
   run: (context, flags, args) => putVolume(context, flags, { args, made: false }),
 };

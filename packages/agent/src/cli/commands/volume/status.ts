@@ -9,7 +9,7 @@ import { formatBytes, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 import { csiStatusFlags, csiVolumesText, findCsiVolume, listCsiVolumes, showCsiVolume } from './csi.ts';
-import { findVolume, volumeType } from './find.ts';
+import { findHostVolume, volumeType } from './find.ts';
 
 export const command: Command = {
   usage: 'volume status [options] [volume]',
@@ -35,7 +35,7 @@ volumes, or only CSI volumes with -type=csi.`,
       if (volume && (type === 'csi' || volume.ID === args[0]))
         return await showCsiVolume(context, flags, { client, volume });
       if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(args[0])}`);
-      const { ID, Namespace } = await findVolume(client, args[0]);
+      const { ID, Namespace } = await findHostVolume(client, args[0]);
       const input = { params: { id: ID }, options: { namespace: Namespace } };
       const host = await client.value(routes.volumes.getHost, input);
       if (await printData(context, flags, { value: host, schema: HostVolume })) return 0;

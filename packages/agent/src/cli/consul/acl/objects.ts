@@ -79,7 +79,7 @@ export async function grantsOf(
   before: Grants & { readonly Roles?: Token['Roles'] } = {},
 ): Promise<Grants & { readonly Roles: readonly AclLink[] }> {
   const links = async (kind: 'policy' | 'role', kept: readonly AclLink[]): Promise<readonly AclLink[]> => {
-    if (!flags.knows(`${kind}-id`)) return kept;
+    if (!flags.declares(`${kind}-id`)) return kept;
     const ids = await Promise.all(flags.list(`${kind}-id`).map((id) => idByPrefix(api, kind, id)));
     const named = [...ids.map((ID) => ({ ID })), ...flags.list(`${kind}-name`).map((Name) => ({ Name }))];
     const isNew = (link: AclLink): boolean =>

@@ -66,7 +66,7 @@ const fileFlags: FlagSpecs = {
 
 function configOf(flags: Flags): Record<string, unknown> {
   const config: Record<string, unknown> = {};
-  for (const { name } of flags.given) {
+  for (const { name } of flags.inOrder) {
     const spec = Object.hasOwn(keyFlags, name) ? keyFlags[name] : undefined;
     if (!spec) continue;
     const value = {
@@ -95,7 +95,7 @@ const dev = {
 /** @param temporary the temporary data directory of a `-dev` agent, or '' */
 function load(context: CommandContext, flags: Flags, temporary: string): ConsulConfig {
   return loadConsulConfig({
-    paths: flags.given.filter(({ name }) => name in fileFlags).map(({ value }) => value),
+    paths: flags.inOrder.filter(({ name }) => name in fileFlags).map(({ value }) => value),
     flags: { ...(temporary === '' ? {} : { ...dev, data_dir: temporary }), ...configOf(flags) } as Parameters<
       typeof loadConsulConfig
     >[0]['flags'],

@@ -7,7 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import { printData, schemaOf } from '../../../output/data.ts';
 import { authMethodText } from '../show.ts';
-import { authMethodFlags, readConfig } from './write.ts';
+import { authMethodFlags, readAuthMethodConfig } from './write.ts';
 
 export const command: Command = {
   usage: 'acl auth-method create [options]',
@@ -32,7 +32,7 @@ Creates an auth method for logging in through an identity provider (OIDC) or wit
       MaxTokenTTL: flags.durationMs('max-token-ttl') * 1e6,
       TokenNameFormat: flags.text('token-name-format'),
       Default: flags.bool('default'),
-      Config: await readConfig(context, flags),
+      Config: await readAuthMethodConfig(context, flags),
     });
     const { client } = connect(context, flags);
     const route = routes.aclAuthMethods.create;

@@ -7,7 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import { printData, schemaOf } from '../../../output/data.ts';
 import { authMethodText } from '../show.ts';
-import { authMethodFlags, readConfig } from './write.ts';
+import { authMethodFlags, readAuthMethodConfig } from './write.ts';
 
 export const command: Command = {
   usage: 'acl auth-method update [options] <name>',
@@ -20,11 +20,11 @@ client secret is preserved.`,
     exactArgs(args, 1, 'the name of the auth method');
     const params = { name: args[0] ?? '' };
     const { client } = connect(context, flags);
-    const answer = await attempting(
+    const response = await attempting(
       'Error reading ACL auth method',
       client.value(routes.aclAuthMethods.get, { params }),
     );
-    const known = decode(ACLAuthMethod, answer);
+    const known = decode(ACLAuthMethod, response);
     const text = (name: string, was: string): string => (flags.has(name) ? flags.text(name) : was);
     const body = {
       ...known,
@@ -33,7 +33,7 @@ client secret is preserved.`,
       TokenNameFormat: text('token-name-format', known.TokenNameFormat),
       MaxTokenTTL: flags.has('max-token-ttl') ? flags.durationMs('max-token-ttl') * 1e6 : known.MaxTokenTTL,
       Default: flags.has('default') ? flags.bool('default') : known.Default,
-      Config: (await readConfig(context, flags)) ?? known.Config,
+      Config: (await readAuthMethodConfig(context, flags)) ?? known.Config,
     };
     const route = routes.aclAuthMethods.put;
     const method = await attempting('Error updating ACL auth method', client.value(route, { params, body }));

@@ -25,12 +25,12 @@ export const authMethodFlags: FlagSpecs = {
 };
 
 /** Reads the auth method configuration from `-config` (inline JSON or a file). Returns null without the flag. */
-export async function readConfig(context: CommandContext, flags: Flags): Promise<ACLAuthMethodConfig | null> {
+export async function readAuthMethodConfig(context: CommandContext, flags: Flags): Promise<ACLAuthMethodConfig | null> {
   if (!flags.has('config')) return null;
-  const given = flags.text('config');
-  const text = given.trimStart().startsWith('{')
-    ? given
-    : await readDocument(context, given.replace(/^@/, ''), 'configuration of the auth method');
+  const input = flags.text('config');
+  const text = input.trimStart().startsWith('{')
+    ? input
+    : await readDocument(context, input.replace(/^@/, ''), 'configuration of the auth method');
   try {
     return decode(ACLAuthMethodConfig, JSON.parse(text), 'config');
   } catch (error) {

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { bindingRuleId } from '../../../connection/find-acl.ts';
+import { findBindingRuleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
@@ -15,7 +15,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the binding rule');
     const api = connect(context, flags);
-    const id = await attempting('Error deleting ACL binding rule', bindingRuleId(api, args[0] ?? ''));
+    const id = await attempting('Error deleting ACL binding rule', findBindingRuleId(api, args[0] ?? ''));
     await attempting(
       'Error deleting ACL binding rule',
       api.client.value(routes.aclBindingRules.delete, { params: { id } }),

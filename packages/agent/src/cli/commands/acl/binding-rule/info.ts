@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { bindingRuleId } from '../../../connection/find-acl.ts';
+import { findBindingRuleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { bindingRuleText } from '../show.ts';
@@ -17,7 +17,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the binding rule');
     const api = connect(context, flags);
-    const id = await attempting('Error reading ACL binding rule', bindingRuleId(api, args[0] ?? ''));
+    const id = await attempting('Error reading ACL binding rule', findBindingRuleId(api, args[0] ?? ''));
     const route = routes.aclBindingRules.get;
     const rule = await attempting(
       'Error reading ACL binding rule',

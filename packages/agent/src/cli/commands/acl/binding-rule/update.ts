@@ -4,7 +4,7 @@ import { ACLBindingRule, make, routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { bindingRuleId } from '../../../connection/find-acl.ts';
+import { findBindingRuleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import { printData, schemaOf } from '../../../output/data.ts';
 import { bindingRuleText } from '../show.ts';
@@ -26,7 +26,7 @@ export const command: Command = {
     const api = connect(context, flags);
     const { client } = api;
     const params = {
-      id: await attempting('Error reading ACL binding rule', bindingRuleId(api, args[0] ?? '')),
+      id: await attempting('Error reading ACL binding rule', findBindingRuleId(api, args[0] ?? '')),
     };
     const known = await attempting(
       'Error reading ACL binding rule',

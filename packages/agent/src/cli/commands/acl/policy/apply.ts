@@ -3,7 +3,7 @@
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { applyPolicy, policyFlags, workloadOf } from './write.ts';
+import { applyPolicy, policyFlags, policyWorkload } from './write.ts';
 
 export const command: Command = {
   usage: 'acl policy apply [options] <name> <path>',
@@ -18,7 +18,7 @@ token. Each of these flags requires the previous one and takes an exact name.`,
     exactArgs(args, 2, 'the name of the policy and the path of its file');
     const [name = '', path = ''] = args;
     const api = connect(context, flags);
-    const workload = workloadOf(context, flags, { attach: flags.has('namespace') || flags.has('job') });
+    const workload = policyWorkload(context, flags, { attach: flags.has('namespace') || flags.has('job') });
     await applyPolicy({ context, api }, { name, path, description: flags.text('description'), workload });
     return 0;
   },

@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import { type Command, UsageError } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
-import { applyPolicy, policyFlags, workloadOf } from './write.ts';
+import { applyPolicy, policyFlags, policyWorkload } from './write.ts';
 
 export const command: Command = {
   usage: 'acl policy create [options] <path>',
@@ -27,7 +27,7 @@ namespace of the job whose tasks get the permissions.`,
     if (first !== undefined && flags.has('name')) throw new UsageError('The name is given twice');
     const name = first ?? (flags.text('name') || nameOf(last));
     const api = connect(context, flags);
-    const workload = workloadOf(context, flags, { attach: flags.has('job') });
+    const workload = policyWorkload(context, flags, { attach: flags.has('job') });
     await applyPolicy(
       { context, api },
       { name, path: last, description: flags.text('description'), workload },

@@ -3,7 +3,7 @@
 import { generatePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { type LoggedCall, linesOf, outcomeOf, readCall, stages } from '#audit';
 import { type Command, UsageError } from '../../../command.ts';
-import { logFiles, logFlags } from '../../audit/log-files.ts';
+import { findAuditLogFiles, auditLogFlags } from '../../audit/log-files.ts';
 
 export const command: Command = {
   usage: 'acl policy generate -token=<accessor id> [options] [file ...]',
@@ -19,13 +19,13 @@ the policy before you use it: it allows everything that the token did, intended 
       hint: 'id',
       help: 'Accessor ID, or ID prefix, of the token. Use "anonymous" for requests without a token.',
     },
-    ...logFlags,
+    ...auditLogFlags,
   },
   usesApi: false,
   run: async (context, flags, args) => {
     const accessor = flags.text('token');
     if (accessor === '') throw new UsageError('Must specify the accessor ID of a token with -token');
-    const { files } = await logFiles(context, flags, args);
+    const { files } = await findAuditLogFiles(context, flags, args);
     const used: UsedPermission[] = [];
     const unclear = new Set<string>();
     const managing = new Set<string>();
@@ -33,7 +33,7 @@ the policy before you use it: it allows everything that the token did, intended 
     let calls = 0;
     for await (const { text } of linesOf(files)) {
       const call = readCall(text);
-      if (!call || !isWanted(call, accessor)) continue;
+      if (!call || !isAllowedCallOf(call, accessor)) continue;
       calls += 1;
       accessors.add(call.accessorId);
       const rights = permissionsOfAuditLine(call);
@@ -56,7 +56,7 @@ the policy before you use it: it allows everything that the token did, intended 
   },
 };
 
-function isWanted(call: LoggedCall, accessor: string): boolean {
+function isAllowedCallOf(call: LoggedCall, accessor: string): boolean {
   return (
     call.stage === stages.complete && call.accessorId.startsWith(accessor) && outcomeOf(call) !== 'denied'
   );

@@ -16,7 +16,7 @@ export const policyFlags: FlagSpecs = {
 };
 
 /** Returns the workload that `-job`, `-group` and `-task` attach a policy to, or null if `attach` is false. */
-export function workloadOf(
+export function policyWorkload(
   context: Pick<CommandContext, 'ui' | 'env'>,
   flags: Flags,
   options: { readonly attach: boolean },
@@ -49,10 +49,10 @@ export async function applyPolicy(
 ): Promise<void> {
   const Rules = await readDocument(context, path, 'policy');
   const body = make(ACLPolicy, { Name: name, Description: description, Rules, JobACL: workload });
-  const answer = await attempting(
+  const response = await attempting(
     'Error writing ACL policy',
     api.client.value(routes.aclPolicies.put, { params: { name }, body }),
   );
-  for (const warning of answer?.Warnings ?? []) context.ui.warn(warning);
+  for (const warning of response?.Warnings ?? []) context.ui.warn(warning);
   context.ui.output(`Successfully wrote ${JSON.stringify(name)} ACL policy!`);
 }

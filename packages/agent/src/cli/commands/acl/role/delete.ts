@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { roleId } from '../../../connection/find-acl.ts';
+import { findRoleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
@@ -15,7 +15,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the role');
     const api = connect(context, flags);
-    const id = await attempting('Error deleting ACL role', roleId(api, args[0] ?? ''));
+    const id = await attempting('Error deleting ACL role', findRoleId(api, args[0] ?? ''));
     await attempting('Error deleting ACL role', api.client.value(routes.aclRoles.delete, { params: { id } }));
     context.ui.output(`ACL role ${id} successfully deleted`);
     return 0;

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { roleId } from '../../../connection/find-acl.ts';
+import { findRoleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { roleText } from '../show.ts';
@@ -19,13 +19,13 @@ export const command: Command = {
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the id of the role, or its name with -by-name');
-    const given = args[0] ?? '';
+    const input = args[0] ?? '';
     const api = connect(context, flags);
     const role = await attempting(
       'Error reading ACL role',
       flags.bool('by-name')
-        ? api.client.value(routes.aclRoles.byName, { params: { name: given } })
-        : roleId(api, given).then((id) => api.client.value(routes.aclRoles.get, { params: { id } })),
+        ? api.client.value(routes.aclRoles.byName, { params: { name: input } })
+        : findRoleId(api, input).then((id) => api.client.value(routes.aclRoles.get, { params: { id } })),
     );
     if (await printData(context, flags, { value: role, schema: schemaOf(routes.aclRoles.get) })) return 0;
     context.ui.output(roleText(role));

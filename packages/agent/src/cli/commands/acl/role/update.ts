@@ -4,7 +4,7 @@ import { ACLRole, make, routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { roleId } from '../../../connection/find-acl.ts';
+import { findRoleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import type { Flags } from '../../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
@@ -28,7 +28,7 @@ export const command: Command = {
     exactArgs(args, 1, 'the id of the role');
     const api = connect(context, flags);
     const { client } = api;
-    const params = { id: await attempting('Error reading ACL role', roleId(api, args[0] ?? '')) };
+    const params = { id: await attempting('Error reading ACL role', findRoleId(api, args[0] ?? '')) };
     const known = await attempting('Error reading ACL role', client.value(routes.aclRoles.get, { params }));
     const body = flags.bool('no-merge')
       ? merged(make(ACLRole, { ID: known.ID }), flags)

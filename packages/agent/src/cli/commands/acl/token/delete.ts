@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { tokenId } from '../../../connection/find-acl.ts';
+import { findTokenAccessorId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
 export const command: Command = {
@@ -15,7 +15,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the accessor id of the token');
     const api = connect(context, flags);
-    const accessor = await attempting('Error deleting token', tokenId(api, args[0] ?? ''));
+    const accessor = await attempting('Error deleting token', findTokenAccessorId(api, args[0] ?? ''));
     await attempting(
       'Error deleting token',
       api.client.value(routes.aclTokens.delete, { params: { accessor } }),

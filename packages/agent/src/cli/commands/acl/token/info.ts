@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { tokenId } from '../../../connection/find-acl.ts';
+import { findTokenAccessorId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { tokenText } from '../show.ts';
@@ -17,7 +17,7 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the accessor id of the token');
     const api = connect(context, flags);
-    const accessor = await attempting('Error fetching token', tokenId(api, args[0] ?? ''));
+    const accessor = await attempting('Error fetching token', findTokenAccessorId(api, args[0] ?? ''));
     const token = await attempting(
       'Error fetching token',
       api.client.value(routes.aclTokens.get, { params: { accessor } }),

@@ -4,7 +4,7 @@ import { type ACLToken, type ACLTokenResponse, routes } from '@serai/api';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
-import { tokenId } from '../../../connection/find-acl.ts';
+import { findTokenAccessorId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 import type { Flags } from '../../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
@@ -30,7 +30,7 @@ secret and the expiry cannot be changed.`,
     exactArgs(args, 1, 'the accessor id of the token');
     const api = connect(context, flags);
     const { client } = api;
-    const params = { accessor: await attempting('Error fetching token', tokenId(api, args[0] ?? '')) };
+    const params = { accessor: await attempting('Error fetching token', findTokenAccessorId(api, args[0] ?? '')) };
     const known = await attempting('Error fetching token', client.value(routes.aclTokens.get, { params }));
     const body = changed(known, flags);
     const token = await attempting(

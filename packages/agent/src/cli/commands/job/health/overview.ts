@@ -60,11 +60,11 @@ const head = ['Job', 'Namespace', 'Type', 'State', 'Allocations', 'Changed'];
 
 function row(job: JobOverview, nowMs: number): string[] {
   const { Running, Wanted, Crashing, Waiting, Failed } = job;
-  const troubles = [
+  const problems = [
     Crashing > 0 ? `${Crashing} crashing` : '',
     Waiting > 0 ? `${Waiting} unplaced` : '',
     Failed > 0 ? `${Failed} failed` : '',
   ].filter(Boolean);
-  const counts = [Wanted > 0 ? `${Running}/${Wanted}` : '-', ...troubles].join(', ');
+  const counts = [Wanted > 0 ? `${Running}/${Wanted}` : '-', ...problems].join(', ');
   return [job.ID, job.Namespace, job.Type, job.State, counts, formatAge(job.SubmitTime / 1e6, nowMs)];
 }

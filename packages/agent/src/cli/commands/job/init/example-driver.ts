@@ -9,7 +9,7 @@ import { connect } from '../../../connection/api.ts';
 import type { Flags } from '../../../flags.ts';
 
 /** Timeout in milliseconds for listing the nodes. It is short because there may be no cluster. */
-const askMs = 2_000;
+const listTimeoutMs = 2_000;
 
 interface ExampleChoice {
   readonly driver: ExampleDriver;
@@ -23,11 +23,11 @@ interface ExampleChoice {
  */
 export async function chooseDriver(context: CommandContext, flags: Flags): Promise<ExampleChoice> {
   const late = new AbortController();
-  const timer = context.clock.after(askMs, () => late.abort(), { unref: true });
+  const timer = context.clock.after(listTimeoutMs, () => late.abort(), { unref: true });
   try {
     const signal = AbortSignal.any([context.signal, late.signal]);
     const nodes = await connect(context, flags).client.value(routes.nodes.list, { signal });
-    return driverFor(nodes ?? []);
+    return pickExampleDriver(nodes ?? []);
   } catch {
     return { driver: exampleDrivers[0] };
   } finally {
@@ -38,7 +38,7 @@ export async function chooseDriver(context: CommandContext, flags: Flags): Promi
 type SeenNode = Pick<NodeListStub, 'Name' | 'Drivers' | 'Status'>;
 
 /** Picks the example driver that most ready nodes have. `raw_exec` is the last resort, as it has no isolation. */
-export function driverFor(nodes: readonly SeenNode[]): ExampleChoice {
+export function pickExampleDriver(nodes: readonly SeenNode[]): ExampleChoice {
   const ready = nodes.filter(({ Status }) => Status === 'ready');
   const counts = exampleDrivers.map((driver) => ({
     driver,

@@ -44,11 +44,11 @@ driver that the cluster's clients have, or exec if no cluster is reachable.`,
 };
 
 function example(flags: Flags): string {
-  const wanted = flags.text('template');
-  if (wanted !== '' && (flags.bool('short') || flags.bool('connect')))
+  const requested = flags.text('template');
+  if (requested !== '' && (flags.bool('short') || flags.bool('connect')))
     throw new UsageError('-template cannot be combined with -short or -connect');
   const name =
-    wanted === '' ? (flags.bool('connect') ? 'connect' : flags.bool('short') ? 'short' : 'full') : wanted;
+    requested === '' ? (flags.bool('connect') ? 'connect' : flags.bool('short') ? 'short' : 'full') : requested;
   const found = exampleTemplates.find((template) => template.name === name);
   if (found) return found.text;
   const names = exampleTemplates.map((template) => template.name).join(', ');

@@ -17,13 +17,13 @@ export const command: Command = {
     exactArgs(args, 1, 'the periodic job');
     const api = connect(context, flags);
     const job = await findJob(api, args[0] ?? '', (stub) => stub.Periodic);
-    const answer = await attempting(
+    const response = await attempting(
       `Error forcing periodic job ${JSON.stringify(job.ID)}`,
       api.client.value(routes.jobs.periodicForce, jobTarget(api, job)),
     );
     return followUnlessDetached(api, context, {
       flags,
-      evalId: answer.EvalID,
+      evalId: response.EvalID,
       done: 'Force periodic successful',
     });
   },

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { UsageError } from '../../../command.ts';
 import { parseFlags } from '../../../flags.ts';
-import { batches, batchSize, type RestartOptions, restartFlags, restartOptions } from './options.ts';
+import { splitIntoBatches, parseBatchSize, type RestartOptions, restartFlags, parseRestartOptions } from './options.ts';
 
 const ask = async (): Promise<string> => '';
 const options = (argv: readonly string[], terminal = true): RestartOptions =>
-  restartOptions(parseFlags({ ...restartFlags, verbose: { kind: 'bool', help: '' } }, argv).flags, {
+  parseRestartOptions(parseFlags({ ...restartFlags, verbose: { kind: 'bool', help: '' } }, argv).flags, {
     ask: terminal ? ask : undefined,
   });
 
@@ -32,24 +32,24 @@ test('what would ask needs a terminal', () => {
 });
 
 test('a batch size is a number or a share', () => {
-  assert.deepEqual(batchSize('7'), { count: 7, percent: false });
-  assert.deepEqual(batchSize('25%'), { count: 25, percent: true });
+  assert.deepEqual(parseBatchSize('7'), { count: 7, percent: false });
+  assert.deepEqual(parseBatchSize('25%'), { count: 25, percent: true });
   for (const text of ['', '0', '0%', '101%', '-1', '1.5', 'all', '5 %', '9999999999']) {
-    assert.throws(() => batchSize(text), UsageError, text);
+    assert.throws(() => parseBatchSize(text), UsageError, text);
   }
 });
 
 test('a share is rounded up, and every item is in one batch', () => {
-  assert.deepEqual(batches([1, 2, 3], { count: 50, percent: true }), [[1, 2], [3]]);
-  assert.deepEqual(batches([1, 2, 3], { count: 1, percent: true }), [[1], [2], [3]]);
-  assert.deepEqual(batches([], { count: 5, percent: false }), []);
+  assert.deepEqual(splitIntoBatches([1, 2, 3], { count: 50, percent: true }), [[1, 2], [3]]);
+  assert.deepEqual(splitIntoBatches([1, 2, 3], { count: 1, percent: true }), [[1], [2], [3]]);
+  assert.deepEqual(splitIntoBatches([], { count: 5, percent: false }), []);
   fc.assert(
     fc.property(
       fc.array(fc.integer()),
       fc.integer({ min: 1, max: 100 }),
       fc.boolean(),
       (items, count, percent) => {
-        const all = batches(items, { count, percent });
+        const all = splitIntoBatches(items, { count, percent });
         assert.deepEqual(all.flat(), items);
         assert.ok(all.every((batch) => batch.length > 0));
       },

@@ -62,7 +62,7 @@ export const restartFlags: FlagSpecs = {
 /**
  * Validates the flags of `job restart`. @throws UsageError for conflicting flags, or if a prompt has no terminal
  */
-export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'>): RestartOptions {
+export function parseRestartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'>): RestartOptions {
   const tasks = flags.list('task');
   const allTasks = flags.bool('all-tasks');
   const reschedule = flags.bool('reschedule');
@@ -91,7 +91,7 @@ export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'
     allTasks,
     reschedule,
     noShutdownDelay: flags.bool('no-shutdown-delay'),
-    batch: batchSize(flags.text('batch-size')),
+    batch: parseBatchSize(flags.text('batch-size')),
     waitMs,
     onError: asksOnError ? 'ask' : onError === 'fail' ? 'fail' : 'continue',
     verbose: flags.bool('verbose'),
@@ -100,7 +100,7 @@ export function restartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'
 }
 
 /** Parses `-batch-size`: a count such as `5` or a percentage such as `10%`. */
-export function batchSize(text: string): BatchSize {
+export function parseBatchSize(text: string): BatchSize {
   const match = /^(\d{1,9})(%?)$/.exec(text);
   const count = Number(match?.[1]);
   const percent = match?.[2] === '%';
@@ -124,7 +124,7 @@ function batchWait(text: string): number | 'ask' {
 }
 
 /** Splits items into batches. A percentage is rounded up. */
-export function batches<T>(items: readonly T[], { count, percent }: BatchSize): readonly (readonly T[])[] {
+export function splitIntoBatches<T>(items: readonly T[], { count, percent }: BatchSize): readonly (readonly T[])[] {
   const size = Math.max(1, percent ? Math.ceil((items.length * count) / 100) : count);
   const all: T[][] = [];
   for (let at = 0; at < items.length; at += size) all.push(items.slice(at, at + size));

@@ -5,9 +5,9 @@ import { type Command, type CommandContext, UsageError } from '../../../command.
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { findJob, jobTarget } from '../../../connection/find.ts';
-import { restartFlags, restartOptions } from './options.ts';
-import { Restarter } from './restarter.ts';
-import { checkNames, selected } from './selection.ts';
+import { restartFlags, parseRestartOptions } from './options.ts';
+import { JobRestarter } from './restarter.ts';
+import { checkRestartTargets, selectAllocsToRestart } from './selection.ts';
 
 export const command: Command = {
   usage: 'job restart [options] <job>',
@@ -21,31 +21,31 @@ Exits with 0 if all allocations were restarted, and 1 if one failed or the resta
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the job');
-    const options = restartOptions(flags, context);
+    const options = parseRestartOptions(flags, context);
     const api = connect(context, flags);
-    const given = args[0] ?? '';
-    const stub = await findJob(api, given);
-    if (stub.ID !== given && !options.yes) await confirm(context, stub.ID);
+    const input = args[0] ?? '';
+    const stub = await findJob(api, input);
+    if (stub.ID !== input && !options.yes) await confirm(context, stub.ID);
     const job = await api.client.value(routes.jobs.get, jobTarget(api, stub));
     const name = JSON.stringify(job.ID);
     if (job.Stop || job.Status === 'dead')
       throw new Error(`Job ${name} is ${job.Stop ? 'stopped' : 'dead'}: there is nothing to restart`);
     if (options.reschedule && job.Type !== 'service')
       throw new UsageError(`Jobs of type ${JSON.stringify(job.Type)} are not allowed to be rescheduled`);
-    checkNames(job, options);
+    checkRestartTargets(job, options);
     const allocs = (await api.client.value(routes.jobs.allocations, jobTarget(api, stub))) ?? [];
-    const chosen = selected(job, allocs, options);
+    const chosen = selectAllocsToRestart(job, allocs, options);
     if (chosen.length === 0) {
       context.ui.output('No allocations to restart');
       return 0;
     }
-    return new Restarter(api, context, { stub, job, options }).run(chosen);
+    return new JobRestarter(api, context, { stub, job, options }).run(chosen);
   },
 };
 
 async function confirm({ ask }: CommandContext, id: string): Promise<void> {
   const name = JSON.stringify(id);
   if (!ask) throw new Error(`the prefix matches job ${name}: use the full ID, or pass -yes`);
-  const answer = await ask(`Are you sure you want to restart job ${name}? [y/N]`);
-  if (!['y', 'yes'].includes(answer.toLowerCase())) throw new Error('Cancelling job restart');
+  const reply = await ask(`Are you sure you want to restart job ${name}? [y/N]`);
+  if (!['y', 'yes'].includes(reply.toLowerCase())) throw new Error('Cancelling job restart');
 }

@@ -9,8 +9,8 @@ import { describeFailure, isCanceled } from '../../../failure.ts';
 import { parseDurationMs } from '../../../flags.ts';
 import { Timeline } from '../../../monitor/timeline.ts';
 import { formatDuration, shortId } from '../../../output/format.ts';
-import { batches, type RestartOptions } from './options.ts';
-import { tasksOf } from './selection.ts';
+import { splitIntoBatches, type RestartOptions } from './options.ts';
+import { selectedTaskNames } from './selection.ts';
 
 interface Target {
   readonly stub: JobListStub;
@@ -19,10 +19,10 @@ interface Target {
 }
 
 /** The restart was aborted: by the user, by `-on-error=fail`, or because the job changed. */
-class Ended extends Error {}
+class RestartAborted extends Error {}
 
 /** Restarts a job's allocations batch by batch and prints the progress. */
-export class Restarter {
+export class JobRestarter {
   readonly #api: Api;
   readonly #context: CommandContext;
   readonly #target: Target;
@@ -42,7 +42,7 @@ export class Restarter {
   /** Resolves with the exit code. */
   async run(allocs: readonly AllocListStub[]): Promise<number> {
     this.#total = allocs.length;
-    const all = batches(allocs, this.#target.options.batch);
+    const all = splitIntoBatches(allocs, this.#target.options.batch);
     this.#timeline.headline(`Restarting ${count(allocs.length)}`);
     try {
       for (const [i, batch] of all.entries()) {
@@ -52,7 +52,7 @@ export class Restarter {
         await this.#batch(batch, i === all.length - 1);
       }
     } catch (error) {
-      if (error instanceof Ended) return this.#finish(error.message);
+      if (error instanceof RestartAborted) return this.#finish(error.message);
       if (!isCanceled(error) || !this.#context.signal.aborted) throw error;
       return this.#finish('Interrupted');
     }
@@ -95,9 +95,9 @@ export class Restarter {
   async #afterError(): Promise<void> {
     const { onError } = this.#target.options;
     if (onError === 'continue') return;
-    if (onError === 'fail') throw new Ended('an allocation could not be restarted');
+    if (onError === 'fail') throw new RestartAborted('an allocation could not be restarted');
     const yes = await this.#asks('Proceed with the next batch? [y/N]');
-    if (!['y', 'yes'].includes(yes.toLowerCase())) throw new Ended('by the user');
+    if (!['y', 'yes'].includes(yes.toLowerCase())) throw new RestartAborted('by the user');
   }
 
   async #asks(question: string): Promise<string> {
@@ -112,7 +112,7 @@ export class Restarter {
     else if (waitMs > 0) await this.#wait(waitMs);
     const job = await this.#api.client.value(routes.jobs.get, this.#of());
     if (job.Version !== this.#target.job.Version || job.Stop)
-      throw new Ended(`the job has changed: it is now ${job.Stop ? 'stopped' : `at version ${job.Version}`}`);
+      throw new RestartAborted(`the job has changed: it is now ${job.Stop ? 'stopped' : `at version ${job.Version}`}`);
   }
 
   async #wait(ms: number): Promise<void> {
@@ -122,13 +122,13 @@ export class Restarter {
 
   async #askToGoOn(next: number, of: number): Promise<void> {
     for (;;) {
-      const answer = await this.#asks(`Proceed with batch ${next} of ${of}? [Y/n/<wait duration>]`);
-      if (['', 'y', 'yes'].includes(answer.toLowerCase())) return;
-      if (['n', 'no'].includes(answer.toLowerCase())) throw new Ended('by the user');
-      const ms = parseDurationMs(answer);
+      const reply = await this.#asks(`Proceed with batch ${next} of ${of}? [Y/n/<wait duration>]`);
+      if (['', 'y', 'yes'].includes(reply.toLowerCase())) return;
+      if (['n', 'no'].includes(reply.toLowerCase())) throw new RestartAborted('by the user');
+      const ms = parseDurationMs(reply);
       if (ms !== undefined && ms >= 0) return this.#wait(ms);
       this.#context.ui.error(
-        `${JSON.stringify(answer)} is not valid: enter yes, no or a duration such as 30s`,
+        `${JSON.stringify(reply)} is not valid: enter yes, no or a duration such as 30s`,
       );
     }
   }
@@ -140,7 +140,7 @@ export class Restarter {
 
   async #inPlace(alloc: AllocListStub): Promise<void> {
     const { job, options } = this.#target;
-    const names = tasksOf(job, alloc, options.tasks);
+    const names = selectedTaskNames(job, alloc, options.tasks);
     const which =
       names.length > 0
         ? `tasks ${names.map((name) => JSON.stringify(name)).join(', ')}`

@@ -5,7 +5,7 @@ import type { AllocListStub, Job } from '@serai/api';
 import type { RestartOptions } from './options.ts';
 
 /** Throws if `-group` or `-task` names a group or task that the job does not have. */
-export function checkNames(job: Job, { groups, tasks }: Pick<RestartOptions, 'groups' | 'tasks'>): void {
+export function checkRestartTargets(job: Job, { groups, tasks }: Pick<RestartOptions, 'groups' | 'tasks'>): void {
   const known = job.TaskGroups ?? [];
   for (const name of groups) {
     if (known.some((group) => group.Name === name)) continue;
@@ -14,8 +14,8 @@ export function checkNames(job: Job, { groups, tasks }: Pick<RestartOptions, 'gr
       `Group ${JSON.stringify(name)} not found in job ${JSON.stringify(job.ID)}: it has ${names}`,
     );
   }
-  const wanted = known.filter((group) => groups.length === 0 || groups.includes(group.Name));
-  const taskNames = [...new Set(wanted.flatMap((group) => (group.Tasks ?? []).map((task) => task.Name)))];
+  const selectedGroups = known.filter((group) => groups.length === 0 || groups.includes(group.Name));
+  const taskNames = [...new Set(selectedGroups.flatMap((group) => (group.Tasks ?? []).map((task) => task.Name)))];
   for (const name of tasks) {
     if (taskNames.includes(name)) continue;
     throw new Error(
@@ -25,7 +25,7 @@ export function checkNames(job: Job, { groups, tasks }: Pick<RestartOptions, 'gr
 }
 
 /** Returns the running allocations that match `-group` and `-task`, sorted by group and allocation index. */
-export function selected(
+export function selectAllocsToRestart(
   job: Job,
   allocs: readonly AllocListStub[],
   options: Pick<RestartOptions, 'groups' | 'tasks'>,
@@ -33,12 +33,12 @@ export function selected(
   return allocs
     .filter((alloc) => alloc.ClientStatus === 'running' && alloc.DesiredStatus === 'run')
     .filter((alloc) => options.groups.length === 0 || options.groups.includes(alloc.TaskGroup))
-    .filter((alloc) => options.tasks.length === 0 || tasksOf(job, alloc, options.tasks).length > 0)
+    .filter((alloc) => options.tasks.length === 0 || selectedTaskNames(job, alloc, options.tasks).length > 0)
     .toSorted((a, b) => byName(a.TaskGroup, b.TaskGroup) || indexOf(a) - indexOf(b) || byName(a.ID, b.ID));
 }
 
 /** Returns those of the named tasks that exist in the allocation's group. */
-export function tasksOf(
+export function selectedTaskNames(
   job: Job,
   alloc: Pick<AllocListStub, 'TaskGroup'>,
   names: readonly string[],

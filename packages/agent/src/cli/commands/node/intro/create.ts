@@ -30,14 +30,14 @@ For a cluster created by "serai up", use "serai join-token create" instead.`,
       NodePool: flags.text('node-pool'),
     };
     const route = routes.nodes.introduce;
-    const answer = await attempting(
+    const response = await attempting(
       'Error generating introduction token',
       connect(context, flags).client.value(route, { body }),
     );
-    if (await printData(context, flags, { value: answer, schema: schemaOf(route) })) return 0;
+    if (await printData(context, flags, { value: response, schema: schemaOf(route) })) return 0;
     // Only the token goes to standard output, for scripts.
     context.ui.warn('Successfully generated client introduction token:\n');
-    context.ui.output(answer.JWT);
+    context.ui.output(response.JWT);
     return 0;
   },
 };

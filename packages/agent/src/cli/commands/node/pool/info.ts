@@ -5,7 +5,7 @@ import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
-import { yesNo } from '../../../output/format.ts';
+import { formatBool } from '../../../output/format.ts';
 import { formatKeyValue, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
 
@@ -34,7 +34,7 @@ function text(pool: NodePool, ui: Ui): string {
   const pairs: [string, string][] = [];
   if (settings?.SchedulerAlgorithm) pairs.push(['Scheduler Algorithm', settings.SchedulerAlgorithm]);
   if (settings && settings.MemoryOversubscriptionEnabled !== null)
-    pairs.push(['Memory Oversubscription Enabled', yesNo(settings.MemoryOversubscriptionEnabled)]);
+    pairs.push(['Memory Oversubscription Enabled', formatBool(settings.MemoryOversubscriptionEnabled)]);
   return [
     basics,
     `${heading(ui, 'Metadata')}\n${meta.length === 0 ? 'No metadata' : formatKeyValue(meta)}`,

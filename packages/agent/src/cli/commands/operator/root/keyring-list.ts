@@ -15,13 +15,13 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const keys = (await connect(context, flags).client.value(routes.keyring.list, {})) ?? [];
-    context.ui.output(keysText(keys, flags.bool('verbose')));
+    context.ui.output(rootKeysText(keys, flags.bool('verbose')));
     return 0;
   },
 };
 
 /** Formats root key metadata as a table, newest first. */
-export function keysText(keys: readonly RootKeyMeta[], verbose: boolean): string {
+export function rootKeysText(keys: readonly RootKeyMeta[], verbose: boolean): string {
   const rows = keys
     .toSorted((a, b) => b.CreateTime - a.CreateTime)
     .map((key) => [shortId(key.KeyID, verbose), key.State, formatUnixNano(key.CreateTime)]);

@@ -20,14 +20,14 @@ operator root keyring rotate -full" first. Unused keys are also garbage-collecte
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the ID of the key');
-    const wanted = args[0] ?? '';
+    const prefix = args[0] ?? '';
     const { client } = connect(context, flags);
     const keys = (await client.value(routes.keyring.list, {})) ?? [];
-    const found = keys.filter(({ KeyID }) => KeyID.startsWith(wanted));
+    const found = keys.filter(({ KeyID }) => KeyID.startsWith(prefix));
     const [key] = found;
     if (!key || found.length > 1) {
       const why = key ? 'the prefix matches several keys' : 'there is no such key';
-      throw new Error(`Cannot remove root key ${JSON.stringify(wanted)}: ${why}`);
+      throw new Error(`Cannot remove root key ${JSON.stringify(prefix)}: ${why}`);
     }
     const input = { params: { id: key.KeyID }, query: { force: flags.bool('force') } };
     await attempting('Error removing root key', client.value(routes.keyring.delete, input));

@@ -5,7 +5,7 @@ import { type Command, UsageError } from '../../../command.ts';
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
-import { keysText } from './keyring-list.ts';
+import { rootKeysText } from './keyring-list.ts';
 
 export const command: Command = {
   usage: 'operator root keyring rotate [options]',
@@ -37,7 +37,7 @@ existing data with the new key.`,
       'Error rotating the keyring',
       client.value(routes.keyring.rotate, { query }),
     );
-    if (key) context.ui.output(keysText([key], flags.bool('verbose')));
+    if (key) context.ui.output(rootKeysText([key], flags.bool('verbose')));
     return 0;
   },
 };

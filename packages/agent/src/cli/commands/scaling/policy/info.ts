@@ -5,10 +5,10 @@ import { type Command, UsageError } from '../../../command.ts';
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { type Api, connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
-import { formatJson, shortId, yesNo } from '../../../output/format.ts';
+import { formatJson, shortId, formatBool } from '../../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
-import { targetText } from './target.ts';
+import { scalingTargetText } from './target.ts';
 
 export const command: Command = {
   usage: 'scaling policy info [options] <policy>',
@@ -31,25 +31,25 @@ export const command: Command = {
 /** Minimum length of an ID prefix. */
 const minPrefixLength = 2;
 
-async function findPolicy(api: Api, given: string): Promise<string> {
-  if (given.length < minPrefixLength) throw new UsageError('the policy id must have at least two characters');
+async function findPolicy(api: Api, input: string): Promise<string> {
+  if (input.length < minPrefixLength) throw new UsageError('the policy id must have at least two characters');
   const namespace = api.namespaceGiven ? api.namespace : '*';
-  const options = { prefix: given.toLowerCase(), namespace };
+  const options = { prefix: input.toLowerCase(), namespace };
   const found = (await api.client.value(routes.scaling.policies, { options })) ?? [];
   const [first] = found;
-  if (!first) throw new Error(`No scaling policies with prefix or id ${JSON.stringify(given)} found`);
+  if (!first) throw new Error(`No scaling policies with prefix or id ${JSON.stringify(input)} found`);
   if (found.length === 1) return first.ID;
-  const rows = found.map(({ ID, Target }) => [shortId(ID), targetText(Target)]);
+  const rows = found.map(({ ID, Target }) => [shortId(ID), scalingTargetText(Target)]);
   throw new Error(`Prefix matched multiple scaling policies\n\n${formatList([['ID', 'Target'], ...rows])}`);
 }
 
-function text(policy: ScalingPolicy, shown: { readonly ui: Ui; readonly verbose: boolean }): string {
+function text(policy: ScalingPolicy, display: { readonly ui: Ui; readonly verbose: boolean }): string {
   const pairs = formatKeyValue([
-    ['ID', shortId(policy.ID, shown.verbose)],
-    ['Enabled', yesNo(policy.Enabled)],
-    ['Target', targetText(policy.Target)],
+    ['ID', shortId(policy.ID, display.verbose)],
+    ['Enabled', formatBool(policy.Enabled)],
+    ['Target', scalingTargetText(policy.Target)],
     ['Min', String(policy.Min)],
     ['Max', String(policy.Max)],
   ]);
-  return `${pairs}\n\n${heading(shown.ui, 'Policy')}\n${formatJson(policy.Policy ?? {})}`;
+  return `${pairs}\n\n${heading(display.ui, 'Policy')}\n${formatJson(policy.Policy ?? {})}`;
 }

@@ -5,9 +5,9 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
-import { shortId, yesNo } from '../../../output/format.ts';
+import { shortId, formatBool } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
-import { targetText } from './target.ts';
+import { scalingTargetText } from './target.ts';
 
 export const command: Command = {
   usage: 'scaling policy list [options]',
@@ -35,9 +35,9 @@ export const command: Command = {
 function table(policies: readonly ScalingPolicyListStub[], verbose: boolean): string {
   const rows = policies.map((policy) => [
     shortId(policy.ID, verbose),
-    yesNo(policy.Enabled),
+    formatBool(policy.Enabled),
     policy.Type,
-    targetText(policy.Target),
+    scalingTargetText(policy.Target),
   ]);
   return formatList([['ID', 'Enabled', 'Type', 'Target'], ...rows]);
 }

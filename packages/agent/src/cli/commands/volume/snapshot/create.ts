@@ -5,14 +5,14 @@ import { type Command, UsageError } from '../../../command.ts';
 import { verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
-import { csiVolumeOf, pairsOf, secretFlag } from '../csi.ts';
+import { requireCsiVolume, parseKeyValuePairs, csiSecretFlag } from '../csi.ts';
 import { snapshotsText } from './list.ts';
 
 export const command: Command = {
   usage: 'volume snapshot create [options] <volume> [name]',
   help: 'Creates a snapshot of a CSI volume. To restore it, set snapshot_id in a file for "volume create".',
   flags: {
-    ...secretFlag,
+    ...csiSecretFlag,
     ...verboseFlag,
     parameter: { kind: 'list', hint: 'key=value', help: 'Parameter for the plugin.' },
   },
@@ -21,13 +21,13 @@ export const command: Command = {
     if (args.length < 1 || args.length > 2)
       throw new UsageError('this command takes the volume ID and an optional snapshot name');
     const { client } = connect(context, flags);
-    const { ID, Namespace, PluginID } = await csiVolumeOf(client, args[0] ?? '');
+    const { ID, Namespace, PluginID } = await requireCsiVolume(client, args[0] ?? '');
     const snapshot = make(CSISnapshot, {
       SourceVolumeID: ID,
       PluginID,
       Name: args[1] ?? `${ID}-${context.clock.nowIso().replace(/\D/g, '').slice(0, 14)}`,
-      Secrets: pairsOf(flags.list('secret'), '-secret'),
-      Parameters: pairsOf(flags.list('parameter'), '-parameter'),
+      Secrets: parseKeyValuePairs(flags.list('secret'), '-secret'),
+      Parameters: parseKeyValuePairs(flags.list('parameter'), '-parameter'),
     });
     const input = { body: { Snapshots: [snapshot] }, options: { namespace: Namespace } };
     const made = await attempting(

@@ -5,9 +5,9 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, nextPageText, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
-import { formatBytes, formatTime, yesNo } from '../../../output/format.ts';
+import { formatBytes, formatTime, formatBool } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
-import { secretFlag, secretHeaders } from '../csi.ts';
+import { csiSecretFlag, csiSecretHeaders } from '../csi.ts';
 
 const defaultPageSize = 30;
 
@@ -15,7 +15,7 @@ export const command: Command = {
   usage: 'volume snapshot list [options]',
   help: "Lists the snapshots of a CSI plugin's storage provider, including those created outside Serai.",
   flags: {
-    ...secretFlag,
+    ...csiSecretFlag,
     ...verboseFlag,
     plugin: { kind: 'text', hint: 'id', help: 'Plugin to query. Required if there are several.' },
     'per-page': { kind: 'int', default: defaultPageSize, help: 'Number of results per page.' },
@@ -29,20 +29,20 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { client } = connect(context, flags);
-    const given = flags.text('plugin');
-    const plugins = (await client.value(routes.csi.plugins, { options: { prefix: given } })) ?? [];
-    const found = plugins.filter(({ ID }) => ID === given);
+    const arg = flags.text('plugin');
+    const plugins = (await client.value(routes.csi.plugins, { options: { prefix: arg } })) ?? [];
+    const found = plugins.filter(({ ID }) => ID === arg);
     const [plugin, second] = found.length > 0 ? found : plugins;
     if (!plugin || second)
       throw new Error(
         plugin
           ? `name a plugin with -plugin: ${plugins.map(({ ID }) => ID).join(', ')}`
-          : `No CSI plugin ${given === '' ? 'runs' : `with the id ${JSON.stringify(given)}`}`,
+          : `No CSI plugin ${arg === '' ? 'runs' : `with the id ${JSON.stringify(arg)}`}`,
       );
     const input = {
       query: { plugin_id: plugin.ID },
       options: { perPage: flags.int('per-page'), nextToken: flags.text('page-token') },
-      headers: secretHeaders(flags),
+      headers: csiSecretHeaders(flags),
     };
     const { Snapshots, NextToken } = await attempting(
       'Error querying snapshots',
@@ -65,7 +65,7 @@ export function snapshotsText(snapshots: readonly CSISnapshot[], verbose: boolea
     short(snapshot.ExternalSourceVolumeID),
     formatBytes(snapshot.SizeBytes),
     formatTime(snapshot.CreateTime * 1000),
-    yesNo(snapshot.IsReady),
+    formatBool(snapshot.IsReady),
   ]);
   return formatList([['Snapshot ID', 'Volume ID', 'Size', 'Create Time', 'Ready?'], ...rows]);
 }

@@ -8,8 +8,8 @@ import { type TestContext, test } from 'node:test';
 import type { ApiRequest, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
 import { FakeTerminal, VirtualClock } from '#testing';
-import { readServers } from '../context/known-servers.ts';
-import { withOtherServers } from './other-servers.ts';
+import { readKnownServers } from '../context/known-servers.ts';
+import { withServerFailover } from './server-failover.ts';
 
 const [first, second, third] = ['https://10.0.0.1:4646', 'https://10.0.0.2:4646', 'https://10.0.0.3:4646'];
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
@@ -37,7 +37,7 @@ async function cluster(t: TestContext) {
         textChunks: async function* () {},
       };
     };
-  const command = () => withOtherServers({ address: first, directory }, to, { clock, ui });
+  const command = () => withServerFailover({ address: first, directory }, to, { clock, ui });
   return { directory, clock, ui, failures, asked, command };
 }
 
@@ -45,7 +45,7 @@ test('a command learns of the other servers, and a later one turns to them', asy
   const { directory, clock, ui, failures, asked, command } = await cluster(t);
   await command()(get);
   assert.deepEqual(asked.splice(0), [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
-  assert.deepEqual(readServers(directory).others, [second, third]);
+  assert.deepEqual(readKnownServers(directory).others, [second, third]);
 
   failures.set(first, 'ECONNREFUSED').set(second, 'ETIMEDOUT');
   const send = command();

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiRequest } from '@serai/api';
 import { type FakeAnswer, FakeTerminal, FakeTransport, VirtualClock } from '#testing';
-import { maxBusyRetries, patient } from './patience.ts';
+import { maxBusyRetries, withRateLimitRetries } from './rate-limit-retry.ts';
 
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
 
@@ -21,7 +21,7 @@ function setup(answer: () => FakeAnswer): {
   const clock = Object.assign(new VirtualClock(), {
     sleep: async (delayMs: number) => void waits.push(delayMs),
   });
-  const send = patient(transport.send, { clock, ui, signal: new AbortController().signal });
+  const send = withRateLimitRetries(transport.send, { clock, ui, signal: new AbortController().signal });
   return { send: async (request) => (await send(request)).status, transport, waits, ui };
 }
 

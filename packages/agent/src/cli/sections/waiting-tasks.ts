@@ -3,12 +3,12 @@
 
 import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
-import { heading, type Shown } from './job.ts';
+import { heading, type DisplayOptions } from './job.ts';
 
 /** Formats the "Waiting Tasks" section, or '' if no task is blocked on a template. */
-export function waitingText(
+export function waitingTasksText(
   allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[],
-  { ui, verbose }: Pick<Shown, 'ui' | 'verbose'>,
+  { ui, verbose }: Pick<DisplayOptions, 'ui' | 'verbose'>,
 ): string {
   const lines = allocs.flatMap(({ ID, TaskStates }) =>
     Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {

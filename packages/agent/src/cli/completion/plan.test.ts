@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandTable } from '../command-table.ts';
 import { typedLine } from './line.ts';
-import { type Wanted, wanted } from './wanted.ts';
+import { type CompletionPlan, planCompletion } from './plan.ts';
 
-const at = (line: string): Promise<Wanted> => wanted(typedLine(line));
+const at = (line: string): Promise<CompletionPlan> => planCompletion(typedLine(line));
 
 test('a line is split as a shell does it', () => {
   assert.deepEqual(typedLine('serai job  run "a b" c\\ d \'e'), {

@@ -5,7 +5,7 @@
 import type { ApiRequest, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../command.ts';
-import { isStale, othersOf, readServers, writeServers } from '../context/known-servers.ts';
+import { isServerListStale, otherServerUrls, readKnownServers, writeKnownServers } from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
 
 /** Error codes that mean that no part of the request reached the server. */
@@ -14,35 +14,35 @@ const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIME
 /**
  * Returns a transport that fails over to the other known servers, and refreshes their cached list when it is stale.
  */
-export function withOtherServers(
+export function withServerFailover(
   saved: Pick<SavedContext, 'address' | 'directory'>,
   to: (address: string) => ApiTransport,
   { clock, ui }: Pick<CommandContext, 'clock' | 'ui'>,
 ): ApiTransport {
-  const known = readServers(saved.directory);
+  const known = readKnownServers(saved.directory);
   let addresses = [saved.address, ...known.others];
   let send = to(saved.address);
-  let learned = !isStale(known, clock.nowMs());
-  const learn = async (): Promise<void> => {
-    learned = true;
+  let refreshed = !isServerListStale(known, clock.nowMs());
+  const refreshServers = async (): Promise<void> => {
+    refreshed = true;
     try {
-      const others = othersOf(saved.address, await peers(send));
-      await writeServers(saved.directory, { others, atMs: clock.nowMs() });
+      const others = otherServerUrls(saved.address, await peers(send));
+      await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });
     } catch {
       // Best effort: the next command tries again.
     }
   };
-  const ask: ApiTransport = async (request) => {
+  const sendWithFailover: ApiTransport = async (request) => {
     for (;;) {
       try {
         const response = await send(request);
-        if (!learned || request.path.startsWith(membersPath)) await learn();
+        if (!refreshed || request.path.startsWith(membersPath)) await refreshServers();
         return response;
       } catch (error) {
-        const [gone, next] = addresses;
+        const [failed, next] = addresses;
         if (next === undefined || !wasNotReached(error)) throw error;
         addresses = addresses.slice(1);
-        ui.warn(`==> ${gone} is unreachable: trying ${next}`);
+        ui.warn(`==> ${failed} is unreachable: trying ${next}`);
         send = to(next);
       }
     }
@@ -50,8 +50,8 @@ export function withOtherServers(
   return async (request) => {
     // A streamed body cannot be resent, so find a reachable server first.
     if (!isRepeatable(request))
-      (await ask({ method: 'GET', path: '/v1/status/leader', headers: {} })).close();
-    return await ask(request);
+      (await sendWithFailover({ method: 'GET', path: '/v1/status/leader', headers: {} })).close();
+    return await sendWithFailover(request);
   };
 }
 

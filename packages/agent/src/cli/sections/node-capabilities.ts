@@ -10,14 +10,14 @@ import { formatKeyValue } from '../output/ui.ts';
  * Fetches a node and formats its available and missing drivers. Returns '' if there is no client or the request
  * fails.
  */
-export async function nodeOffers(api: Api, nodeId: string): Promise<string> {
+export async function fetchNodeCapabilitiesText(api: Api, nodeId: string): Promise<string> {
   if (nodeId === '') return '';
   const node = await api.client.value(routes.nodes.get, { params: { id: nodeId } }).catch(() => undefined);
-  return node ? offersText(node) : '';
+  return node ? nodeCapabilitiesText(node) : '';
 }
 
 /** Formats a node's available task drivers, with advice on missing drivers and bridge networking. */
-export function offersText({
+export function nodeCapabilitiesText({
   Name,
   Drivers,
   Attributes,

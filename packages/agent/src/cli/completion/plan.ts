@@ -22,7 +22,7 @@ export type ObjectKind =
   | 'all';
 
 /** What can complete the current word: fixed words, and objects to fetch from the agent. */
-export interface Wanted {
+export interface CompletionPlan {
   /** Matching candidates that are known without a request. */
   readonly words: readonly string[];
   /** The kind and prefix of objects to fetch from the agent. */
@@ -33,7 +33,7 @@ export interface Wanted {
   readonly settings: readonly string[];
 }
 
-const nothing: Wanted = { words: [], lead: '', settings: [] };
+const nothing: CompletionPlan = { words: [], lead: '', settings: [] };
 
 /** The object kind of each placeholder in usage lines. */
 const placeholders: Readonly<Record<string, ObjectKind>> = {
@@ -72,7 +72,7 @@ const fixedValues: Readonly<Record<string, readonly string[]>> = {
 const globalFlags = ['-help', '-version', '-autocomplete-install', '-autocomplete-uninstall'];
 
 /** Determines which commands, flags, values or objects can complete a partial command line. */
-export async function wanted(line: TypedLine): Promise<Wanted> {
+export async function planCompletion(line: TypedLine): Promise<CompletionPlan> {
   const { before, current } = line;
   const name = commandWords(before);
   const entry = commandTable.find((one) => one.name === name.join(' '));
@@ -105,11 +105,11 @@ async function withinCommand(
   entry: CommandEntry,
   words: readonly string[],
   current: string,
-): Promise<Wanted> {
+): Promise<CompletionPlan> {
   const command = await entry.load();
   const specs: FlagSpecs = command.usesApi ? { ...apiFlags, ...command.flags } : command.flags;
   const { open, args, settings } = read(words, specs);
-  const base: Wanted = { ...nothing, settings };
+  const base: CompletionPlan = { ...nothing, settings };
   if (open !== undefined) return { ...base, ...flagValue(open, specs[open], current) };
   const flag = /^(--?([a-zA-Z][\w-]*)=)([\s\S]*)$/.exec(current);
   if (flag) {
@@ -154,7 +154,7 @@ function read(words: readonly string[], specs: FlagSpecs): Read {
   return { open, args, settings };
 }
 
-function flagValue(name: string, spec: FlagSpec | undefined, prefix: string): Partial<Wanted> {
+function flagValue(name: string, spec: FlagSpec | undefined, prefix: string): Partial<CompletionPlan> {
   const fixed = spec?.kind === 'bool' ? ['true', 'false'] : (fixedValues[name] ?? []);
   const words = fixed.filter((word) => word.startsWith(prefix));
   const kind = spec?.kind === 'bool' || spec?.kind === 'int' ? undefined : flagValues[name];

@@ -2,27 +2,27 @@
 // Retries across a CA change. After a snapshot restore changes the CA, an agent briefly serves its old certificate.
 
 import { AppError, type Clock } from '#base';
-import { tlsReason } from './tls-reason.ts';
+import { explainTlsError } from './tls-error.ts';
 
 /** How long to retry, in milliseconds. A follower must first get its new certificate from the leader. */
-const changeMs = 20_000;
+const retryWindowMs = 20_000;
 /** Delay between attempts, in milliseconds. */
-const pauseMs = 200;
+const retryDelayMs = 200;
 
 /** Retries `work` for up to 20 seconds while it fails with a TLS error. Other errors are thrown immediately. */
-export async function whileTrustChanges<T>(clock: Clock, work: () => Promise<T>): Promise<T> {
-  const deadlineMs = clock.monotonicMs() + changeMs;
+export async function retryDuringCaChange<T>(clock: Clock, work: () => Promise<T>): Promise<T> {
+  const deadlineMs = clock.monotonicMs() + retryWindowMs;
   for (;;) {
     try {
       return await work();
     } catch (error) {
-      if (!isDistrust(error) || clock.monotonicMs() >= deadlineMs) throw error;
+      if (!isTlsFailure(error) || clock.monotonicMs() >= deadlineMs) throw error;
     }
-    await clock.sleep(pauseMs);
+    await clock.sleep(retryDelayMs);
   }
 }
 
-function isDistrust(error: unknown): boolean {
+function isTlsFailure(error: unknown): boolean {
   const { code, cause } = AppError.from(error);
-  return code === 'unavailable' && cause instanceof Error && tlsReason(cause, true) !== undefined;
+  return code === 'unavailable' && cause instanceof Error && explainTlsError(cause, true) !== undefined;
 }

@@ -13,7 +13,7 @@ type Reading = Pick<CommandContext, 'cwd' | 'readInput' | 'ui'>;
 const isFile = (arg: string | undefined): arg is string => arg === '-' || arg?.startsWith('@') === true;
 
 /** Builds a variable from command-line arguments. The path and items given there override those in the file. */
-export async function givenVariable(
+export async function variableFromArgs(
   context: Reading,
   args: readonly string[],
   format: string,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocListStub, make, TaskEvent, TaskState } from '@serai/api';
-import { waitingText } from './waiting.ts';
+import { waitingTasksText } from './waiting-tasks.ts';
 
 test('tasks that wait for their templates are named, those that run are not', () => {
   const state = (State: string, ...types: readonly string[]): TaskState =>
@@ -19,8 +19,8 @@ test('tasks that wait for their templates are named, those that run are not', ()
   const alloc = make(AllocListStub, { ID: '0ce2a21e-1111-2222-3333-444444444444', TaskStates });
   const shown = { verbose: false, ui: { color: false } };
   assert.equal(
-    waitingText([alloc], shown),
+    waitingTasksText([alloc], shown),
     'Waiting Tasks\nTask "waits" of allocation "0ce2a21e": Template!',
   );
-  assert.equal(waitingText([], shown), '');
+  assert.equal(waitingTasksText([], shown), '');
 });

@@ -13,14 +13,14 @@ export const maxBusyRetries = 5;
 export const maxBusyWaitMs = 60_000;
 
 /** Wraps a transport to retry 429 responses after their Retry-After delay. Streamed bodies are not retried. */
-export function patient(
+export function withRateLimitRetries(
   send: ApiTransport,
   { clock, signal, ui }: Pick<CommandContext, 'clock' | 'signal' | 'ui'>,
 ): ApiTransport {
   return async (request) => {
     for (let attempt = 0; ; attempt++) {
       const response = await send(request);
-      const waitMs = attempt < maxBusyRetries ? askedWaitMs(request, response) : undefined;
+      const waitMs = attempt < maxBusyRetries ? retryAfterMs(request, response) : undefined;
       if (waitMs === undefined) return response;
       response.close();
       if (attempt === 0) ui.warn(`Rate limit reached: retrying in ${waitMs / 1000} s`);
@@ -29,7 +29,7 @@ export function patient(
   };
 }
 
-function askedWaitMs({ body }: ApiRequest, { status, headers }: ApiResponse): number | undefined {
+function retryAfterMs({ body }: ApiRequest, { status, headers }: ApiResponse): number | undefined {
   const seconds = headers['retry-after'] ?? '';
   if (status !== 429 || !/^\d+$/.test(seconds)) return undefined;
   if (body !== undefined && typeof body !== 'string' && !(body instanceof Uint8Array)) return undefined;

@@ -12,7 +12,7 @@ import { heading } from '../../sections/job.ts';
 const formats = ['go-template', 'hcl', 'json', 'none', 'table'];
 
 /** The `-out` and `-template` flags of the `var` commands. */
-export const outFlags: FlagSpecs = {
+export const variableOutputFlags: FlagSpecs = {
   out: {
     kind: 'text',
     hint: formats.join('|'),
@@ -22,10 +22,10 @@ export const outFlags: FlagSpecs = {
 };
 
 /** Returns the validated output format of a `var` command. Call it before sending any request. */
-export function outOf({ ui }: Pick<CommandContext, 'ui'>, flags: Flags, known = formats): string {
-  const given = flags.text('out');
+export function variableOutputFormat({ ui }: Pick<CommandContext, 'ui'>, flags: Flags, known = formats): string {
+  const input = flags.text('out');
   const out =
-    given !== '' ? given : flags.has('template') ? 'go-template' : ui.interactive ? 'table' : 'json';
+    input !== '' ? input : flags.has('template') ? 'go-template' : ui.interactive ? 'table' : 'json';
   if (!known.includes(out)) throw new UsageError(`-out takes one of: ${known.join(', ')}`);
   if ((out === 'go-template') !== flags.has('template'))
     throw new UsageError('-out go-template and -template must be used together');
@@ -44,11 +44,11 @@ export async function printVariable(
   if (out === 'table') ui.output(tableOf(ui, variable));
   else if (out === 'hcl') ui.output(hclOf(variable));
   else if (out === 'json') ui.output(formatJson(variable));
-  else ui.output(await filled(flags.text('template'), variable, schemaOf(routes.variables.get)));
+  else ui.output(await renderGoTemplate(flags.text('template'), variable, schemaOf(routes.variables.get)));
 }
 
 /** Renders a Go template with an API value. */
-export async function filled(
+export async function renderGoTemplate(
   template: string,
   value: unknown,
   schema: ReturnType<typeof schemaOf>,
@@ -59,17 +59,17 @@ export async function filled(
 
 function tableOf(ui: Ui, variable: VariableResponse): string {
   const { Lock: lock } = variable;
-  const facts: [string, string][] = [
+  const rows: [string, string][] = [
     ['Namespace', variable.Namespace],
     ['Path', variable.Path],
     ['Create Time', formatUnixNano(variable.CreateTime)],
   ];
   if (variable.ModifyTime !== variable.CreateTime)
-    facts.push(['Modify Time', formatUnixNano(variable.ModifyTime)]);
-  facts.push(['Check Index', String(variable.ModifyIndex)]);
-  if (lock) facts.push(['Lock', lock.ID === '' ? `held, TTL ${lock.TTL}` : lock.ID]);
+    rows.push(['Modify Time', formatUnixNano(variable.ModifyTime)]);
+  rows.push(['Check Index', String(variable.ModifyIndex)]);
+  if (lock) rows.push(['Lock', lock.ID === '' ? `held, TTL ${lock.TTL}` : lock.ID]);
   const items = Object.entries(variable.Items ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  return `${formatKeyValue(facts)}\n\n${heading(ui, 'Items')}\n${formatKeyValue(items)}`;
+  return `${formatKeyValue(rows)}\n\n${heading(ui, 'Items')}\n${formatKeyValue(items)}`;
 }
 
 /** Formats a variable as an HCL file that `var put` accepts. */

@@ -4,7 +4,7 @@ import { type Command, UsageError } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { command as install } from './install.ts';
-import { otherSpelling } from './key-change.ts';
+import { gossipKeyFlags } from './key-change.ts';
 import { command as list } from './list.ts';
 import { command as remove } from './remove.ts';
 import { command as use } from './use.ts';
@@ -27,11 +27,11 @@ export const command: Command = {
   usesApi: true,
   run: async (context, flags: Flags, args) => {
     exactArgs(args, 0, '');
-    const given = (Object.keys(byFlag) as KeyFlag[]).filter((name) => flags.text(name) !== '');
-    const [name] = given;
-    if (given.length + (flags.bool('list') ? 1 : 0) !== 1)
+    const operations = (Object.keys(byFlag) as KeyFlag[]).filter((name) => flags.text(name) !== '');
+    const [name] = operations;
+    if (operations.length + (flags.bool('list') ? 1 : 0) !== 1)
       throw new UsageError('specify one of -list, -install, -use and -remove');
-    const newer = flags.over(otherSpelling);
+    const newer = flags.withDefaults(gossipKeyFlags);
     if (name === undefined) return await list.run(context, newer, []);
     return await byFlag[name].run(context, newer, [flags.text(name)]);
   },

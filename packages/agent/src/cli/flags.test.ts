@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FlagError, type FlagSpecs, closestMatch, parseFlags } from './flags.ts';
+import { closestMatch, FlagError, type FlagSpecs, parseFlags } from './flags.ts';
 
 const specs: FlagSpecs = {
   'ca-cert': { kind: 'text', help: '' },

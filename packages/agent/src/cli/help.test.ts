@@ -71,3 +71,15 @@ test('every group says what it is about', () => {
     assert.ok(!groupHelp(group, commandTable).includes(`Commands for ${group}`), group);
   }
 });
+
+test('the help of every command fits into 80 columns', async () => {
+  const texts = [mainHelp(commandTable)];
+  for (const entry of commandTable) {
+    texts.push(commandHelp(await entry.load()));
+    const words = entry.name.split(' ');
+    for (let count = 1; count < words.length; count++)
+      texts.push(groupHelp(words.slice(0, count).join(' '), commandTable));
+  }
+  const tooLong = new Set(texts.flatMap((text) => text.split('\n')).filter((line) => line.length > 80));
+  assert.deepEqual([...tooLong], []);
+});

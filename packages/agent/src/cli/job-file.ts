@@ -6,7 +6,7 @@ import type { Input, JobSpec, JobSubmission } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { localFiles, type ParsedJob, parseJob } from '#jobspec';
 import { type CommandContext, UsageError } from './command.ts';
-import { downloadText, isRemoteSource, fileUrlPath, type RemoteFile } from './connection/download.ts';
+import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { cutToLines, lastLines, widenTailWindow, type TailWindow } from './tail.ts';
+import { cutToLines, lastLines, type TailWindow, widenTailWindow } from './tail.ts';
 
 async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
   for (const text of texts) yield Buffer.from(text);

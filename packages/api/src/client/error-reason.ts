@@ -18,6 +18,9 @@ const reasonTexts = {
   'primary-gossip-key': /removing the primary key is not allowed/,
   'unknown-gossip-key': /requested key is not in the keyring/,
   'job-index-mismatch': /^\s*Enforcing job modify index/,
+  'consul-already-bootstrapped': /ACL bootstrap no longer allowed/,
+  'consul-not-bootstrapped': /ACL system must be bootstrapped/,
+  'consul-token-not-found': /ACL not found/,
 } as const;
 
 /** A cause of an HTTP API error that clients tell apart, where the status alone is not enough. */

@@ -91,10 +91,10 @@ disabled.`,
 };
 
 function originOf({ cwd }: CommandContext, flags: Flags): ConfigOrigin {
-  const flags = Object.entries(agentFlagValues(flags));
+  const values = Object.entries(agentFlagValues(flags));
   return {
     paths: flags.list('config').map((path) => resolve(cwd, path)),
-    flags: Object.fromEntries(flags.filter(([name]) => !/token|encrypt|auth/.test(name))),
+    flags: Object.fromEntries(values.filter(([name]) => !/token|encrypt|auth/.test(name))),
     flagKeys: Object.entries(configFlags).flatMap(([name, key]) => (flags.has(name) ? [key] : [])),
   };
 }

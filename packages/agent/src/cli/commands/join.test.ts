@@ -24,7 +24,11 @@ test('host and port of the server come behind the token', () => {
     role: 'client',
     server: 'host.example:5647',
   });
-  assert.deepEqual(parseJoinTarget(`${token}@[fd00::1]:5647`), { token, role: 'client', server: '[fd00::1]:5647' });
+  assert.deepEqual(parseJoinTarget(`${token}@[fd00::1]:5647`), {
+    token,
+    role: 'client',
+    server: '[fd00::1]:5647',
+  });
   assert.deepEqual(parseJoinTarget(`${token}@fd00::1`), { token, role: 'client', server: '[fd00::1]:4647' });
 });
 

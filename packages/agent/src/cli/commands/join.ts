@@ -70,7 +70,9 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     const [input, ...rest] = args;
     if (input === undefined || rest.length > 0)
       throw new UsageError(`this command takes one argument: ${form}`);
-    const target = parseJoinTarget(input === '-' ? (await context.readInput('-', maxTargetBytes)).trim() : input);
+    const target = parseJoinTarget(
+      input === '-' ? (await context.readInput('-', maxTargetBytes)).trim() : input,
+    );
     const role = roleOf(target, flags);
     const isRoot = process.getuid?.() === 0;
     const layout = dataDirLayout(dataDirectory(flags.text('data-dir'), { ...context, isRoot }));
@@ -133,7 +135,11 @@ interface StartAttempt {
   readonly forget: () => Promise<void>;
 }
 
-async function start(context: CommandContext, flags: Flags, { layout, forget }: StartAttempt): Promise<number> {
+async function start(
+  context: CommandContext,
+  flags: Flags,
+  { layout, forget }: StartAttempt,
+): Promise<number> {
   const { ui } = context;
   const agent = readLocalAgent(layout, context.env);
   for (const warning of agent.warnings) ui.warn(`==> WARNING: ${warning}`);

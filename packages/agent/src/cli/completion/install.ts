@@ -27,7 +27,10 @@ interface InstallOptions {
   readonly program: string;
 }
 
-function startupFiles({ home, configHome }: Pick<InstallOptions, 'home' | 'configHome'>): readonly StartupFile[] {
+function startupFiles({
+  home,
+  configHome,
+}: Pick<InstallOptions, 'home' | 'configHome'>): readonly StartupFile[] {
   const fish = join(configHome, 'fish');
   return [
     { shell: 'bash', path: join(home, '.bashrc'), own: false, evidence: join(home, '.bashrc') },

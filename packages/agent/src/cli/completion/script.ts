@@ -3,6 +3,7 @@
 
 /** The shells that completion supports. */
 export const shells = ['bash', 'zsh', 'fish'] as const;
+/** A shell that completion supports. */
 export type Shell = (typeof shells)[number];
 
 const bash = `_serai_complete() {

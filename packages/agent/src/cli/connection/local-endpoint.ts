@@ -12,7 +12,11 @@ function ownHosts(): ReadonlySet<string> {
 }
 
 /** Whether two URLs refer to the same protocol and port on this machine. */
-export function isSameLocalEndpoint(a: string, b: string, own: () => ReadonlySet<string> = ownHosts): boolean {
+export function isSameLocalEndpoint(
+  a: string,
+  b: string,
+  own: () => ReadonlySet<string> = ownHosts,
+): boolean {
   if (!URL.canParse(a) || !URL.canParse(b)) return false;
   const [first, second] = [new URL(a), new URL(b)];
   if (first.protocol !== second.protocol || first.port !== second.port) return false;

@@ -5,7 +5,12 @@
 import type { ApiRequest, ApiTransport } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../command.ts';
-import { isServerListStale, otherServerUrls, readKnownServers, writeKnownServers } from '../context/known-servers.ts';
+import {
+  isServerListStale,
+  otherServerUrls,
+  readKnownServers,
+  writeKnownServers,
+} from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
 
 /** Error codes that mean that no part of the request reached the server. */

@@ -92,6 +92,7 @@ export interface ApiSettings {
   readonly saved?: SavedContext;
 }
 
+/** Environment variables by name. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**

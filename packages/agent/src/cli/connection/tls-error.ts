@@ -33,7 +33,11 @@ const reasons: Readonly<Record<string, string>> = {
  * Explains a TLS error and its fix. Returns undefined for other errors. `caFile` is the CA in use, for the
  * suggested `tls cert create` command.
  */
-export function explainTlsError(error: NodeJS.ErrnoException, secure: boolean, caFile = ''): string | undefined {
+export function explainTlsError(
+  error: NodeJS.ErrnoException,
+  secure: boolean,
+  caFile = '',
+): string | undefined {
   const code = error.code ?? '';
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return nameReason(error, caFile);
   if (code === 'ECONNRESET') {

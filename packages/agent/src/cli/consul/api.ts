@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Shared by the `consul` commands: Consul's connection flags and environment variables, and a client for its HTTP API.
 
-import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
+import { ApiError, type ApiRequest, type ApiResponse, type ApiTransport, hasApiReason } from '@serai/api';
 import { AppError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
@@ -49,22 +49,23 @@ export class ConsulError extends Error {
   readonly status: number;
   readonly text: string;
   constructor(status: number, text: string) {
-    const hint = hintFor(status, text);
+    const hint = hintFor(new ApiError(status, text));
     super(`Unexpected response code: ${status} (${text.trim()})${hint === '' ? '' : `\n${hint}`}`);
     this.status = status;
     this.text = text.trim();
   }
 }
 
-function hintFor(status: number, text: string): string {
-  if (text.includes('ACL bootstrap no longer allowed'))
+function hintFor(error: ApiError): string {
+  if (hasApiReason(error, 'consul-already-bootstrapped'))
     return 'ACLs are already bootstrapped. If the token is lost, see "serai consul acl bootstrap -help" for how to reset.';
-  if (text.includes('ACL system must be bootstrapped'))
+  if (hasApiReason(error, 'consul-not-bootstrapped'))
     return 'There is no token yet: "consul acl bootstrap" creates the first one.';
-  if (text.includes('ACL not found'))
+  if (hasApiReason(error, 'consul-token-not-found'))
     return 'The catalog does not know the token in -token or CONSUL_HTTP_TOKEN.';
-  if (status === 403) return 'Pass a token with the required permissions in -token or CONSUL_HTTP_TOKEN.';
-  if (text.includes('HTTP request to an HTTPS server'))
+  if (error.status === 403)
+    return 'Pass a token with the required permissions in -token or CONSUL_HTTP_TOKEN.';
+  if (hasApiReason(error, 'tls-required'))
     return 'This port uses TLS: use https:// in -http-addr or CONSUL_HTTP_ADDR, and set the CA with -ca-file or CONSUL_CACERT.';
   return '';
 }

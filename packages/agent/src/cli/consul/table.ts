@@ -68,11 +68,7 @@ export const consulCommands: readonly CommandEntry[] = [
     'Create the first management token',
     async () => (await import('./acl/token.ts')).bootstrap,
   ),
-  entry(
-    'acl explain',
-    'Explain whether a token may perform an action',
-    async () => (await import('./acl/explain.ts')).explain,
-  ),
+  entry('acl explain', 'Explain an access decision', async () => (await import('./acl/explain.ts')).explain),
   entry('acl policy create', 'Create a policy', async () => (await import('./acl/policy.ts')).create),
   entry('acl policy delete', 'Delete a policy', async () => (await import('./acl/policy.ts')).remove),
   entry('acl policy list', 'List the policies', async () => (await import('./acl/policy.ts')).list),
@@ -96,7 +92,7 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('acl token update', 'Change a token', async () => (await import('./acl/token.ts')).update),
   entry(
     'acl translate-rules',
-    'Translate legacy rules into the current syntax',
+    'Convert legacy rules to the current syntax',
     async () => (await import('./acl/translate-rules.ts')).translateRules,
   ),
   entry(
@@ -141,7 +137,7 @@ export const consulCommands: readonly CommandEntry[] = [
   entry('logout', 'Delete the token of a login', async () => (await import('./acl/login.ts')).logout),
   entry(
     'maint',
-    'Control maintenance mode of a node or service',
+    'Set node or service maintenance mode',
     async () => (await import('./agent/control.ts')).maint,
   ),
   entry('members', 'List the agents', async () => (await import('./agent/members.ts')).members),
@@ -168,7 +164,7 @@ export const consulCommands: readonly CommandEntry[] = [
   ),
   entry(
     'rtt',
-    'Estimate the round-trip time between two nodes',
+    'Estimate round-trip time between nodes',
     async () => (await import('./agent/control.ts')).rtt,
   ),
   entry(

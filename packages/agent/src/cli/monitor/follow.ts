@@ -25,7 +25,9 @@ export async function followUnlessDetached(
 ): Promise<number> {
   const { flags, evalId, done, printedWarnings } = options;
   if (evalId !== '' && !flags.bool('detach'))
-    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings }).follow(evalId);
+    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings }).follow(
+      evalId,
+    );
   if (done !== undefined) context.ui.output(done);
   if (evalId !== '') context.ui.output(done === undefined ? evalId : `Evaluation ID: ${evalId}`);
   return 0;

@@ -15,9 +15,9 @@ import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { isCanceled } from '../failure.ts';
 import {
-  groupDrivers,
   type FailedGroup,
   failedGroups,
+  groupDrivers,
   missingDriversReason,
 } from '../sections/placement-failures.ts';
 

@@ -7,7 +7,7 @@ import { truncateToWidth } from './width.ts';
 /** Frames of the spinner. */
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'] as const;
 
-export type LiveUi = Pick<Ui, 'write' | 'width' | 'height'>;
+type LiveUi = Pick<Ui, 'write' | 'width' | 'height'>;
 
 /**
  * A block of lines at the bottom of the terminal that is redrawn in place. Nothing else may print while it is
@@ -34,7 +34,8 @@ export class LiveBlock {
     const { width, height } = this.#ui;
     const maxLines = Math.max(1, height - 1);
     const more = lines.length - maxLines + 1;
-    const cut = lines.length > maxLines ? [...lines.slice(0, maxLines - 1), `… and ${more} more lines`] : lines;
+    const cut =
+      lines.length > maxLines ? [...lines.slice(0, maxLines - 1), `… and ${more} more lines`] : lines;
     const fitted = cut.map((line) => truncateToWidth(line, width - 1));
     const up = this.#drawn.length === 0 ? '' : `\u001b[${this.#drawn.length}A\r\u001b[0J`;
     this.#drawn = fitted;

@@ -76,6 +76,7 @@ function writeAll(stream: OutStream, chunk: string | Uint8Array): Promise<void> 
   });
 }
 
+/** An ANSI color or text style. */
 export type Color = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'blue' | 'cyan';
 const codes: Readonly<Record<Color, string>> = {
   bold: '1',

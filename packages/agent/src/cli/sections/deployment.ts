@@ -2,10 +2,10 @@
 // Output sections that describe deployments.
 
 import type { Deployment, DeploymentState } from '@serai/api';
-import { formatTime, shortId, formatBool } from '../output/format.ts';
+import { formatBool, formatTime, shortId } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
 import { visibleLength } from '../output/width.ts';
-import { heading, type DisplayOptions } from './job.ts';
+import { type DisplayOptions, heading } from './job.ts';
 
 /** Formats deployments as a table. `withJob` adds the Job ID column. */
 export function deploymentTable(
@@ -82,7 +82,9 @@ const columns: readonly Column[] = [
 
 function deployedText(deployment: Deployment, { ui }: DisplayOptions, width = Infinity): string {
   const groups = Object.entries(deployment.TaskGroups ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  const relevant = columns.filter(({ when }) => when === undefined || groups.some(([, group]) => when(group)));
+  const relevant = columns.filter(
+    ({ when }) => when === undefined || groups.some(([, group]) => when(group)),
+  );
   const table = (display: readonly Column[]): string =>
     formatList([
       ['Task Group', ...display.map(({ name }) => name)],

@@ -3,7 +3,7 @@
 
 import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
-import { heading, type DisplayOptions } from './job.ts';
+import { type DisplayOptions, heading } from './job.ts';
 
 /** Formats the "Waiting Tasks" section, or '' if no task is blocked on a template. */
 export function waitingTasksText(

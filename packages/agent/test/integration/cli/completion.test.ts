@@ -109,7 +109,10 @@ test('an agent that is not there, or says no, is no candidate', async (t) => {
   t.after(() => server.close());
   const refusing = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   for (const NOMAD_ADDR of ['http://127.0.0.1:1', 'nonsense://x', refusing])
-    assert.deepEqual(await completionCandidates({ env: { COMP_LINE: 'serai job stop w', NOMAD_ADDR }, argv: [] }), []);
+    assert.deepEqual(
+      await completionCandidates({ env: { COMP_LINE: 'serai job stop w', NOMAD_ADDR }, argv: [] }),
+      [],
+    );
 });
 
 test('each script is read by its shell', (t) => {
@@ -182,7 +185,10 @@ test('a part whose end is gone is not touched', async (t) => {
 
 test('without any start-up file nothing is written', async (t) => {
   const home = folder(t);
-  assert.deepEqual(await installCompletion({ home, configHome: join(home, '.config'), program: 'serai' }), []);
+  assert.deepEqual(
+    await installCompletion({ home, configHome: join(home, '.config'), program: 'serai' }),
+    [],
+  );
 });
 
 test('-autocomplete-install and -uninstall from the command line', async (t) => {

@@ -5,7 +5,12 @@ import { createHash } from 'node:crypto';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { downloadText, isRemoteSource, fileUrlPath, maxRedirects } from '../../../src/cli/connection/download.ts';
+import {
+  downloadText,
+  fileUrlPath,
+  isRemoteSource,
+  maxRedirects,
+} from '../../../src/cli/connection/download.ts';
 
 const text = 'job "web" {}\n';
 const sha256 = createHash('sha256').update(text).digest('hex');

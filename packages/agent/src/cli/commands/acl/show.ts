@@ -26,6 +26,7 @@ export const indexRows = (object: {
 export const formatApiTime = (time: string | null): string =>
   time === null || time === zeroTime ? '' : formatTime(Date.parse(time));
 
+/** Formats an ACL token for the terminal, with its policies and roles. */
 export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): string {
   const management = token.Type === 'management';
   const rows = formatKeyValue([
@@ -48,6 +49,7 @@ export function tokenText(token: ACLTokenResponse, ui: Pick<Ui, 'color'>): strin
 export const policyNames = ({ Policies }: Pick<ACLRole, 'Policies'>): string =>
   (Policies ?? []).map(({ Name }) => Name).join(',');
 
+/** Formats an ACL role for the terminal. */
 export function roleText(role: ACLRole): string {
   return formatKeyValue([
     ['ID', role.ID],
@@ -58,6 +60,7 @@ export function roleText(role: ACLRole): string {
   ]);
 }
 
+/** Formats an ACL policy for the terminal, with its workload and rules. */
 export function policyText(policy: ACLPolicy, ui: Pick<Ui, 'color'>): string {
   const parts = [
     formatKeyValue([
@@ -81,6 +84,7 @@ export function policyText(policy: ACLPolicy, ui: Pick<Ui, 'color'>): string {
   return parts.join('\n\n');
 }
 
+/** Formats an ACL binding rule for the terminal. */
 export function bindingRuleText(rule: ACLBindingRule): string {
   return formatKeyValue([
     ['ID', rule.ID],
@@ -95,6 +99,7 @@ export function bindingRuleText(rule: ACLBindingRule): string {
   ]);
 }
 
+/** Formats an ACL auth method and its configuration for the terminal. */
 export function authMethodText(method: ACLAuthMethodResponse, ui: Pick<Ui, 'color'>): string {
   const rows = formatKeyValue([
     ['Name', method.Name],

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import { type Command, UsageError } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { findAlloc, findJob, jobTarget } from '../../connection/find.ts';
-import { openExecSession, execSessionFlags } from './exec.ts';
+import { execSessionFlags, openExecSession } from './exec.ts';
 
 export const command: Command = {
   usage: 'job action [options] <action>',

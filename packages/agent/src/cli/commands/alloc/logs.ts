@@ -6,7 +6,7 @@ import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { checkStreamEnd } from '../../connection/stream-end.ts';
 import type { Flags } from '../../flags.ts';
-import { cutToLines, lastLines, widenTailWindow, type TailWindow } from '../../tail.ts';
+import { cutToLines, lastLines, type TailWindow, widenTailWindow } from '../../tail.ts';
 import { jobFlag, targetAlloc, targetTask, taskFlag } from './target.ts';
 
 /** Minimum number of bytes that -tail reads, and the line length assumed for -n. */

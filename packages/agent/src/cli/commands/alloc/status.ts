@@ -17,7 +17,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge, formatBytes, formatTime, formatUnixNano, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList, paint } from '../../output/ui.ts';
 import { allocationTable } from '../../sections/job.ts';
-import { fetchCheckResults, checkTable } from './check-results.ts';
+import { checkTable, fetchCheckResults } from './check-results.ts';
 
 export const command: Command = {
   usage: 'alloc status [options] <allocation>',

@@ -15,7 +15,7 @@ import { type Command, type CommandContext, UsageError } from '../../command.ts'
 import type { Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
-import { findAuditLogFiles, auditLogFlags } from './log-files.ts';
+import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
 
 const outcomes = ['ok', 'denied', 'failed'] as const;
 const defaultCount = 100;

@@ -6,7 +6,7 @@ import { linesOf, loadHead, publicKeyFile, readPublicKey, type Verdict, Verifier
 import { AppError } from '#base';
 import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { findAuditLogFiles, auditLogFlags } from './log-files.ts';
+import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
 
 /** Maximum number of findings that audit log verification prints. Further ones are only counted. */
 const maxShownFindings = 100;

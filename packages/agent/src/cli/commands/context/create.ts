@@ -6,7 +6,7 @@ import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
 import { type Command, type CommandContext, UsageError } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { agentFlags, contextCreateCommand, agentFlagValues } from '../agent.ts';
+import { agentFlags, agentFlagValues, contextCreateCommand } from '../agent.ts';
 
 export const command: Command = {
   usage: 'context create [options of the agent]',

@@ -41,7 +41,7 @@ export async function promoteDeployment(
   const groups = flags.list('group');
   const response = await attempting(
     'Error promoting deployment',
-    api.client.value(routes.deployments.promoteDeployment, {
+    api.client.value(routes.deployments.promote, {
       params: { id: deploymentId },
       body: { DeploymentID: deploymentId, All: groups.length === 0, Groups: groups },
     }),

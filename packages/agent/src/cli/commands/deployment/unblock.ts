@@ -23,6 +23,8 @@ export const command: Command = {
       api.client.value(routes.deployments.unblock, { params: { id }, body: { DeploymentID: id } }),
     );
     context.ui.output(`Deployment ${JSON.stringify(shortId(id, flags.bool('verbose')))} unblocked`);
-    return response.EvalID === '' ? 0 : followUnlessDetached(api, context, { flags, evalId: response.EvalID });
+    return response.EvalID === ''
+      ? 0
+      : followUnlessDetached(api, context, { flags, evalId: response.EvalID });
   },
 };

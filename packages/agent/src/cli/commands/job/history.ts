@@ -7,7 +7,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatJson, formatUnixNano, formatBool } from '../../output/format.ts';
+import { formatBool, formatJson, formatUnixNano } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 

@@ -6,7 +6,11 @@ import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting, describeFailure } from '../../failure.ts';
 import { readJobFile } from '../../job-file.ts';
-import { type ExplainedFailures, explainFailures, withoutRepeatedAdvice } from '../../monitor/missing-drivers.ts';
+import {
+  type ExplainedFailures,
+  explainFailures,
+  withoutRepeatedAdvice,
+} from '../../monitor/missing-drivers.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatList, paint, type Ui } from '../../output/ui.ts';

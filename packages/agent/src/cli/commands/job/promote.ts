@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { promoteGroupFlag, promoteDeployment } from '../deployment/promote.ts';
+import { promoteDeployment, promoteGroupFlag } from '../deployment/promote.ts';
 
 export const command: Command = {
   usage: 'job promote [options] <job>',

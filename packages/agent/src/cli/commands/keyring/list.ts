@@ -4,7 +4,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
-import { listGossipKeys, requireServerType, gossipTypeFlag } from './key-change.ts';
+import { gossipTypeFlag, listGossipKeys, requireServerType } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring list [options]',
@@ -22,7 +22,12 @@ numbers differ during a rotation.`,
     requireServerType(flags);
     const { client } = connect(context, flags);
     context.ui.output('==> Gathering installed encryption keys...');
-    const { Keys: keys, PrimaryKeys: primary, NumNodes: servers, Messages: notes } = await listGossipKeys(client);
+    const {
+      Keys: keys,
+      PrimaryKeys: primary,
+      NumNodes: servers,
+      Messages: notes,
+    } = await listGossipKeys(client);
     const rows = Object.entries(keys ?? {}).map(([key, count]) => [
       key,
       `${count} of ${servers}`,

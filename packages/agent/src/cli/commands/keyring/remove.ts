@@ -3,7 +3,7 @@
 import type { GossipKeyring } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { changeGossipKey, gossipKeyArgument, listGossipKeys, gossipKeyFlags } from './key-change.ts';
+import { changeGossipKey, gossipKeyArgument, gossipKeyFlags, listGossipKeys } from './key-change.ts';
 
 export const command: Command = {
   usage: 'operator gossip keyring remove [options] <key>',
@@ -28,7 +28,10 @@ that all servers have that key. Otherwise, the primary key cannot be removed.`,
  * Returns the gossip key that replaces a primary key being removed: the newest other key, if all servers have it.
  * Servers list keys by age.
  */
-export function nextPrimaryKey(key: string, { Keys, PrimaryKeys, NumNodes }: GossipKeyring): string | undefined {
+export function nextPrimaryKey(
+  key: string,
+  { Keys, PrimaryKeys, NumNodes }: GossipKeyring,
+): string | undefined {
   if ((PrimaryKeys?.[key] ?? 0) === 0) return undefined;
   const newest = Object.entries(Keys ?? {}).findLast(([each]) => each !== key);
   return newest?.[1] === NumNodes ? newest[0] : undefined;

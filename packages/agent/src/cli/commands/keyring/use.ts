@@ -9,5 +9,6 @@ export const command: Command = {
   flags: gossipKeyFlags,
   usesApi: true,
   flagsAnywhere: true,
-  run: (context, flags, args) => runGossipKeyChange(context, flags, { operation: 'use', key: gossipKeyArgument(flags, args) }),
+  run: (context, flags, args) =>
+    runGossipKeyChange(context, flags, { operation: 'use', key: gossipKeyArgument(flags, args) }),
 };

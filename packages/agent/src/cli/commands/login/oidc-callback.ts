@@ -112,7 +112,9 @@ export class OidcCallback {
       'referrer-policy': 'no-referrer',
       connection: 'close',
     });
-    const { text, onSent }: BrowserResponse = known ? this.#onCallback(url.searchParams) : { text: 'Not found' };
+    const { text, onSent }: BrowserResponse = known
+      ? this.#onCallback(url.searchParams)
+      : { text: 'Not found' };
     response.end(`${text}\n`, onSent);
   }
 }

@@ -4,7 +4,7 @@
 import { type NodeListStub, routes } from '@serai/api';
 import type { Api } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { shortId, formatBool } from '../../output/format.ts';
+import { formatBool, shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 interface Column {

@@ -2,7 +2,7 @@
 // Output sections of `node status` that describe the stored node.
 
 import { bridgeProblemAttribute, type HostStats, type ResponseOf, type routes } from '@serai/api';
-import { formatAge, formatTime, formatBool } from '../../output/format.ts';
+import { formatAge, formatBool, formatTime } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 

@@ -7,11 +7,18 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findNode } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { allocationTable, heading, type DisplayOptions } from '../../sections/job.ts';
+import { allocationTable, type DisplayOptions, heading } from '../../sections/job.ts';
 import { nodeTable } from './node-table.ts';
-import { nodeSummaryText, nodeDriversText, nodeEventsText, keyValueSection } from './sections.ts';
+import { keyValueSection, nodeDriversText, nodeEventsText, nodeSummaryText } from './sections.ts';
 import { localNodeId } from './target.ts';
-import { allocatedResourcesText, allocUsageText, devicesText, hostDetailText, fetchHostStats, hostUsageText } from './usage.ts';
+import {
+  allocatedResourcesText,
+  allocUsageText,
+  devicesText,
+  fetchHostStats,
+  hostDetailText,
+  hostUsageText,
+} from './usage.ts';
 
 export const command: Command = {
   usage: 'node status [options] [node]',

@@ -28,7 +28,11 @@ async function orUnreachable<T>(response: Promise<T>): Promise<T | undefined> {
 }
 
 /** Formats the "Allocated Resources" section, counted as the scheduler counts. Loads the model lazily. */
-export async function allocatedResourcesText(node: NodeDetails, allocs: readonly Allocation[], ui: Ui): Promise<string> {
+export async function allocatedResourcesText(
+  node: NodeDetails,
+  allocs: readonly Allocation[],
+  ui: Ui,
+): Promise<string> {
   const { allocResourcesTotal, isTerminal, nodeAvailableResources } = await import('#model');
   const total = nodeAvailableResources(node);
   const used = allocs.filter((alloc) => !isTerminal(alloc)).map(allocResourcesTotal);

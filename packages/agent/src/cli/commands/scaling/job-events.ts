@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { formatUnixNano, formatBool } from '../../output/format.ts';
+import { formatBool, formatUnixNano } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 export const command: Command = {

@@ -38,7 +38,11 @@ active deployment.`,
   },
 };
 
-function parseArguments(args: readonly string[]): { input: string; named: string | undefined; count: number } {
+function parseArguments(args: readonly string[]): {
+  input: string;
+  named: string | undefined;
+  count: number;
+} {
   if (args.length < 2 || args.length > 3)
     throw new UsageError('this command takes two or three arguments: <job> [<group>] <count>');
   const text = args.at(-1) ?? '';

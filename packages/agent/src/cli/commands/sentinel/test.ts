@@ -63,7 +63,9 @@ async function testPolicy(context: CommandContext, flags: Flags, file: string): 
   const text = await readDocument(context, file, 'policy file');
   const name = basename(file).replace(/\.sentinel$/, '');
   const caseDirectory = join(dirname(resolve(context.cwd, file)), 'test', name);
-  const found = (await readdir(caseDirectory).catch(() => [])).filter((each) => /\.(hcl|json)$/.test(each)).sort();
+  const found = (await readdir(caseDirectory).catch(() => []))
+    .filter((each) => /\.(hcl|json)$/.test(each))
+    .sort();
   const cases = found.filter((each) => `${name}/${each}`.includes(flags.text('run')));
   if (cases.length === 0) {
     new Policy(file, text, { imports: new Map([['nomad', nomadImport]]) });

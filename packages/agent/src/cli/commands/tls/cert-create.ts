@@ -151,7 +151,7 @@ async function makeCertificate(
       publicKey: key,
       notBeforeMs: Math.max(nowMs - backdateMs, validFromDate.getTime()),
       notAfterMs: Math.min(nowMs + days * dayMs, validToDate.getTime()),
-      certificateDnsNames: [
+      dnsNames: [
         ...certificateDnsNames({ role, region, domain }, flags.bool('exact-region')),
         ...flags.list('additional-dnsname'),
       ],

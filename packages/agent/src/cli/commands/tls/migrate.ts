@@ -22,7 +22,7 @@ Set -ca-cert, -client-cert and -client-key (or their variables) to the files tha
     server: {
       kind: 'list',
       hint: 'address',
-      help: 'HTTP address of a server besides -address. May be repeated.',
+      help: 'HTTP address of a server besides -address.',
     },
     'heartbeat-grace': {
       kind: 'text',

@@ -76,7 +76,8 @@ test('what is there is never written over', async (t) => {
 });
 
 test('names follow region and domain as in Nomad', () => {
-  const names = (region: string, domain: string): string[] => certificateDnsNames({ role: 'server', region, domain });
+  const names = (region: string, domain: string): string[] =>
+    certificateDnsNames({ role: 'server', region, domain });
   assert.deepEqual(names('global', 'nomad'), ['server.global.nomad', 'localhost']);
   assert.deepEqual(names('eu', 'nomad'), ['server.eu.nomad', 'server.global.nomad', 'localhost']);
   assert.deepEqual(names('global', 'foo'), ['server.global.nomad', 'server.global.foo', 'localhost']);

@@ -22,7 +22,11 @@ export const variableOutputFlags: FlagSpecs = {
 };
 
 /** Returns the validated output format of a `var` command. Call it before sending any request. */
-export function variableOutputFormat({ ui }: Pick<CommandContext, 'ui'>, flags: Flags, known = formats): string {
+export function variableOutputFormat(
+  { ui }: Pick<CommandContext, 'ui'>,
+  flags: Flags,
+  known = formats,
+): string {
   const input = flags.text('out');
   const out =
     input !== '' ? input : flags.has('template') ? 'go-template' : ui.interactive ? 'table' : 'json';

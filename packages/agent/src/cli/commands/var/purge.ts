@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { variableCasIndex, printCasConflict } from './put.ts';
+import { printCasConflict, variableCasIndex } from './put.ts';
 
 export const command: Command = {
   usage: 'var purge [options] <path>',

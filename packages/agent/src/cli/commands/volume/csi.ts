@@ -14,7 +14,7 @@ import { pageOptions, verboseFlag } from '../../common-flags.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { printData } from '../../output/data.ts';
-import { formatBytes, formatBool } from '../../output/format.ts';
+import { formatBool, formatBytes } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { allocationsText, heading } from '../../sections/job.ts';
 
@@ -67,9 +67,7 @@ export async function findCsiVolume(client: ApiClient, arg: string): Promise<CSI
 export async function requireCsiVolume(client: ApiClient, arg: string): Promise<CSIVolListStub> {
   const volume = await findCsiVolume(client, arg);
   if (!volume)
-    throw new Error(
-      `No CSI volume with the id ${JSON.stringify(arg)}: see "serai volume status -type=csi"`,
-    );
+    throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}: see "serai volume status -type=csi"`);
   return volume;
 }
 

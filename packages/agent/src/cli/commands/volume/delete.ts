@@ -5,7 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
-import { findCsiVolume, csiSecretFlag, csiSecretHeaders } from './csi.ts';
+import { csiSecretFlag, csiSecretHeaders, findCsiVolume } from './csi.ts';
 import { findHostVolume, volumeType } from './find.ts';
 
 export const command: Command = {

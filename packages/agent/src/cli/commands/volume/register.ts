@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Command } from '../../command.ts';
-import { putVolumeFlags, putVolume } from './put.ts';
+import { putVolume, putVolumeFlags } from './put.ts';
 
 export const command: Command = {
   usage: 'volume register [options] <input>',

@@ -7,6 +7,7 @@ import { readDocument } from '../../../common-flags.ts';
 import type { FlagSpecs, Flags } from '../../../flags.ts';
 import { dataFlags } from '../../../output/data.ts';
 
+/** The flags of `acl auth-method create` and `update`. */
 export const authMethodFlags: FlagSpecs = {
   'max-token-ttl': { kind: 'duration', help: 'Maximum lifetime of the tokens issued at login.' },
   'token-locality': { kind: 'text', help: 'Scope of the issued tokens: local (this region) or global.' },
@@ -25,7 +26,10 @@ export const authMethodFlags: FlagSpecs = {
 };
 
 /** Reads the auth method configuration from `-config` (inline JSON or a file). Returns null without the flag. */
-export async function readAuthMethodConfig(context: CommandContext, flags: Flags): Promise<ACLAuthMethodConfig | null> {
+export async function readAuthMethodConfig(
+  context: CommandContext,
+  flags: Flags,
+): Promise<ACLAuthMethodConfig | null> {
   if (!flags.has('config')) return null;
   const input = flags.text('config');
   const text = input.trimStart().startsWith('{')

@@ -3,6 +3,7 @@
 import type { FlagSpecs } from '../../../flags.ts';
 import { dataFlags } from '../../../output/data.ts';
 
+/** The flags of `acl binding-rule create` and `update`. */
 export const bindingRuleFlags: FlagSpecs = {
   description: { kind: 'text', help: 'Description of the rule.' },
   selector: {

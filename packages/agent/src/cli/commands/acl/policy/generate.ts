@@ -3,7 +3,7 @@
 import { generatePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { type LoggedCall, linesOf, outcomeOf, readCall, stages } from '#audit';
 import { type Command, UsageError } from '../../../command.ts';
-import { findAuditLogFiles, auditLogFlags } from '../../audit/log-files.ts';
+import { auditLogFlags, findAuditLogFiles } from '../../audit/log-files.ts';
 
 export const command: Command = {
   usage: 'acl policy generate -token=<accessor id> [options] [file ...]',
@@ -36,9 +36,9 @@ the policy before you use it: it allows everything that the token did, intended 
       if (!call || !isAllowedCallOf(call, accessor)) continue;
       calls += 1;
       accessors.add(call.accessorId);
-      const rights = permissionsOfAuditLine(call);
-      if (rights?.some((each) => each.on === 'management')) managing.add(call.operation);
-      if (rights) used.push(...rights);
+      const permissions = permissionsOfAuditLine(call);
+      if (permissions?.some((each) => each.on === 'management')) managing.add(call.operation);
+      if (permissions) used.push(...permissions);
       else unclear.add(`${call.operation} (needs ${call.capability})`);
     }
     if (accessors.size > 1)

@@ -8,6 +8,7 @@ import type { Api } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import type { FlagSpecs, Flags } from '../../../flags.ts';
 
+/** The flags of `acl policy apply` and `create`. */
 export const policyFlags: FlagSpecs = {
   description: { kind: 'text', help: 'Description of the policy.' },
   job: { kind: 'text', hint: 'id', help: 'Attach the policy to this job of the namespace.' },

@@ -30,7 +30,9 @@ secret and the expiry cannot be changed.`,
     exactArgs(args, 1, 'the accessor id of the token');
     const api = connect(context, flags);
     const { client } = api;
-    const params = { accessor: await attempting('Error fetching token', findTokenAccessorId(api, args[0] ?? '')) };
+    const params = {
+      accessor: await attempting('Error fetching token', findTokenAccessorId(api, args[0] ?? '')),
+    };
     const known = await attempting('Error fetching token', client.value(routes.aclTokens.get, { params }));
     const body = changed(known, flags);
     const token = await attempting(

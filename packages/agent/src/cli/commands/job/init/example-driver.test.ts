@@ -17,7 +17,10 @@ test('an example uses what isolates its tasks on most clients', () => {
   assert.equal(pickExampleDriver([node('raw_exec', 'exec'), node('raw_exec')]).driver, 'exec');
   assert.equal(pickExampleDriver([node('docker', 'exec'), node('docker')]).driver, 'docker');
   assert.equal(pickExampleDriver([node('docker', 'exec')]).driver, 'exec');
-  assert.equal(pickExampleDriver([node('raw_exec'), { ...node('docker'), Status: 'down' }]).driver, 'raw_exec');
+  assert.equal(
+    pickExampleDriver([node('raw_exec'), { ...node('docker'), Status: 'down' }]).driver,
+    'raw_exec',
+  );
 });
 
 test('without any driver it says what a client needs; without clients there is nothing to say', () => {

@@ -48,7 +48,13 @@ function example(flags: Flags): string {
   if (requested !== '' && (flags.bool('short') || flags.bool('connect')))
     throw new UsageError('-template cannot be combined with -short or -connect');
   const name =
-    requested === '' ? (flags.bool('connect') ? 'connect' : flags.bool('short') ? 'short' : 'full') : requested;
+    requested === ''
+      ? flags.bool('connect')
+        ? 'connect'
+        : flags.bool('short')
+          ? 'short'
+          : 'full'
+      : requested;
   const found = exampleTemplates.find((template) => template.name === name);
   if (found) return found.text;
   const names = exampleTemplates.map((template) => template.name).join(', ');

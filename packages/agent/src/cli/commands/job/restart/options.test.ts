@@ -5,7 +5,13 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { UsageError } from '../../../command.ts';
 import { parseFlags } from '../../../flags.ts';
-import { splitIntoBatches, parseBatchSize, type RestartOptions, restartFlags, parseRestartOptions } from './options.ts';
+import {
+  parseBatchSize,
+  parseRestartOptions,
+  type RestartOptions,
+  restartFlags,
+  splitIntoBatches,
+} from './options.ts';
 
 const ask = async (): Promise<string> => '';
 const options = (argv: readonly string[], terminal = true): RestartOptions =>

@@ -26,6 +26,7 @@ interface BatchSize {
   readonly percent: boolean;
 }
 
+/** The flags of `job restart`. */
 export const restartFlags: FlagSpecs = {
   'all-tasks': { kind: 'bool', help: 'Also restart tasks that have exited, in lifecycle order.' },
   'batch-size': {
@@ -124,7 +125,10 @@ function batchWait(text: string): number | 'ask' {
 }
 
 /** Splits items into batches. A percentage is rounded up. */
-export function splitIntoBatches<T>(items: readonly T[], { count, percent }: BatchSize): readonly (readonly T[])[] {
+export function splitIntoBatches<T>(
+  items: readonly T[],
+  { count, percent }: BatchSize,
+): readonly (readonly T[])[] {
   const size = Math.max(1, percent ? Math.ceil((items.length * count) / 100) : count);
   const all: T[][] = [];
   for (let at = 0; at < items.length; at += size) all.push(items.slice(at, at + size));

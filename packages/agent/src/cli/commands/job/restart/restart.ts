@@ -5,7 +5,7 @@ import { type Command, type CommandContext, UsageError } from '../../../command.
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { findJob, jobTarget } from '../../../connection/find.ts';
-import { restartFlags, parseRestartOptions } from './options.ts';
+import { parseRestartOptions, restartFlags } from './options.ts';
 import { JobRestarter } from './restarter.ts';
 import { checkRestartTargets, selectAllocsToRestart } from './selection.ts';
 

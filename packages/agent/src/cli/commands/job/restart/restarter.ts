@@ -9,7 +9,7 @@ import { describeFailure, isCanceled } from '../../../failure.ts';
 import { parseDurationMs } from '../../../flags.ts';
 import { Timeline } from '../../../monitor/timeline.ts';
 import { formatDuration, shortId } from '../../../output/format.ts';
-import { splitIntoBatches, type RestartOptions } from './options.ts';
+import { type RestartOptions, splitIntoBatches } from './options.ts';
 import { selectedTaskNames } from './selection.ts';
 
 interface Target {
@@ -112,7 +112,9 @@ export class JobRestarter {
     else if (waitMs > 0) await this.#wait(waitMs);
     const job = await this.#api.client.value(routes.jobs.get, this.#of());
     if (job.Version !== this.#target.job.Version || job.Stop)
-      throw new RestartAborted(`the job has changed: it is now ${job.Stop ? 'stopped' : `at version ${job.Version}`}`);
+      throw new RestartAborted(
+        `the job has changed: it is now ${job.Stop ? 'stopped' : `at version ${job.Version}`}`,
+      );
   }
 
   async #wait(ms: number): Promise<void> {

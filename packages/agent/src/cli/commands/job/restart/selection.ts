@@ -5,7 +5,10 @@ import type { AllocListStub, Job } from '@serai/api';
 import type { RestartOptions } from './options.ts';
 
 /** Throws if `-group` or `-task` names a group or task that the job does not have. */
-export function checkRestartTargets(job: Job, { groups, tasks }: Pick<RestartOptions, 'groups' | 'tasks'>): void {
+export function checkRestartTargets(
+  job: Job,
+  { groups, tasks }: Pick<RestartOptions, 'groups' | 'tasks'>,
+): void {
   const known = job.TaskGroups ?? [];
   for (const name of groups) {
     if (known.some((group) => group.Name === name)) continue;
@@ -15,7 +18,9 @@ export function checkRestartTargets(job: Job, { groups, tasks }: Pick<RestartOpt
     );
   }
   const selectedGroups = known.filter((group) => groups.length === 0 || groups.includes(group.Name));
-  const taskNames = [...new Set(selectedGroups.flatMap((group) => (group.Tasks ?? []).map((task) => task.Name)))];
+  const taskNames = [
+    ...new Set(selectedGroups.flatMap((group) => (group.Tasks ?? []).map((task) => task.Name))),
+  ];
   for (const name of tasks) {
     if (taskNames.includes(name)) continue;
     throw new Error(

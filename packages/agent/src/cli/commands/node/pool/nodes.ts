@@ -5,7 +5,7 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, nextPageText, pageFlags, pageOptions, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
-import { shortId, formatBool } from '../../../output/format.ts';
+import { formatBool, shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
 export const command: Command = {

@@ -5,7 +5,7 @@ import { type Command, UsageError } from '../../../command.ts';
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { type Api, connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
-import { formatJson, shortId, formatBool } from '../../../output/format.ts';
+import { formatBool, formatJson, shortId } from '../../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
 import { scalingTargetText } from './target.ts';

@@ -5,7 +5,7 @@ import { type Command, UsageError } from '../../../command.ts';
 import { verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
-import { requireCsiVolume, parseKeyValuePairs, csiSecretFlag } from '../csi.ts';
+import { csiSecretFlag, parseKeyValuePairs, requireCsiVolume } from '../csi.ts';
 import { snapshotsText } from './list.ts';
 
 export const command: Command = {

@@ -5,7 +5,7 @@ import type { Command } from '../../../command.ts';
 import { exactArgs, nextPageText, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
-import { formatBytes, formatTime, formatBool } from '../../../output/format.ts';
+import { formatBool, formatBytes, formatTime } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 import { csiSecretFlag, csiSecretHeaders } from '../csi.ts';
 

@@ -36,7 +36,6 @@ export const knownPartCycles: Cycles = [
     'client/devices',
     'client/fingerprint',
     'client/identity',
-    'vault/tasks/client-config.ts',
     'client/node',
     'client/options.ts',
     'client/services',

@@ -16,7 +16,7 @@ test('a rule that jobs must keep', async (t) => {
   );
   copy.addLine('server/admission/rules.ts', {
     entry: 'owner',
-    before: '  multiregion,',
+    before: '  multiregionRule,',
     from: './rules/owner.ts',
   });
   const found = await copy.run(`

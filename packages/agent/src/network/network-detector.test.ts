@@ -34,7 +34,7 @@ test('networks of the operator are found; a file that is no use is told of, and 
   assert.deepEqual(cniNetworks, ['lan']);
   assert.match(
     problems.join('\n'),
-    /2\.json: another file .*\n.*3\.conflist: plugin 1 has no "type".*\n.*4\.conflist/,
+    /2\.json: an earlier file .*\n.*3\.conflist: plugin 1 has no "type".*\n.*4\.conflist/,
   );
 });
 

@@ -13,7 +13,7 @@ export interface ReadinessInput {
 
 /**
  * Whether a service should be registered. A task's service is while the task runs, but not between restarts. A group's
- * service is from when all long-running tasks have started once until the first is told to stop for good, and only
+ * service is from when all long-running tasks have started once until the first is asked to stop permanently, and only
  * while a main task runs.
  */
 export function isReady({ tasks, task, stopping }: ReadinessInput): boolean {

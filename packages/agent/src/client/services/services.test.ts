@@ -285,6 +285,6 @@ test('a driver without networks can not offer an address of its own', async (t) 
   await bench.untilStatus(alloc.ID, 'failed');
   assert.match(
     bench.state(alloc.ID, 'web').Events?.at(-1)?.DisplayMessage ?? '',
-    /no driver network exists: the driver "fake" gives its tasks no network of their own/,
+    /no driver network exists: the driver "fake" does not provide task networks/,
   );
 });

@@ -32,26 +32,28 @@ const neverAborted = new AbortController().signal;
 const fileName = /^([0-9a-f-]{36})\.json$/;
 const noteName = /^([0-9a-f-]{36})\.(\d+)\.note$/;
 
+/** The allocation records that a client found on disk at startup. */
 export interface LoadedRecords {
   readonly records: readonly AllocRecord[];
-  /** allocations whose file could not be used, with the reason */
+  /** Allocations whose file is unusable, with the reason. */
   readonly corrupt: readonly { readonly allocId: string; readonly error: AppError }[];
 }
 
 interface Writer {
-  /** what waits to be written; undefined: nothing */
+  /** The record that is waiting to be written, if any. */
   next: AllocRecord | undefined;
   running: Promise<void>;
   removed: boolean;
 }
 
-/** Notes that are not in the file yet, oldest first. */
+/** Notes that are not yet in the durable file, oldest first. */
 interface Settling {
   notes: readonly string[];
   text: string;
   running: Promise<void> | undefined;
 }
 
+/** Stores one record per allocation in the client's state directory. */
 export class AllocStore {
   readonly #dir: string;
   readonly #log: Logger;
@@ -66,7 +68,7 @@ export class AllocStore {
     this.#log = dependencies.log;
   }
 
-  /** Reads everything. A file that can't be used is put aside as `*.corrupt`; the others are not touched by that. */
+  /** Loads all records. An unusable file is renamed to `*.corrupt` and does not affect the others. */
   async load(): Promise<LoadedRecords> {
     await makeDurableDirectory(this.#dir, 0o700);
     await this.#takeNotes();
@@ -85,7 +87,7 @@ export class AllocStore {
           throw new AppError('invalid', `it holds allocation "${record.alloc.ID}"`);
         records.push(withSharedJob(record, jobs));
       } catch (cause) {
-        // nothing is wrong with the file, and what it tells of may still run
+        // The file is intact, and its tasks may still be running.
         if (isResourceExhaustion(cause)) throw cannotRead(path, cause);
         const aside = `${path}.corrupt`;
         await rename(path, aside);
@@ -101,7 +103,7 @@ export class AllocStore {
     return { records, corrupt };
   }
 
-  /** Resolves when the next agent would find this record, or a newer one of the same allocation. */
+  /** Resolves once this record, or a newer one of the same allocation, would survive an agent crash. */
   async save(record: AllocRecord): Promise<void> {
     const id = record.alloc.ID;
     const known = this.#writers.get(id);
@@ -146,7 +148,7 @@ export class AllocStore {
     this.#settle(id, note, text);
   }
 
-  /** Resolves when all that was saved would also be there after a power failure. */
+  /** Resolves once all saved records would also survive a power failure. */
   async settled(): Promise<void> {
     await Promise.all([...this.#settling.values()].map(({ running }) => running));
   }
@@ -169,8 +171,8 @@ export class AllocStore {
       }
       this.#settling.delete(id);
     } catch (error) {
-      // the notes stay, and the next one tries again
-      this.#log.error('allocation state is not on the disk', { alloc_id: id, error });
+      // The notes are kept, and the next save retries.
+      this.#log.error('allocation state could not be written to disk', { alloc_id: id, error });
       settling.running = undefined;
     }
   }
@@ -191,7 +193,7 @@ export class AllocStore {
     }
   }
 
-  /** Forgets an allocation; saves that still wait are dropped. */
+  /** Deletes an allocation's record and drops its pending saves. */
   async remove(allocId: string): Promise<void> {
     const known = this.#writers.get(allocId);
     const writer: Writer = known ?? { next: undefined, running: Promise.resolve(), removed: true };
@@ -225,7 +227,7 @@ function cannotRead(path: string, cause: unknown): AppError {
   const reason = AppError.from(cause).message;
   return new AppError(
     'unavailable',
-    `can't read ${path}: ${reason}; start the agent again when there is room`,
+    `can't read ${path}: ${reason}; restart the agent when the system has free resources`,
     {
       cause,
     },

@@ -17,11 +17,13 @@ export const urgentTickMs = 1;
 /** Maximum number of allocation updates in one RPC. The rest is sent in the next. */
 export const maxUpdatesPerCall = 128;
 
+/** The region and credentials for allocation status reports. */
 export interface AllocSyncOptions {
   readonly region: string;
   readonly secretId: string;
 }
 
+/** The dependencies of `AllocSync`. */
 export interface AllocSyncDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
@@ -30,15 +32,16 @@ export interface AllocSyncDependencies {
   readonly registered: (signal: AbortSignal) => Promise<void>;
 }
 
+/** Batches allocation status updates and sends them to the servers. */
 export class AllocSync {
   readonly #options: AllocSyncOptions;
   readonly #deps: AllocSyncDependencies;
   readonly #work: TaskSet;
   readonly #added = new Notifier();
   readonly #pending = new Map<string, Allocation>();
-  /** what the servers acknowledged last, to leave out what they know; one text per allocation */
+  /** The last acknowledged update of each allocation as JSON, used to skip duplicates. */
   readonly #acknowledged = new Map<string, string>();
-  /** allocations to forget once their last update has been sent */
+  /** Allocations to forget once their last update has been sent. */
   readonly #leaving = new Set<string>();
   #urgent = false;
 
@@ -52,7 +55,7 @@ export class AllocSync {
     return this.#pending.size;
   }
 
-  /** The newest state of an allocation, stripped to what the client knows better than the servers. */
+  /** Queues an allocation's latest state, reduced to the fields that the client owns. */
   update(alloc: Allocation, urgent: boolean): void {
     this.#pending.set(alloc.ID, alloc);
     if (urgent) this.#urgent = true;
@@ -99,7 +102,7 @@ export class AllocSync {
     }
   }
 
-  /** Waits a tick, shortened as soon as something urgent comes. */
+  /** Waits for one batching interval, or less if an urgent update arrives. */
   async #collect(signal: AbortSignal): Promise<void> {
     const { clock } = this.#deps;
     const tickEndMs = clock.monotonicMs() + syncTickMs;
@@ -134,7 +137,7 @@ export class AllocSync {
       );
     }
     for (const { id, text } of news) this.#acknowledged.set(id, text);
-    // what changed while we were sending stays
+    // Updates that changed during the call stay pending.
     for (const [id, alloc] of batch) if (this.#pending.get(id) === alloc) this.#pending.delete(id);
     for (const id of this.#leaving) this.forget(id, { afterSending: true });
     if (this.#pending.size > 0 && batch.length === maxUpdatesPerCall) this.#urgent = true;

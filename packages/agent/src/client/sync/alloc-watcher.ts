@@ -23,14 +23,16 @@ const callTimeoutMs = 330_000;
 /** Maximum number of allocations that a client fetches in one RPC. The rest is fetched in the next. */
 const maxAllocsPerCall = 64;
 
+/** The changes to this node's allocations since the last query. */
 export interface AllocChanges {
   readonly diff: AllocDiff;
-  /** added and updated ones, complete */
+  /** The added and updated allocations, in full. */
   readonly allocs: ReadonlyMap<string, Allocation>;
-  /** for disks that come from other nodes, by id of the new allocation */
+  /** Tokens for migrating disks from other nodes, by ID of the new allocation. */
   readonly diskTokens: ReadonlyMap<string, string>;
 }
 
+/** Identifies the node whose allocations are watched. */
 export interface AllocWatcherOptions {
   readonly region: string;
   readonly nodeId: string;
@@ -38,26 +40,28 @@ export interface AllocWatcherOptions {
   readonly devMode: boolean;
 }
 
+/** The dependencies and callbacks of `AllocWatcher`. */
 export interface AllocWatcherDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly registered: (signal: AbortSignal) => Promise<void>;
-  /** the servers refuse our identity */
+  /** Called when the servers reject this node's identity. */
   readonly onForgotten: () => void;
-  /** the servers have gone back to an earlier state, or may have: they may lack what they were told since */
+  /** Called when the servers may have reverted to an earlier state and lost this node's updates. */
   readonly onRewound: () => void;
-  /** AllocModifyIndex of what is here */
+  /** Returns the `AllocModifyIndex` of each local allocation. */
   readonly indexes: () => ReadonlyMap<string, number>;
   readonly apply: (changes: AllocChanges) => void;
 }
 
+/** Follows this node's allocations with a blocking query. */
 export class AllocWatcher {
   readonly #options: AllocWatcherOptions;
   readonly #deps: AllocWatcherDependencies;
   readonly #work: TaskSet;
-  /** of the last answer; 0: ask for the present state, from the leader */
+  /** The index of the last response. 0 requests the current state from the leader. */
   #index = 0;
 
   constructor(options: AllocWatcherOptions, dependencies: AllocWatcherDependencies) {
@@ -90,7 +94,7 @@ export class AllocWatcher {
     }
   }
 
-  /** False when the list named allocations that could not be fetched: then it is asked for again, from the start. */
+  /** Runs one query. Returns false if listed allocations could not be fetched; the next query then starts from index 0. */
   async #round(signal: AbortSignal): Promise<boolean> {
     const { nodeId, secretId, region } = this.#options;
     const askedMs = this.#deps.clock.monotonicMs();
@@ -103,13 +107,13 @@ export class AllocWatcher {
         AuthToken: secretId,
         MinQueryIndex: this.#index,
         MaxQueryTime: maxQueryTimeNs,
-        // the first answer decides what is stopped as forgotten: it must not be an old one
+        // The first response decides which allocations are stopped as unknown, so it must not be stale.
         AllowStale: this.#index > 0,
       }),
       { signal, timeoutMs: callTimeoutMs },
     );
     const rewound = reply.Index < this.#index;
-    // An answer before its time without news: a restore to the very state that was known here.
+    // An early response without changes means that a snapshot of the same state was restored.
     const early = this.#deps.clock.monotonicMs() - askedMs < shortestWaitMs;
     const unchanged = reply.Index === this.#index && this.#index > 0;
     if (reply.Restored || rewound || (unchanged && early)) this.#deps.onRewound();
@@ -118,7 +122,7 @@ export class AllocWatcher {
     // A restored state may have a newer index than what was known here, with older allocations in it.
     const older = !rewound && hasOlder(this.#deps.indexes(), listed);
     if (older && this.#index > 0) {
-      // Or the server that was asked is behind: the leader knows.
+      // The server may also be lagging, so ask the leader.
       this.#index = 0;
       return true;
     }
@@ -157,7 +161,7 @@ export class AllocWatcher {
           Region: this.#options.region,
           AuthToken: this.#options.secretId,
           AllowStale: true,
-          // a follower that is behind waits until it has what the list promised
+          // Makes a lagging follower wait until it has the listed versions.
           MinQueryIndex: Math.max(0, newest - 1),
           MaxQueryTime: maxQueryTimeNs,
         }),
@@ -170,7 +174,7 @@ export class AllocWatcher {
       return !alloc || alloc.AllocModifyIndex < (listed.get(id) ?? 0);
     });
     if (missing.length === 0) return found;
-    this.#deps.log.debug('allocations of the list could not be fetched yet', { missing: missing.length });
+    this.#deps.log.debug('listed allocations could not be fetched yet', { missing: missing.length });
     return undefined;
   }
 

@@ -8,6 +8,7 @@ import { visiblePaths } from '../task/visible-paths.ts';
 import { userOf } from './hooks/task-user.ts';
 import type { TaskContext, TaskHook, TaskRun } from './task-hook.ts';
 
+/** Runs the hooks of one task. */
 export class HookRunner {
   readonly #hooks: readonly TaskHook[];
   #ended = new AbortController();
@@ -16,7 +17,7 @@ export class HookRunner {
     this.#hooks = hooks;
   }
 
-  /** In order. @throws AppError with the name of the hook. */
+  /** Runs the prestart hooks in order. @throws AppError that names the failed hook */
   async prestart(context: TaskContext): Promise<TaskSetup> {
     const own = ownEnv(context);
     let setup: TaskSetup = { ...emptyTaskSetup, env: own };
@@ -40,7 +41,7 @@ export class HookRunner {
     return setup;
   }
 
-  /** All at once, until `processEnded`. */
+  /** Starts all `whileRunning` hooks concurrently. They run until `processEnded` is called. */
   processRuns(context: TaskContext, run: TaskRun): void {
     this.processEnded();
     const { signal } = this.#ended;
@@ -56,7 +57,7 @@ export class HookRunner {
     this.#ended = new AbortController();
   }
 
-  /** In reverse order; a hook that fails does not keep the others from running. */
+  /** Runs the stop hooks in reverse order. A failed hook does not prevent the others from running. */
   async stop(context: TaskContext): Promise<void> {
     for (const hook of this.#hooks.toReversed()) {
       try {

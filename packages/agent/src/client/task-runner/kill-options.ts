@@ -7,18 +7,20 @@ const nsPerMs = 1_000_000;
 /** Time in milliseconds between the kill signal and SIGKILL for a task that sets no `kill_timeout`. */
 const defaultKillTimeoutMs = 5_000;
 
+/** Returns a task's kill signal and its kill timeout, capped at the client's maximum. */
 export function stopParameters(
   task: Pick<Task, 'KillSignal' | 'KillTimeout'> | undefined,
   maxKillTimeoutMs: number,
 ): { signal: string; timeoutMs: number } {
   const asked = (task?.KillTimeout ?? 0) / nsPerMs;
   return {
-    // empty: as the driver does it
+    // An empty signal selects the driver's default.
     signal: task?.KillSignal ?? '',
     timeoutMs: Math.min(asked > 0 ? asked : defaultKillTimeoutMs, maxKillTimeoutMs),
   };
 }
 
+/** Returns a task's `shutdown_delay` in milliseconds. */
 export function shutdownDelayMs(task: Pick<Task, 'ShutdownDelay'> | undefined): number {
   return Math.max(0, (task?.ShutdownDelay ?? 0) / nsPerMs);
 }

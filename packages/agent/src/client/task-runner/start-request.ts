@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From a task of the job, and what its hooks have set up, to a request that its driver understands. Pure.
+// Translates a task and the setup from its hooks into a driver request. Pure.
 
 import { AllocatedTaskResources, LogConfig, zero } from '@serai/api';
 import type { Random } from '#base';

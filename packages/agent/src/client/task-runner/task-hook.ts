@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A named step in the life of a task.
+// The interface of task hooks.
 //
-//   prestart (each start) → driver starts → beside, as long as it runs → driver says it ended → restart, or stop and dead
+//   prestart (each start) → driver starts the task → whileRunning → task exits → restart, or stop
 
 import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
 import type { Logger } from '#base';
@@ -24,39 +24,40 @@ export interface TaskContext {
   readonly allocDir: AllocDir;
   readonly paths: TaskPaths;
   readonly log: Logger;
-  /** aborted when nobody waits for the step any more */
+  /** Aborted when the step is canceled. */
   readonly signal: AbortSignal;
   readonly emit: (event: TaskHappening) => void;
   /** Registers secret values that must not appear in the task's events and log lines. */
   readonly redact: (values: Iterable<string>) => void;
-  /** not a restart */
+  /** False for a restart. */
   readonly first: boolean;
 }
 
 /** The running task process that a hook accompanies. */
 export interface TaskRun {
   readonly setup: TaskSetup;
-  /** an agent before this one has started it */
+  /** True if a previous agent process started it. */
   readonly recovered: boolean;
-  /** what can be done to it */
+  /** Controls the process. */
   readonly process: {
     restart(reason: string): void;
     signal(signal: string): Promise<void>;
     exec(program: Pick<TaskExec, 'command' | 'terminal'>): Promise<ExecSession>;
-    /** ends it for good, as a failure */
+    /** Stops the task permanently and marks it as failed. */
     fail(reason: string): void;
   };
 }
 
+/** A named step in a task's lifecycle. */
 export interface TaskHook {
   readonly name: string;
   /**
-   * Before each start: gets what the task is started with so far and returns what it adds: variables are laid over those
-   * there are, mounts come after them. @throws AppError; codes `unavailable`, `timeout` and `limit` count as worth another try.
+   * Runs before each start. Receives the setup so far and returns additions: variables override existing ones, and mounts
+   * are appended. @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
-  /** From the moment when the process exists, or was found again, until it ends: then the context's signal is aborted. */
+  /** Runs once the process has started or been recovered. The context's signal is aborted when it exits. */
   beside?(context: TaskContext, run: TaskRun): Promise<void>;
-  /** Once the task is dead for good. */
+  /** Runs once the task is dead and will not restart. */
   stop?(context: TaskContext): Promise<void>;
 }

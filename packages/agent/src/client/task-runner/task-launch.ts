@@ -15,6 +15,7 @@ import { definitionOf, findDriver, type TaskRunnerDependencies } from './task-ru
 import type { TaskStateMachine } from './task-state.ts';
 import type { TaskWishes } from './task-wishes.ts';
 
+/** The dependencies of `TaskLaunch`. */
 export interface TaskLaunchParts
   extends Pick<
     TaskRunnerDependencies,
@@ -30,10 +31,11 @@ export interface TaskLaunchParts
   readonly redactor: Redactor;
 }
 
+/** Starts or recovers a task's process and runs its hooks. */
 export class TaskLaunch {
   readonly #parts: TaskLaunchParts;
   readonly #hooks: HookRunner;
-  /** its hooks have begun, whether a process came of it or not */
+  /** Set once the prestart hooks have begun, even if no process was started. */
   #preparedFor: TaskDriver | undefined;
 
   constructor(parts: TaskLaunchParts) {
@@ -41,7 +43,7 @@ export class TaskLaunch {
     this.#hooks = new HookRunner(parts.hooks);
   }
 
-  /** @throws AppError of a hook or of the driver; `canceled` when the process is not wanted any more. */
+  /** @throws AppError from a hook or the driver; `canceled` if the task was stopped meanwhile */
   async start(): Promise<void> {
     const { taskName, process, random, alloc } = this.#parts;
     const { task } = definitionOf(alloc(), taskName);
@@ -57,8 +59,8 @@ export class TaskLaunch {
   }
 
   /**
-   * Takes back the process of a former life, or what is known of its end. True: it runs.
-   * @throws AppError when nothing is left.
+   * Recovers the process that a previous agent started, or its exit result. Returns true if it is still running.
+   * @throws AppError if neither exists
    */
   async recover(driverName: string, knownSetup: TaskSetup | undefined): Promise<boolean> {
     const { taskName, allocDir, process } = this.#parts;
@@ -69,15 +71,15 @@ export class TaskLaunch {
     return await process.recover(driver, { paths: allocDir.taskPaths(taskName), setup });
   }
 
-  /** Ends what no handle leads to. */
+  /** Kills leftover processes for which there is no handle. */
   async reap(): Promise<void> {
     const { taskName, allocDir, log, reap } = this.#parts;
     await reap(allocDir.taskPaths(taskName).stateDir).catch((error: unknown) => {
-      log.error('leftovers of the task could not be ended', { error });
+      log.error('leftover processes of the task could not be killed', { error });
     });
   }
 
-  /** Its hooks begin what they do beside the process. */
+  /** Starts the hooks that run alongside the process. */
   accompany(run: Omit<TaskRun, 'setup'>): void {
     const { driver, setup } = this.#parts.process;
     const context = driver && this.#context(driver);
@@ -88,25 +90,25 @@ export class TaskLaunch {
     this.#hooks.processEnded();
   }
 
-  /** It will not run again. */
+  /** Runs the stop hooks of a task that will not run again. */
   async finish(): Promise<void> {
     const { driver = this.#preparedFor } = this.#parts.process;
     const context = driver && this.#context(driver);
     if (context) await this.#hooks.stop(context);
   }
 
-  /** What a process was started with whose record does not say so; undefined: that can't be told any more. */
+  /** Reconstructs the setup for a record that lacks it. Returns undefined if that is not possible. */
   async #oldSetup(driver: TaskDriver): Promise<TaskSetup | undefined> {
     const context = this.#context(driver);
     try {
       return context && (await setupFromJob(context));
     } catch (error) {
-      this.#parts.log.warn('what the task was started with is not known', { error });
+      this.#parts.log.warn('the setup of the task could not be reconstructed', { error });
       return undefined;
     }
   }
 
-  /** undefined: its job does not have it any more */
+  /** Returns undefined if the job no longer contains the task. */
   #context(driver: TaskDriver): TaskContext | undefined {
     const { taskName, region, node, allocDir, log, machine, wishes } = this.#parts;
     const alloc = this.#parts.alloc();

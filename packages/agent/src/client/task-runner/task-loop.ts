@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Owns a task from "received" to "dead": starts it, waits for it, starts it again as its restart policy says.
+// Drives a task from "received" to "dead": starts it, waits for it, and restarts it according to its restart policy.
 //
 //   pending ──release──▶ starting ──▶ running ──ended──▶ (restart? wait, starting) ──▶ dead
 //        └───────────────────kill (at any point)──────────────────────────────────────▶ dead
@@ -24,6 +24,7 @@ import type { TaskStateMachine } from './task-state.ts';
 import type { TaskStop } from './task-stop.ts';
 import type { TaskWishes } from './task-wishes.ts';
 
+/** The dependencies of `TaskLoop`. */
 export interface TaskLoopParts {
   readonly taskName: string;
   readonly alloc: () => Allocation;
@@ -37,7 +38,7 @@ export interface TaskLoopParts {
   readonly stop: TaskStop;
   readonly wishes: TaskWishes;
   readonly confirmed: (signal: AbortSignal) => Promise<void>;
-  /** what hooks may do to the process */
+  /** The process controls that hooks receive. */
   readonly control: TaskRun['process'];
 }
 
@@ -46,6 +47,7 @@ type StartResult =
   | { readonly kind: 'failed'; readonly recoverable: boolean }
   | { readonly kind: 'killed' };
 
+/** The run loop of one task. */
 export class TaskLoop {
   readonly #parts: TaskLoopParts;
   #restarts: RestartHistory;
@@ -59,7 +61,7 @@ export class TaskLoop {
     return this.#restarts;
   }
 
-  /** Resolves when the task is dead, or left alone. */
+  /** Resolves when the task is dead or detached. */
   async run(): Promise<void> {
     const { machine, process, wishes, confirmed } = this.#parts;
     if (machine.kind === 'dead') return;
@@ -87,12 +89,12 @@ export class TaskLoop {
     }
   }
 
-  /** Takes the process of a former life back. True when it (or its exit code) was found. */
+  /** Recovers the process that a previous agent started. Returns true if it or its exit code was found. */
   async #recover(): Promise<boolean> {
     const { machine, process, launch, log, wishes } = this.#parts;
     const known = process.record;
     if (!known) {
-      // we may have been killed between the start of a process and the note of it
+      // The agent may have been killed between starting a process and recording it.
       if (!wishes.ours) await launch.reap();
       return false;
     }
@@ -101,7 +103,7 @@ export class TaskLoop {
       machine.run({ event: undefined });
       this.#accompany({ recovered: true });
       await machine.changed({ urgent: true });
-      // the end may have been asked for while the driver was looking for it
+      // A kill may have been requested during the recovery.
       if (wishes.kill) this.#stopProcess();
       return true;
     } catch (error) {
@@ -127,10 +129,10 @@ export class TaskLoop {
     this.#accompany({ recovered: false });
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);
     await machine.changed({ urgent: true });
-    // both may have been asked for while the driver was starting it
+    // A kill or a restart may have been requested while the driver was starting the task.
     if (wishes.kill) this.#stopProcess();
     else if (!wishes.released) {
-      // all tasks were: others come first
+      // The whole allocation was restarted, so other tasks must start first.
       machine.newRound();
       wishes.restart = { failure: false };
       this.#stopProcess();
@@ -154,7 +156,7 @@ export class TaskLoop {
     if (!wishes.detached) launch.accompany({ recovered, process: control });
   }
 
-  /** True when the task goes on. */
+  /** Handles the exit of the process. Returns true if the task restarts. */
   async #ended(exit: ExitResult): Promise<boolean> {
     const { machine, process, launch, stop, metrics, wishes } = this.#parts;
     process.markEnded();
@@ -178,7 +180,7 @@ export class TaskLoop {
     return await this.#afterEnd({ kind: 'exited', success });
   }
 
-  /** Restart or end. True when the task goes on. */
+  /** Applies the restart policy. Returns true if the task restarts. */
   async #afterEnd(outcome: TaskOutcome): Promise<boolean> {
     const { machine, clock, random, metrics, wishes, alloc, taskName } = this.#parts;
     const { job, task, group } = definitionOf(alloc(), taskName);

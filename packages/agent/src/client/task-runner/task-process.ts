@@ -19,11 +19,12 @@ import type { DriverTaskRecord } from '../store/alloc-record.ts';
 /** What to run in a task, and whether in a terminal. */
 export type Program = Pick<TaskExec, 'command' | 'terminal'>;
 
+/** Controls a task's process through its driver. */
 export class TaskProcess {
   readonly #log: Logger;
   #driver: TaskDriver | undefined;
   #record: DriverTaskRecord | null;
-  /** the process exists and the driver knows it */
+  /** True while the process exists and the driver tracks it. */
   #attached = false;
 
   constructor(record: DriverTaskRecord | null, log: Logger) {
@@ -31,7 +32,7 @@ export class TaskProcess {
     this.#log = log;
   }
 
-  /** What is needed to find it after a restart; null while there should be no process. */
+  /** The data needed to recover the process after an agent restart, or null if there should be no process. */
   get record(): DriverTaskRecord | null {
     return this.#record;
   }
@@ -57,8 +58,8 @@ export class TaskProcess {
   }
 
   /**
-   * Takes back the process of a former life, or what is known of its end; true: it runs.
-   * @throws AppError when nothing is left.
+   * Recovers the process that a previous agent started, or its exit result. Returns true if it is still running.
+   * @throws AppError if neither exists
    */
   async recover(
     driver: TaskDriver,
@@ -73,7 +74,7 @@ export class TaskProcess {
     return runs;
   }
 
-  /** Resolves with the end of the process; undefined: aborted. */
+  /** Waits for the process to exit. Returns undefined if aborted. */
   async wait(signal: AbortSignal): Promise<ExitResult | undefined> {
     if (!this.#driver || !this.#record) return undefined;
     try {
@@ -88,12 +89,12 @@ export class TaskProcess {
     if (this.#attached && this.#record) await this.#driver?.stop(this.#record.id, parameters);
   }
 
-  /** It has ended: no more signals, statistics or stops. */
+  /** Marks the process as exited, which disables signals, statistics and stop requests. */
   markEnded(): void {
     this.#attached = false;
   }
 
-  /** Lets the driver forget it. */
+  /** Releases the driver's resources for the process. */
   async clear(): Promise<void> {
     const record = this.#record;
     this.#attached = false;
@@ -104,7 +105,7 @@ export class TaskProcess {
     });
   }
 
-  /** What was noted of it leads nowhere. */
+  /** Discards the record of a process that could not be recovered. */
   drop(): void {
     this.#attached = false;
     this.#record = null;
@@ -117,14 +118,14 @@ export class TaskProcess {
     await driver.signal(id, signal);
   }
 
-  /** @throws AppError when there is no process, or its driver can't run others beside it. */
+  /** @throws AppError if there is no process, or its driver does not support exec */
   async exec(program: Program, paths: TaskExec['paths']): Promise<ExecSession> {
     const { driver, id } = this.#running();
     if (!driver.capabilities.exec)
       throw new AppError('unsupported', `driver "${driver.name}" can't run commands in a task`);
-    // never as the agent's own user because nobody knows better
+    // Never fall back to the agent's user.
     if (!this.setup)
-      throw new AppError('unavailable', 'nobody knows what the task was started with; restart it first');
+      throw new AppError('unavailable', 'the task's user and environment are unknown; restart it first');
     return await driver.exec(id, { ...this.setup, ...program, paths });
   }
 
@@ -140,7 +141,7 @@ export class TaskProcess {
     return (await driver.layerBytes?.(id, device)) ?? 0;
   }
 
-  /** Where its driver has put it, or why there is nothing to tell. */
+  /** Returns the task's driver network, or the reason why there is none. */
   async network(): Promise<DriverNetwork | string> {
     const { driver, id } = this.#running();
     return (await driver.network?.(id)) ?? noNetworks(driver.name);
@@ -157,6 +158,7 @@ export class TaskProcess {
   }
 }
 
+/** Returns the explanation for a driver that has no task networks. */
 export function noNetworks(driver: string): string {
-  return `the driver "${driver}" gives its tasks no network of their own`;
+  return `the driver "${driver}" does not provide task networks`;
 }

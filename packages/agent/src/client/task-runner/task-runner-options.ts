@@ -10,37 +10,39 @@ import type { TaskRecord } from '../store/alloc-record.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskHook } from './task-hook.ts';
 
+/** The dependencies and callbacks of a task runner. */
 export interface TaskRunnerDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly drivers: TaskDrivers;
-  /** which drivers this client lets jobs use */
+  /** Whether this client allows jobs to use a driver. */
   readonly driverAllowed: (name: string) => boolean;
   readonly allocDir: AllocDir;
   readonly node: () => Node;
-  /** in the order in which they run */
+  /** In execution order. */
   readonly hooks: readonly TaskHook[];
-  /** Ends the processes that a start left in a task's private directory, if there are any. */
+  /** Kills any leftover processes recorded in a task's state directory. */
   readonly reap: (taskStateDir: string) => Promise<unknown>;
   /**
-   * Resolves once the servers know this agent as its node's. What is on the disk may be a copy: a task that was told of
-   * there, and does not run here, may run on another machine.
+   * Resolves once the servers have accepted this agent as its node. The data directory may be a copy, so a recorded task
+   * that is not running here may be running on another machine.
    */
   readonly confirmed: (signal: AbortSignal) => Promise<void>;
   /** Called after each change; resolves when the record is on disk, rejects when it could not be written. */
   readonly onChange: (change: { readonly urgent: boolean }) => Promise<void>;
-  /** Called before its process is told to end, for good or to start again; it waits for the answer. */
+  /** Called and awaited before the process is stopped, whether permanently or for a restart. */
   readonly onStopping?: (signal: AbortSignal) => Promise<void>;
 }
 
+/** Identifies the task that a task runner runs. */
 export interface TaskRunnerOptions {
   readonly region: string;
   readonly maxKillTimeoutMs: number;
   readonly taskName: string;
   readonly alloc: Allocation;
-  /** of a former life of this client */
+  /** The state that a previous agent process stored. */
   readonly record: TaskRecord | undefined;
 }
 

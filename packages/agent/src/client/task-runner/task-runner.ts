@@ -22,6 +22,7 @@ function publicTextOf(alloc: Allocation, taskName: string): string {
   return JSON.stringify([alloc.Namespace, alloc.Name, job?.Region, task]);
 }
 
+/** Runs one task of an allocation. */
 export class TaskRunner {
   readonly name: string;
   readonly #deps: TaskRunnerDependencies;
@@ -60,7 +61,7 @@ export class TaskRunner {
       { ...parts, launch: this.#launch, stop: this.#stop, control: this },
       record?.restarts,
     );
-    // it ran before: the allocation's order was kept then
+    // It has run before, so the lifecycle order was already satisfied.
     if (this.#process.record) this.#wishes.release();
     if (!record) this.#machine.add(taskEvents.received());
   }
@@ -87,7 +88,7 @@ export class TaskRunner {
   get isRunning(): boolean {
     return this.#process.attached;
   }
-  /** Why its driver never puts it into a network of the driver's; undefined: it may. */
+  /** The reason why the driver never provides a task network, or undefined if it may. */
   get neverHasNetwork(): string | undefined {
     const name = definitionOf(this.#alloc, this.name).task?.Driver;
     return name === undefined || this.#deps.drivers.get(name).network ? undefined : noNetworks(name);
@@ -104,12 +105,12 @@ export class TaskRunner {
     await this.#loop.run();
   }
 
-  /** It is this task's turn in the order of the allocation. */
+  /** Allows the task to start, according to the allocation's lifecycle order. */
   release(): void {
     this.#wishes.release();
   }
 
-  /** Ends the task for good; a second call changes nothing, but may cut the shutdown delay short. */
+  /** Stops the task permanently. A second call has no effect, except that it may skip the shutdown delay. */
   kill(event?: TaskHappening, options: { skipShutdownDelay?: boolean } = {}): void {
     if (options.skipShutdownDelay) this.#stop.hurry();
     if (this.#wishes.kill || this.#machine.kind === 'dead') return;
@@ -125,7 +126,7 @@ export class TaskRunner {
     this.#stop.force();
   }
 
-  /** Ends the process and starts it again; counted as a failure or not. */
+  /** Restarts the process. With `failure`, the restart counts against the restart policy. */
   restart(reason: string, { failure = false }: { readonly failure?: boolean } = {}): void {
     this.#process.assertRunning();
     if (this.#wishes.kill) return;
@@ -134,19 +135,19 @@ export class TaskRunner {
     this.#stopProcess();
   }
 
-  /** Ends the task for good, since one of its hooks can't go on. */
+  /** Stops the task permanently because one of its hooks failed. */
   fail(reason: string): void {
     this.kill(taskEvents.givenUp(reason));
   }
 
-  /** Ends the process, and starts it again when the servers say that it belongs here. */
+  /** Stops the process, and restarts it once the servers confirm that it belongs on this machine. */
   suspend(): void {
     if (!this.#process.attached || this.#wishes.kill || this.#wishes.restart) return;
     this.#wishes.ours = false;
     this.restart('another agent runs with the identity of this node');
   }
 
-  /** All tasks of the allocation start again, in their order: this one ends, or comes back to life, and waits its turn. */
+  /** Part of restarting all tasks in lifecycle order: stops this task, or revives it if dead, and makes it wait for its turn. */
   requeue(reason: string): void {
     this.#wishes.holdBack();
     this.#machine.newRound();
@@ -165,12 +166,12 @@ export class TaskRunner {
     await this.#process.signal(signal);
   }
 
-  /** Runs a program in the task's directory and environment and as its user; the caller ends it. */
+  /** Runs a command in the task's directory and environment, as its user. The caller must close the session. */
   async exec(program: Program): Promise<ExecSession> {
     return await this.#process.exec(program, this.#deps.allocDir.taskPaths(this.name));
   }
 
-  /** Where its driver has put it, or why there is nothing to tell. */
+  /** Returns the task's driver network, or the reason why there is none. */
   async network(): Promise<DriverNetwork | string> {
     return await this.#process.network();
   }
@@ -188,13 +189,13 @@ export class TaskRunner {
     this.#machine.tell(event);
   }
 
-  /** The agent stops: the loop ends, the process goes on. */
+  /** Ends the loop when the agent shuts down, and leaves the process running. */
   detach(): void {
     this.#launch.processEnded();
     this.#wishes.detach();
   }
 
-  /** Asks the driver to end the process; the loop notices through `wait`. */
+  /** Asks the driver to stop the process. The loop observes the exit through `wait`. */
   #stopProcess(): void {
     this.#stop.begin(this.#alloc, this.#wishes.kill);
   }

@@ -21,6 +21,7 @@ interface StateParts {
   readonly onChange: (change: { readonly urgent: boolean }) => Promise<void>;
 }
 
+/** Holds a task's state and events, and publishes each change. */
 export class TaskStateMachine {
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -29,7 +30,7 @@ export class TaskStateMachine {
   #state: TaskState;
   #startedInRound: boolean;
 
-  /** Each event also goes to the log, in Nomad's words: people search for them. */
+  /** Events are also logged, with Nomad's wording, because operators search for it. */
   constructor(state: TaskState | undefined, { clock, log, redactor, onChange }: StateParts) {
     this.#clock = clock;
     this.#log = log;
@@ -48,7 +49,7 @@ export class TaskStateMachine {
   get hasStarted(): boolean {
     return this.#state.StartedAt !== zeroTime;
   }
-  /** Since the allocation began, or since all its tasks were started again. */
+  /** Whether the task has started since the allocation began or all its tasks were restarted. */
   get startedInRound(): boolean {
     return this.#startedInRound;
   }
@@ -64,13 +65,13 @@ export class TaskStateMachine {
     this.#log.info('Task event', { type: event.type, msg, failed });
   }
 
-  /** An event that changes nothing else, told at leisure. */
+  /** Records an event that does not change the state, and publishes it without urgency. */
   tell(event: TaskHappening): void {
     this.add(event);
     void this.changed({ urgent: false });
   }
 
-  /** Tells the change. A failure to write it is logged; the task goes on. */
+  /** Publishes the current state. A failure to store it is logged and does not affect the task. */
   async changed({ urgent }: { readonly urgent: boolean }): Promise<void> {
     await this.#onChange({ urgent }).catch((error: unknown) => {
       this.#log.error('task state could not be stored', { error });
@@ -81,7 +82,7 @@ export class TaskStateMachine {
     this.#startedInRound = false;
   }
 
-  /** A process exists; without an event it is the one that was known before. */
+  /** Marks the task as running. There is no event for a recovered process. */
   run({ event }: { event: TaskHappening | undefined }): void {
     if (event) {
       this.add(event);
@@ -94,7 +95,7 @@ export class TaskStateMachine {
     };
   }
 
-  /** It ended and will start again. Stays "pending", as for the first start. */
+  /** Records a restart. The task is "pending" again, as before its first start. */
   restart(event: TaskHappening): void {
     this.add(event);
     this.#state = {

@@ -10,6 +10,7 @@ import { definitionOf } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 import type { KillWish, TaskWishes } from './task-wishes.ts';
 
+/** The dependencies of `TaskStop`. */
 export interface TaskStopParts {
   readonly taskName: string;
   readonly maxKillTimeoutMs: number;
@@ -21,9 +22,10 @@ export interface TaskStopParts {
   readonly wishes: TaskWishes;
 }
 
+/** The shutdown sequence of a task's process. */
 export class TaskStop {
   readonly #parts: TaskStopParts;
-  /** aborted when there is no time for a shutdown delay */
+  /** Aborted to skip the shutdown delay. */
   readonly #hurry = new AbortController();
   #running: Promise<void> | undefined;
 
@@ -35,7 +37,7 @@ export class TaskStop {
     return this.#running !== undefined;
   }
 
-  /** Once for a process; how it ended is told by the driver. `kill`: for good. */
+  /** Starts the shutdown, at most once per process. `kill` is set if the task will not restart. */
   begin(alloc: Allocation, kill: KillWish | undefined): void {
     const { log, machine } = this.#parts;
     this.#running ??= this.#stop(alloc, kill).catch((error: unknown) => {
@@ -56,7 +58,7 @@ export class TaskStop {
     });
   }
 
-  /** The process is gone: resolves when nothing is done about it any more. */
+  /** Waits for the shutdown sequence to finish after the process has exited. */
   async settle(): Promise<void> {
     await this.#running;
     this.#running = undefined;

@@ -4,22 +4,24 @@
 import { once } from 'node:events';
 import type { TaskHappening } from '../task/task-events.ts';
 
+/** A request to stop a task permanently. */
 export interface KillWish {
   readonly event: TaskHappening | undefined;
   readonly skipShutdownDelay: boolean;
 }
 
+/** The kill, restart and detach requests that a task's loop has yet to act on. */
 export class TaskWishes {
-  /** to end for good */
+  /** Set if the task must stop permanently. */
   kill: KillWish | undefined;
-  /** to end and start again; `failure`: it counts by the restart policy */
+  /** Set if the task must restart. With `failure`, the restart counts against the restart policy. */
   restart: { readonly failure: boolean } | undefined;
-  /** false: it may run on another machine, and does not start before the servers know this agent as its node's */
+  /** False if the task may be running on another machine. It then waits until the servers accept this agent as its node. */
   ours: boolean;
   #released = false;
-  /** wakes whatever the task waits for, except its process */
+  /** Interrupts every wait except the one for the process. */
   #interrupt = new AbortController();
-  /** wakes a task that waits for its turn, and nothing else */
+  /** Interrupts only the wait for the task's turn. */
   #turn = new AbortController();
   readonly #detach = new AbortController();
 
@@ -27,18 +29,18 @@ export class TaskWishes {
     this.ours = ours;
   }
 
-  /** It is this task's turn in the order of the allocation. */
+  /** Whether the allocation's lifecycle order allows the task to start. */
   get released(): boolean {
     return this.#released;
   }
-  /** The loop ends, the process goes on. */
+  /** Whether the loop must end and leave the process running. */
   get detached(): boolean {
     return this.detachSignal.aborted;
   }
   get detachSignal(): AbortSignal {
     return this.#detach.signal;
   }
-  /** Aborted by the next wish that changes what the loop does. */
+  /** Aborted by the next kill or detach request. */
   get signal(): AbortSignal {
     return AbortSignal.any([this.#interrupt.signal, this.detachSignal]);
   }
@@ -62,12 +64,12 @@ export class TaskWishes {
     this.#interrupt.abort();
   }
 
-  /** Something new begins, which earlier interrupts do not concern. */
+  /** Starts a new step that earlier interrupts do not affect. */
   begin(): void {
     this.#interrupt = new AbortController();
   }
 
-  /** False when it was interrupted before, or failed. */
+  /** Runs `work`. Returns false if it was interrupted or failed. */
   async finish(work: (signal: AbortSignal) => Promise<unknown>): Promise<boolean> {
     this.begin();
     if (!this.#goesOn) return false;

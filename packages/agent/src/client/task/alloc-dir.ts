@@ -14,7 +14,7 @@ import type { TaskDriver, TaskPaths } from '#drivers';
 import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
 
-/** Names that a task can't have, since they mean something in an allocation's directory. */
+/** Names that a task cannot have, because they are used in the allocation directory. */
 export const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local', 'private'];
 
 /** Only the agent can enter an allocation directory. Sandboxed tasks and containers reach their part of it by mounts. */
@@ -26,11 +26,11 @@ const sharedMode = 0o777;
 /** Only the agent writes logs. */
 const logMode = 0o755;
 const secretsMode = 0o700;
-/** For users whom only an image knows: they get there by the mounts of their container, and nobody else does. */
+/** For users that exist only in an image. They reach the directories through the container's mounts, and nobody else can. */
 const imageModes = { task: 0o700, secrets: 0o777 };
 
 interface DirSpec {
-  /** below the allocation's directory */
+  /** Relative to the allocation directory. */
   readonly path: string;
   readonly mode: number;
 }
@@ -57,25 +57,27 @@ export function needsTraversal({ capabilities, defaultUser }: TaskDriver): boole
   return capabilities.fsIsolation === 'none' && defaultUser !== '';
 }
 
+/** The location of an allocation's directories. */
 export interface AllocDirOptions {
-  /** parent of all allocations' directories */
+  /** The parent of all allocation directories. */
   readonly allocRoot: string;
-  /** parent of what is kept beside them, out of the tasks' sight */
+  /** The parent of the allocations' state directories, which tasks cannot see. */
   readonly stateRoot: string;
   readonly allocId: string;
-  /** left out: secrets are on the disk */
+  /** If omitted, secrets are stored on disk. */
   readonly secrets?: Pick<
     SecretsMounts,
     'mount' | 'unmount' | 'unmountBelow' | 'isMounted' | 'isInMemory' | 'folders'
   >;
 }
 
+/** Creates, accesses and removes the directories of one allocation. */
 export class AllocDir {
   readonly path: string;
   readonly #options: AllocDirOptions;
-  /** over all allocations: its root is never writable for tasks */
+  /** Rooted above all allocations, where tasks can never write. */
   readonly #all: SafeDir;
-  /** tasks whose directories are as we made them */
+  /** Tasks whose directories are unchanged since they were created. */
   readonly #untouched = new Set<string>();
   #droppingSecrets: Promise<void> | undefined;
 
@@ -92,7 +94,7 @@ export class AllocDir {
     return new SafeDir(this.path, { links: 'inside' });
   }
 
-  /** Where the agent finds a file that the task sees at this path: its secrets may be elsewhere, behind a link. */
+  /** Resolves a path of the allocation. A task's secrets directory may be a link to another location. */
   place(path: string): { readonly dir: SafeDir; readonly path: string } {
     const [taskName = '', name, ...rest] = path.split('/');
     const folder = name === 'secrets' ? this.#secretsFolder(taskName) : undefined;
@@ -101,7 +103,7 @@ export class AllocDir {
       : { dir: new SafeDir(folder), path: rest.join('/') };
   }
 
-  /** The directory itself, whatever leads there. */
+  /** Returns the real location of a task's secrets directory. */
   secretsDir(taskName: string): string {
     return this.#secretsFolder(taskName) ?? this.taskPaths(taskName).secretsDir;
   }
@@ -111,7 +113,7 @@ export class AllocDir {
     return secrets?.folders?.has(allocId, taskName) ? secrets.folders.pathOf(allocId, taskName) : undefined;
   }
 
-  /** Makes what is missing of the allocation's and its tasks' directories. */
+  /** Creates any missing directories of the allocation and its tasks. */
   async build(taskNames: readonly string[]): Promise<void> {
     for (const name of taskNames) checkTaskName(name);
     const id = this.#options.allocId;
@@ -132,7 +134,7 @@ export class AllocDir {
     await chmod(this.path, isTraversable ? traversableMode : baseMode);
   }
 
-  /** Before each start: a task may have removed what it found the last time. */
+  /** Recreates a task's directories before each start, since the task may have removed them. */
   async buildTask(taskName: string): Promise<void> {
     checkTaskName(taskName);
     if (this.#untouched.delete(taskName)) return;
@@ -144,8 +146,8 @@ export class AllocDir {
   }
 
   /**
-   * In memory, where that can be had. What an agent before had on the disk goes. `seesMachine`: the task can follow a link to
-   * another place of the machine.
+   * Moves a task's secrets directory into memory if possible, and removes any secrets on disk. `seesMachine` is true if the
+   * task can follow a link to elsewhere on the host.
    */
   async mountSecrets(
     taskName: string,
@@ -166,7 +168,7 @@ export class AllocDir {
     await this.#all.symlink(secrets.folders.pathOf(allocId, taskName), path);
   }
 
-  /** `<task>/secrets` when that is our link to a folder that is there; one that leads nowhere any more goes. */
+  /** Returns `<task>/secrets` if it is the agent's link to an existing directory. A dangling link is removed. */
   async #keepLink(taskName: string): Promise<string | undefined> {
     const { secrets, allocId } = this.#options;
     if (!secrets?.folders) return undefined;
@@ -192,7 +194,7 @@ export class AllocDir {
     await secrets?.folders?.drop(allocId);
   }
 
-  /** No task ever ran below a directory that we have just made: so there is nothing to beware of, and it can be quick. */
+  /** The fast path for a new allocation directory. No task has run in it, so it needs no symlink checks. */
   async #buildFresh(taskNames: readonly string[]): Promise<boolean> {
     try {
       await mkdir(this.path, { mode: baseMode });
@@ -200,7 +202,7 @@ export class AllocDir {
       return false;
     }
     const dirs = [...sharedDirs, ...taskNames.flatMap(taskDirs)];
-    // the umask does not apply
+    // `chmod` overrides the umask.
     const changes = [chmod(this.path, baseMode)];
     const states = taskNames.map((name) =>
       mkdir(this.taskPaths(name).stateDir, { recursive: true, mode: 0o700 }),
@@ -215,10 +217,10 @@ export class AllocDir {
     return true;
   }
 
-  /** For a task that runs as another user than the agent. */
+  /** Transfers the secrets directory to a task that runs as a different user than the agent. */
   async giveSecrets(taskName: string, owner: SafeOwner): Promise<void> {
     checkTaskName(taskName);
-    // tasks can replace what is in their directory, not the directory itself
+    // A task can replace the contents of its directory, but not the directory itself.
     const folder = this.#secretsFolder(taskName);
     const above = folder === undefined ? join(this.path, taskName) : dirname(folder);
     await new SafeDir(above).setAttributes(folder === undefined ? 'secrets' : taskName, {
@@ -227,7 +229,7 @@ export class AllocDir {
     });
   }
 
-  /** For a task that runs as whomever its image says: its directory is closed on this machine, and open inside of it. */
+  /** For a task that runs as its image's user: makes its directory private on the host and accessible in the container. */
   async giveToImage(taskName: string): Promise<void> {
     checkTaskName(taskName);
     const path = `${this.#options.allocId}/${taskName}`;
@@ -235,7 +237,7 @@ export class AllocDir {
     await this.#all.setAttributes(`${path}/secrets`, { mode: imageModes.secrets });
   }
 
-  /** shared between the tasks */
+  /** The directory that all tasks share. */
   get sharedDir(): string {
     return join(this.path, 'alloc');
   }
@@ -254,22 +256,22 @@ export class AllocDir {
   }
 
   /**
-   * A file for a task, e.g. the payload of a dispatched job. The path begins in `local` and may lead elsewhere in the
-   * task's directory or to what the tasks share: `../../alloc/data/x`.
+   * Writes a file for a task, such as a dispatch payload. The path is relative to `local` and may lead elsewhere in the
+   * task's directory or the shared directory: `../../alloc/data/x`.
    */
   async writeLocalFile(taskName: string, path: string, data: Uint8Array): Promise<void> {
     const inside = posix.normalize(`${taskName}/local/${path}`);
     if (![`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start)))
       throw new AppError(
         'invalid',
-        `${JSON.stringify(path)} leads out of the task's and the shared directory`,
+        `${JSON.stringify(path)} is outside the task directory and the shared directory`,
       );
     const target = `${this.#options.allocId}/${inside}`;
     await this.#all.mkdir(posix.dirname(target), { recursive: true, mode: 0o755 });
     await this.#all.writeFile(target, data, { mode: 0o644 });
   }
 
-  /** What only the task may read; the path is taken below its directory. Its readers see the old or the new content. */
+  /** Atomically writes a file that only the task may read. The path is relative to the task directory. */
   async writeSecret(
     taskName: string,
     path: string,
@@ -297,19 +299,19 @@ export class AllocDir {
     for (const task of taskNames) await this.#move(`${previousId}/${task}/local`, `${id}/${task}/local`);
   }
 
-  /** The same of an allocation on another node. What it has already is replaced. Returns the bytes of all files. */
+  /** Replaces the ephemeral disk with an archive from another node. Returns the total file size in bytes. */
   async unpackDisk(source: AsyncIterable<Uint8Array>, taskNames: readonly string[]): Promise<number> {
     await this.clearDisk(taskNames);
     const target = { dir: new SafeDir(this.path), taskNames, keepOwners: process.getuid?.() === 0 };
     return await unpackDisk(source, target);
   }
 
-  /** As a tar archive, for the node that takes over. */
+  /** Streams the ephemeral disk as a tar archive. */
   packDisk(taskNames: readonly string[]): AsyncIterable<Buffer> {
     return packDisk(new SafeDir(this.path), taskNames);
   }
 
-  /** Empties what would be taken over. */
+  /** Empties the ephemeral disk. */
   async clearDisk(taskNames: readonly string[]): Promise<void> {
     for (const path of diskPaths(taskNames))
       await this.#all.remove(`${this.#options.allocId}/${path}`, { recursive: true });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The ephemeral disk of an allocation as an archive: what moves to the node that takes its place.
+// Packs and unpacks an allocation's ephemeral disk for migration to another node.
 
 import { posix } from 'node:path';
 import {
@@ -18,7 +18,7 @@ import {
  * migrated.
  */
 export const maxDiskEntries = 1_000_000;
-/** Largest piece of a file read at once, in bytes. */
+/** Size in bytes of the chunks in which a file is read. */
 const pieceBytes = 64 * 1024;
 
 /**
@@ -67,7 +67,7 @@ async function* packFile(
   for (let left = size; left > 0; ) {
     const piece = Buffer.allocUnsafe(Math.min(pieceBytes, left));
     const { bytesRead } = await file.read(piece, 0, piece.length, null);
-    // It became shorter meanwhile, but the header has said its size.
+    // If the file shrank meanwhile, pad it to the size in the header.
     const told = bytesRead > 0 ? bytesRead : piece.fill(0).length;
     yield piece.subarray(0, told);
     left -= told;
@@ -75,10 +75,11 @@ async function* packFile(
   yield tarPadding(size);
 }
 
+/** Where and how an ephemeral disk archive is extracted. */
 export interface DiskTarget {
   readonly dir: SafeDir;
   readonly taskNames: readonly string[];
-  /** files get the owners that they had: only root may do that */
+  /** Whether to preserve file owners, which requires root. */
   readonly keepOwners: boolean;
 }
 
@@ -91,7 +92,7 @@ export async function unpackDisk(source: AsyncIterable<Uint8Array>, target: Disk
   const { dir, taskNames, keepOwners } = target;
   const tops = diskPaths(taskNames);
   const count = { entries: 0 };
-  // Last of all, since a directory may be closed to its own owner.
+  // Attributes are applied last, because a directory's mode may lock out its own owner.
   const directories: { readonly path: string; readonly attributes: Attributes }[] = [];
   let bytes = 0;
   for await (const item of readTar(source)) {
@@ -137,5 +138,5 @@ function staysBelow(top: string, { path, target }: TarItem): boolean {
 function checkCount(count: { entries: number }): void {
   count.entries += 1;
   if (count.entries > maxDiskEntries)
-    throw new AppError('limit', `an ephemeral disk of more than ${maxDiskEntries} entries is not moved`);
+    throw new AppError('limit', `an ephemeral disk of more than ${maxDiskEntries} entries cannot be migrated`);
 }

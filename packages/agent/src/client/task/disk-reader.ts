@@ -26,20 +26,22 @@ interface Own {
 interface Ways {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
-  /** left out: no disk comes from clients of Nomad */
+  /** If omitted, disks cannot be migrated from Nomad clients. */
   readonly askNode?: AskNode;
 }
 
-/** Between two looks whether the tasks of the other allocation have ended. Milliseconds. */
+/** Interval in milliseconds at which the previous allocation is polled until its tasks have ended. */
 const lookMs = 1_000;
 
+/** Streams another allocation's ephemeral disk as a tar archive. */
 export type ReadDisk = (
   allocId: string,
   signal: AbortSignal,
-  /** by which its node gives it away; left out: the servers have it sent */
+  /** The migration token for that allocation's node. If omitted, the disk is read through the servers. */
   token?: string,
 ) => AsyncIterable<Uint8Array>;
 
+/** Creates the function that reads ephemeral disks from other nodes. */
 export function diskReader(own: Own, ways: Ways): ReadDisk {
   return (allocId, signal, token) =>
     token === undefined || !ways.askNode

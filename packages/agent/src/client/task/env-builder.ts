@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The complete environment of a task, and what `${...}` means to it. Pure: the agent's own environment never gets in.
+// Builds a task's environment and its `${...}` interpolation context. Pure: the agent's own environment is never included.
 
 import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
 import { allocIndex } from '#model';
@@ -18,10 +18,11 @@ export interface VisiblePaths {
   readonly allocDir: string;
   readonly taskDir: string;
   readonly secretsDir: string;
-  /** its root brings programs along, and says where they are */
+  /** True if the task runs in an image, which sets its own `PATH`. */
   readonly isImage?: boolean;
 }
 
+/** The data from which a task's environment is built. */
 export interface TaskEnvInput {
   readonly region: string;
   readonly node: Node;
@@ -32,17 +33,19 @@ export interface TaskEnvInput {
   readonly paths: VisiblePaths;
 }
 
+/** A task's environment variables and interpolation functions. */
 export interface TaskEnv {
   readonly env: Readonly<Record<string, string>>;
-  /** `${...}` in a text or in all texts of a value */
+  /** Interpolates `${...}` in a string, or in all strings of a value. */
   replace<T>(value: T): T;
-  /** the same for the configuration of a driver */
+  /** Interpolates a driver's configuration, where `$${` is an escape. */
   replaceConfig<T>(value: T): T;
 }
 
-/** So that commands are found; a task's own `PATH` replaces it. */
+/** The `PATH` of tasks that do not set their own. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
+/** Builds a task's environment from its node, allocation, metadata and `env` block. */
 export function buildTaskEnv(input: TaskEnvInput): TaskEnv {
   const known: Record<string, string> = {
     ...(input.paths.isImage ? {} : { PATH: defaultPath }),
@@ -51,13 +54,13 @@ export function buildTaskEnv(input: TaskEnvInput): TaskEnv {
     ...portEnv(input.alloc, input.task.Name),
   };
   const node = nodeLookup(input);
-  // values of meta may refer to the node and to what is known so far
+  // Metadata values may refer to the node and to the variables defined so far.
   const early = limitedLookup((name) => node(name) ?? ownVariable(known, name));
   const env: Record<string, string> = { ...known, ...metaEnv(input, early) };
   const withMeta = limitedLookup((name) => node(name) ?? ownVariable(env, name) ?? envIndex(env, name));
   const given = Object.entries(input.task.Env ?? {});
   const replaced = given.map(([key, value]) => [
-    // As written: programs ask for names such as discovery.type. These two would end the name.
+    // Names such as `discovery.type` are kept as written. Only `=` and NUL are replaced, as they would end the name.
     interpolate(key, withMeta).replace(/[=\0]/g, '_'),
     interpolate(value, withMeta),
   ]);
@@ -113,10 +116,10 @@ function resourceEnv({ alloc, task }: TaskEnvInput): Record<string, string> {
   return env;
 }
 
-/** The task's meta over the group's over the job's, each key as given and in capitals. */
+/** Returns the `NOMAD_META_*` variables, as written and in upper case. The task overrides the group, which overrides the job. */
 function metaEnv({ job, group, task }: TaskEnvInput, lookup: Lookup): Record<string, string> {
   const env: Record<string, string> = {};
-  // What a dispatch may leave out is empty then, not missing.
+  // Optional metadata that a dispatch omitted is empty rather than unset.
   const optional = job.Dispatched ? (job.ParameterizedJob?.MetaOptional ?? []) : [];
   const merged = {
     ...Object.fromEntries(optional.map((key) => [key, ''])),
@@ -167,7 +170,7 @@ function nodeLookup({ node, region }: Pick<TaskEnvInput, 'node' | 'region'>): Lo
   };
 }
 
-/** `NOMAD_PORT_web-ui` as it is written in the file; the variable itself has `_`. */
+/** Also resolves `NOMAD_PORT_web-ui` as written in the job file, although the variable's name has `_`. */
 function ownVariable(env: Readonly<Record<string, string>>, name: string): string | undefined {
   return own(env, name) ?? (name.startsWith('NOMAD_') ? own(env, envName(name)) : undefined);
 }

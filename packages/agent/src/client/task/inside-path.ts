@@ -4,13 +4,14 @@
 import { posix } from 'node:path';
 import type { VisiblePaths } from './env-builder.ts';
 
+/** A job's path and the directories that it is resolved against. */
 export interface InsidePathInput {
-  /** with its variables filled in */
+  /** Already interpolated. */
   readonly path: string;
   readonly taskName: string;
-  /** of the allocation, on the host */
+  /** The allocation directory on the host. */
   readonly allocPath: string;
-  /** what the task calls its directories */
+  /** The directories as the task sees them. */
   readonly visible: VisiblePaths;
 }
 

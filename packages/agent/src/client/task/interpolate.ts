@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `${...}` at run time. What is unknown stays as it is written, as in Nomad.
+// Runtime interpolation of `${...}`. Unknown references are left unchanged, as in Nomad.
 
 import { AppError } from '#base';
 import { maxInterpolatedLength } from '#model';
@@ -24,9 +24,10 @@ export function limitedLookup(lookup: Lookup): Lookup {
 /** A name, or a name with a quoted key: `env["a.b"]`, `meta["x y"]`. */
 const reference = /\$\{\s*([A-Za-z0-9_.-]+(?:\["[^"\]]*"\])?)\s*\}/g;
 
-/** The same, or an escaped beginning. */
+/** Matches a reference, or the `$` that escapes one. */
 const referenceOrEscape = new RegExp(`\\$(?=\\$\\{)|(?<!\\$)${reference.source}`, 'g');
 
+/** Replaces the `${...}` references in a string. */
 export function interpolate(text: string, lookup: Lookup): string {
   return replaced(text, reference, limitedLookup(lookup));
 }

@@ -25,7 +25,7 @@ export function placeInAlloc(
   if (!inside || path.includes('\0'))
     throw new AppError(
       'invalid',
-      `${JSON.stringify(path)} leads out of the task's directory and of what the tasks of its group share`,
+      `${JSON.stringify(path)} is outside the task directory and the shared directory`,
     );
   return place;
 }

@@ -29,7 +29,7 @@ function addMapping(env: Record<string, string>, port: AllocatedPortMapping): vo
   env[`NOMAD_PORT_${label}`] = inside;
   env[`NOMAD_ADDR_${label}`] = address;
   env[`NOMAD_HOST_PORT_${label}`] = String(port.Value);
-  // These the original leaves as the label is written, dashes and all.
+  // Nomad also defines these with the label as written, including dashes.
   for (const name of new Set([label, port.Label])) {
     env[`NOMAD_ALLOC_PORT_${name}`] = inside;
     env[`NOMAD_HOST_IP_${name}`] = port.HostIP;
@@ -37,7 +37,7 @@ function addMapping(env: Record<string, string>, port: AllocatedPortMapping): vo
   }
 }
 
-/** Ports of a task's own network block (the older way). */
+/** Adds the ports of a task's own `network` block, which is deprecated. */
 function addNetwork(env: Record<string, string>, prefix: string, network: NetworkResource): void {
   for (const port of [...(network.ReservedPorts ?? []), ...(network.DynamicPorts ?? [])]) {
     const label = envName(prefix + port.Label);
@@ -52,6 +52,7 @@ function addNetwork(env: Record<string, string>, prefix: string, network: Networ
   }
 }
 
+/** Formats `host:port`, with brackets around an IPv6 address. */
 export function joinHostPort(ip: string, port: number): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
 }

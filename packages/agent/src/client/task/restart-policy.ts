@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Does a task that ended start again, and when? Pure: the history of restarts goes in and comes out.
+// Decides whether and when a task restarts. Pure: the restart history is an input and an output.
 
 import type { RestartPolicy, TaskLifecycleConfig } from '@serai/api';
 import type { Random } from '#base';
 import { restartReasons } from './task-events.ts';
 
 const nsPerMs = 1_000_000;
-/** A delay is stretched by up to this share, so that tasks that died together don't return together. */
+/** A delay is extended by up to this fraction, so that tasks that failed together do not restart together. */
 const jitterShare = 0.25;
 
 /** A task's restart count within the current restart policy interval. */
 export interface RestartHistory {
   readonly count: number;
-  /** when the interval began, Unix milliseconds; undefined: no restart yet */
+  /** The start of the interval in Unix milliseconds, or undefined before the first restart. */
   readonly startedMs: number | undefined;
 }
+/** The history of a task that has never restarted. */
 export const noRestarts: RestartHistory = { count: 0, startedMs: undefined };
 
+/** The result of applying a restart policy. */
 export type RestartDecision =
   | {
       readonly kind: 'restart';
@@ -24,16 +26,18 @@ export type RestartDecision =
       readonly reason: string;
       readonly history: RestartHistory;
     }
-  /** the task is dead; `failed` tells whether that is a failure */
+  /** The task is dead. */
   | { readonly kind: 'end'; readonly failed: boolean; readonly reason: string };
 
+/** How an attempt to run a task ended. */
 export type TaskOutcome =
   | { readonly kind: 'exited'; readonly success: boolean }
-  /** it did not start; unrecoverable errors (bad configuration) are not tried again */
+  /** The task did not start. Unrecoverable errors, such as invalid configuration, are not retried. */
   | { readonly kind: 'start-failed'; readonly recoverable: boolean }
-  /** a user or a hook asked for it */
+  /** A user or a hook requested a restart. */
   | { readonly kind: 'requested' };
 
+/** The inputs of `decideRestart`. */
 export interface RestartInput {
   readonly policy: RestartPolicy | null;
   readonly restartOnSuccess: boolean;
@@ -49,6 +53,7 @@ export function restartsOnSuccess(jobType: string, lifecycle: TaskLifecycleConfi
   return jobType !== 'batch' && jobType !== 'sysbatch';
 }
 
+/** Applies a task's restart policy to the outcome of its last run. */
 export function decideRestart(input: RestartInput): RestartDecision {
   const { outcome, history, nowMs } = input;
   if (outcome.kind === 'requested') return { kind: 'restart', delayMs: 0, reason: '', history };

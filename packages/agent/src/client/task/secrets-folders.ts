@@ -8,17 +8,19 @@ import { chmod, mkdir, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, type Logger, SafeDir } from '#base';
 
-/** The file system that is in memory, as statfs calls it. */
+/** The `statfs` type of tmpfs. */
 const tmpfs = 0x01021994;
 const othersMayWrite = 0o022;
 
+/** The location of the secrets directories in shared memory. */
 export interface SecretsFoldersOptions {
-  /** tells the agents of a machine apart */
+  /** Distinguishes the agents on one machine. */
   readonly allocDir: string;
-  /** the memory that can be written to without a mount */
+  /** A tmpfs that is writable without mounting. Defaults to `/dev/shm`. */
   readonly shared?: string;
 }
 
+/** Manages the tasks' secrets directories in shared memory. */
 export class SecretsFolders {
   readonly #shared: string;
   readonly #root: string;
@@ -40,18 +42,18 @@ export class SecretsFolders {
     return this.#checkOwner() && existsSync(this.pathOf(allocId, taskName));
   }
 
-  /** Keeps what is in one that is there. False: there is no such memory. */
+  /** Creates a task's directory, or keeps an existing one. Returns false if shared memory is unusable. */
   async make(allocId: string, taskName: string): Promise<boolean> {
     if (this.#isRefused) return false;
     try {
-      if ((await statfs(this.#shared)).type !== tmpfs) throw new AppError('unsupported', 'it is no memory');
+      if ((await statfs(this.#shared)).type !== tmpfs) throw new AppError('unsupported', 'it is not a tmpfs');
       const isNew = await mkdir(this.#root, { mode: 0o700 }).then(
         () => true,
         () => false,
       );
-      // the umask does not apply; tasks of other users pass through it
+      // Overrides the umask, since tasks of other users must traverse it.
       if (isNew) await chmod(this.#root, 0o711);
-      if (!this.#checkOwner()) throw new AppError('denied', `${this.#root} is not the agent's`);
+      if (!this.#checkOwner()) throw new AppError('denied', `${this.#root} is not owned by the agent`);
       const root = new SafeDir(this.#root);
       await root.mkdir(allocId, { recursive: true, mode: 0o711 });
       await root.mkdir(`${allocId}/${taskName}`, { recursive: true, mode: 0o700 });
@@ -59,23 +61,23 @@ export class SecretsFolders {
     } catch (error) {
       this.#isRefused = true;
       const reason = AppError.from(error).message;
-      this.#log.warn('secrets of tasks are on the disk of this node', { shared: this.#shared, reason });
+      this.#log.warn('task secrets are stored on disk on this node', { shared: this.#shared, reason });
       return false;
     }
   }
 
-  /** With all that is in them. */
+  /** Removes an allocation's directories and their contents. */
   async drop(allocId: string): Promise<void> {
     if (this.#checkOwner()) await new SafeDir(this.#root).remove(allocId, { recursive: true });
   }
 
-  /** What an agent has left that was killed. */
+  /** Removes the directories that a killed agent left behind. */
   async sweep(isAlive: (allocId: string) => boolean): Promise<void> {
     if (!this.#checkOwner()) return;
     for (const allocId of await readdir(this.#root)) if (!isAlive(allocId)) await this.drop(allocId);
   }
 
-  /** Nobody else can take its place afterwards: what is in /dev/shm is moved and removed by its owner alone. */
+  /** The result can be cached, because only the owner can move or remove an entry of /dev/shm. */
   #checkOwner(): boolean {
     if (this.#isOurs) return true;
     const found = lstatSync(this.#root, { throwIfNoEntry: false });

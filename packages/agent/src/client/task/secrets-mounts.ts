@@ -15,12 +15,13 @@ export const defaultSecretsMb = 1;
 
 const options = 'mode=0700,nosuid,nodev,noexec';
 
+/** Mounts and unmounts the tmpfs of each task's secrets directory. */
 export class SecretsMounts {
   readonly #mounter: Pick<Mounter, 'mount' | 'unmount' | 'mountPoints' | 'canMount'>;
   readonly #log: Logger;
-  /** for when that can't be had; left out: then they are on the disk */
+  /** The fallback if mounting is not possible. Without it, secrets are stored on disk. */
   readonly folders: SecretsFolders | undefined;
-  /** It did not work once: the node is not asked again for each task. */
+  /** Set after the first failed mount, so that it is not attempted for every task. */
   #failed = false;
 
   constructor(
@@ -32,14 +33,14 @@ export class SecretsMounts {
     this.folders = dependencies.folders;
   }
 
-  /** False: its files are in `folders`, or on the disk. */
+  /** False if secrets are stored in the fallback directories or on disk. */
   get isInMemory(): boolean {
     return this.#mounter.canMount && !this.#failed;
   }
 
   /**
-   * Over an empty directory whose parents only the agent can replace. The task may replace the directory itself, so what is
-   * mounted over is the one that was opened, wherever its name leads by then.
+   * Mounts a tmpfs over an empty directory whose parents only the agent can replace. The task may replace the directory
+   * itself, so the mount targets the open file descriptor rather than the path.
    */
   async mount(path: string, sizeMb: number): Promise<void> {
     if (!this.isInMemory || (await this.isMounted(path))) return;
@@ -59,13 +60,13 @@ export class SecretsMounts {
     } catch (error) {
       this.#failed = true;
       const { message } = AppError.from(error);
-      this.#log.warn('memory for the secrets of tasks could not be mounted', { error: message });
+      this.#log.warn('could not mount a tmpfs for task secrets', { error: message });
     } finally {
       await directory.close();
     }
   }
 
-  /** It is on another file system than the directory that holds it. */
+  /** Whether the path is on a different file system than its parent. */
   async isMounted(path: string): Promise<boolean> {
     const [own, above] = await Promise.all(
       [path, dirname(path)].map((each) => lstat(each).catch(() => undefined)),
@@ -73,26 +74,26 @@ export class SecretsMounts {
     return own !== undefined && above !== undefined && own.dev !== above.dev;
   }
 
-  /** With all that is in it. */
+  /** Unmounts a secrets directory, which discards its contents. */
   async unmount(path: string): Promise<void> {
     if (await this.isMounted(path)) await this.#mounter.unmount(path);
   }
 
   /**
-   * Whatever lies below the directory, with the files where they are: Nomad's mounts of tasks that were taken over from it. False: there
-   * was nothing.
+   * Unmounts everything below a directory, such as Nomad's mounts for adopted tasks, without deleting files. Returns false
+   * if nothing was mounted.
    */
   async unmountBelow(directory: string): Promise<boolean> {
     if (!this.#mounter.canMount) return false;
     const points = [...(await this.#mounter.mountPoints()).keys()].filter((path) =>
       path.startsWith(`${directory}/`),
     );
-    // the deepest first
+    // Deepest first.
     for (const path of points.sort().reverse()) await this.#mounter.unmount(path);
     return points.length > 0;
   }
 
-  /** What an agent has left that was killed. */
+  /** Removes the mounts that a killed agent left behind. */
   async sweep(allocRoot: string, isAlive: (allocId: string) => boolean): Promise<void> {
     await this.folders?.sweep(isAlive);
     if (!this.#mounter.canMount) return;
@@ -104,12 +105,13 @@ export class SecretsMounts {
   }
 }
 
+/** Creates the client's `SecretsMounts`, with the shared memory fallback where it applies. */
 export function openSecrets(
   allocDir: string,
   deps: { readonly mounter: Mounter; readonly log: Logger; readonly supervisor?: object },
 ): SecretsMounts {
   const { mounter, log, supervisor } = deps;
-  // Without a supervisor the tasks are no processes of this machine.
+  // Without a supervisor, tasks are not processes on this machine.
   return new SecretsMounts(mounter, {
     log,
     ...(supervisor ? { folders: new SecretsFolders({ allocDir }, { log }) } : {}),

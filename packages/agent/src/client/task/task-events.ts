@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What happened to a task, in Nomad's words: types, details and the text that the CLI shows. Pure.
+// Task events, with Nomad's types, details and display messages. Pure.
 
 import type { TaskEvent, TaskState } from '@serai/api';
 import { formatDuration, make, TaskEvent as TaskEventSchema } from '@serai/api';
@@ -19,6 +19,7 @@ function happening(type: string, display: string, fields: Fields = {}): TaskHapp
   return { type, fields: { ...fields, DisplayMessage: display, Details: fields.Details ?? {} } };
 }
 
+/** Constructors for all task events. */
 export const taskEvents = {
   received: () => happening('Received', 'Task received by client'),
   buildingTaskDir: () =>
@@ -35,8 +36,8 @@ export const taskEvents = {
     }),
   noResolver: (servers: readonly string[]) => {
     const message =
-      `No names are resolved: ${servers.join(', ')} only listen${servers.length > 1 ? '' : 's'} on the loopback of the node. ` +
-      'Name other servers in network { dns { servers } }';
+      `DNS resolution is unavailable: ${servers.join(', ')} only listen${servers.length > 1 ? '' : 's'} on the loopback of the node. ` +
+      'Set other servers in network { dns { servers } }';
     return happening('Task Setup', message, { Message: message, Details: { message } });
   },
   setupFailure: (error: string) =>
@@ -132,9 +133,9 @@ export const taskEvents = {
     }),
   leaderDead: () => happening('Leader Task Dead', 'Leader Task in Group dead'),
   mainDead: () => happening('Main Tasks Dead', 'Main tasks in the group died'),
-  /** e.g. what the templates of a task wait for */
+  /** A message about templates, such as the data that they are waiting for. */
   template: (message: string) => happening('Template', message, { Message: message }),
-  /** @param reason why it can't go on, e.g. of its templates or its CSI plugin */
+  /** @param reason why a hook failed the task, such as a template or CSI plugin error */
   givenUp: (reason: string) =>
     happening('Killing', reason, {
       KillReason: reason,

@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task as the allocation's plan sees it.
+// The view of a task that lifecycle ordering uses.
 
 import type { Task } from '@serai/api';
 
-/** When in the life of an allocation a task runs. */
+/** The lifecycle phase in which a task runs. */
 export type TaskPhase = 'prestart' | 'main' | 'poststart' | 'poststop';
 
+/** A task's lifecycle settings and current state. */
 export interface TaskView {
   readonly name: string;
   readonly phase: TaskPhase;
-  /** keeps running beside the main tasks; a prestart task that is none must end first */
+  /** Keeps running alongside the main tasks. Other prestart tasks must finish first. */
   readonly sidecar: boolean;
   readonly leader: boolean;
   readonly state: 'pending' | 'running' | 'dead';
   readonly failed: boolean;
-  /** has run at least once */
+  /** Has run at least once. */
   readonly started: boolean;
-  /** was told to go */
+  /** Has been allowed to start. */
   readonly released: boolean;
-  /** was told to end for good */
+  /** Has been asked to stop permanently. */
   readonly killed: boolean;
 }
 
+/** Returns the phase and sidecar flag from a task's `lifecycle` block. */
 export function phaseOf(task: Pick<Task, 'Lifecycle'>): { phase: TaskPhase; sidecar: boolean } {
   const lifecycle = task.Lifecycle;
   switch (lifecycle?.Hook) {

@@ -2,7 +2,7 @@
 import type { DriverCapabilities, TaskPaths } from '#drivers';
 import type { VisiblePaths } from './env-builder.ts';
 
-/** Under which names a task finds its directories: on the host, or inside the root that its driver gives it. */
+/** Returns a task's directories as it sees them: host paths, or paths inside the root that its driver provides. */
 export function visiblePaths(paths: TaskPaths, isolation: DriverCapabilities['fsIsolation']): VisiblePaths {
   return isolation === 'none'
     ? { allocDir: paths.sharedDir, taskDir: paths.localDir, secretsDir: paths.secretsDir }

@@ -3,14 +3,16 @@
 
 import type { Template } from '@serai/api';
 
+/** A template's `change_script` block. */
 export type ChangeScript = NonNullable<Template['ChangeScript']>;
 
+/** The actions that notify a task of changed templates. */
 export interface ChangePlan {
-  /** a new process finds everything new: then nothing else is needed */
+  /** A restart makes signals and scripts unnecessary. */
   readonly restart: boolean;
   readonly signals: readonly string[];
   readonly scripts: readonly ChangeScript[];
-  /** tasks that share the data wait for a random part of this, so that they don't all begin at once */
+  /** The maximum random delay, so that tasks that share the data do not all react at once. */
   readonly splayMs: number;
 }
 
@@ -18,6 +20,7 @@ const nsPerMs = 1_000_000;
 
 type Changed = Pick<Template, 'ChangeMode' | 'ChangeSignal' | 'ChangeScript' | 'Splay'>;
 
+/** Combines the change modes of the changed templates into one plan. */
 export function planChange(templates: readonly Changed[]): ChangePlan {
   const telling = templates.filter(({ ChangeMode }) => ChangeMode !== 'noop');
   const restart = telling.some(({ ChangeMode }) => ChangeMode === 'restart');

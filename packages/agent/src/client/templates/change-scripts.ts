@@ -27,7 +27,7 @@ export async function runChangeScripts(
   }
 }
 
-/** undefined: it went well */
+/** Returns a description of the failure, or undefined on success. */
 async function runScript(
   { Command, Args, Timeout }: ChangeScript,
   context: TaskContext,

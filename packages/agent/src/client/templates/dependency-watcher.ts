@@ -18,13 +18,14 @@ import type { RetrySettings } from './settings.ts';
 
 /** Estimated memory of one watch without its data, in bytes. */
 const watchBytes = 4_096;
-/** Pause after a refusal: rights may change, but not every moment. */
+/** Maximum retry delay in milliseconds after access was denied, since permissions may change. */
 const deniedBackoffMs = 30_000;
 /** A template's retry delay grows to at most this multiple of `backoff`, even when `max_backoff` is 0. */
 const maxBackoffGrowth = 1_048_576;
 
 const localRetry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 2_000 };
 
+/** The dependencies and callbacks of `DependencyWatcher`. */
 export interface DependencyWatcherParts {
   readonly sources: Readonly<Partial<Record<SourceName, TemplateSource>>>;
   readonly retry: Readonly<Partial<Record<SourceName, RetrySettings>>>;
@@ -32,9 +33,9 @@ export interface DependencyWatcherParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** the client stops */
+  /** Aborted when the client stops. */
   readonly stopping: AbortSignal;
-  /** something became known, or is known to fail */
+  /** Called when a dependency has a new value or error. */
   readonly onChange: (key: string) => void;
 }
 
@@ -50,10 +51,11 @@ interface Watched {
 /** A dependency watch that has failed permanently. */
 export interface WatchFailure {
   readonly error: AppError;
-  /** it was tried as often as the agent's settings allow */
+  /** True if the configured number of attempts was used up. */
   readonly exhausted: boolean;
 }
 
+/** Keeps the latest value of each dependency of a task's templates. */
 export class DependencyWatcher {
   readonly #parts: DependencyWatcherParts;
   readonly #watched = new Map<string, Watched>();
@@ -75,12 +77,12 @@ export class DependencyWatcher {
     return this.#watched.get(key)?.known !== undefined;
   }
 
-  /** Why a dependency is not there; undefined: nobody has said anything yet. */
+  /** Returns the last error of a dependency, if any. */
   errorOf(key: string): string | undefined {
     return this.#watched.get(key)?.error?.message;
   }
 
-  /** From now on these and no others. */
+  /** Replaces the set of watched dependencies. */
   watch(wanted: ReadonlyMap<string, Dependency>): void {
     for (const [key, watched] of this.#watched) {
       if (wanted.has(key)) continue;
@@ -120,7 +122,7 @@ export class DependencyWatcher {
     };
     this.#watched.set(key, watched);
     void this.#follow({ key, dependency, watched }).catch((error: unknown) => {
-      if (!signal.aborted) this.#parts.log.error('template dependency is not followed any more', { error });
+      if (!signal.aborted) this.#parts.log.error('template dependency is no longer watched', { error });
     });
   }
 
@@ -162,7 +164,7 @@ export class DependencyWatcher {
     watched.known = { bytes, exists };
   }
 
-  /** False when there is no use in another try. */
+  /** Records a failure. Returns false if it must not be retried. */
   #noteFailure(
     key: string,
     { name, watched }: { readonly name: SourceName; readonly watched: Watched },
@@ -178,7 +180,7 @@ export class DependencyWatcher {
       return false;
     }
     if (isNew)
-      this.#parts.log.warn('a template waits for its source', { source: name, reason: error.message });
+      this.#parts.log.warn('a template is waiting for its data source', { source: name, reason: error.message });
     if (isNew) this.#parts.onChange(key);
     return true;
   }
@@ -198,7 +200,7 @@ export class DependencyWatcher {
       error?.code === 'denied' ? deniedBackoffMs : Number.POSITIVE_INFINITY,
     );
     const backoff = { minMs: backoffMs, maxMs, jitter: [0.75, 1] } as const;
-    // a source that comes back is not asked by everybody at once
+    // Jitter keeps all tasks from querying a recovered source at once.
     await clock.sleep(jitteredBackoffMs(backoff, failures, random.float()), signal);
   }
 }

@@ -16,6 +16,7 @@ export const maxNamespaceTemplateBytes = 512 * 1024 * 1024;
 
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
 
+/** Tracks and limits template memory per namespace. */
 export class NamespaceBudgets {
   readonly #used = new Map<string, number>();
   readonly #limit: number;
@@ -37,6 +38,7 @@ export class NamespaceBudgets {
   }
 }
 
+/** Tracks and limits the template memory of one task. */
 export class TaskBudget {
   readonly #namespaces: NamespaceBudgets;
   readonly #namespace: string;

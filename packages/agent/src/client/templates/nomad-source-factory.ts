@@ -22,7 +22,7 @@ export function clusterSources(
   };
 }
 
-/** Each task asks with an identity of its own, also when it does not get one itself. */
+/** Each task's queries use its own workload identity, even if that is not exposed to the task. */
 const nomadSource =
   (parts: {
     readonly rpc: RpcCaller;
@@ -42,7 +42,7 @@ const nomadSource =
           token ??= identities
             .sign({ alloc, taskName: task.Name, names }, signal)
             .then(([signed]) => signed?.token ?? '');
-          // whoever asks next tries again
+          // Let the next caller retry.
           token.catch(() => {
             token = undefined;
           });

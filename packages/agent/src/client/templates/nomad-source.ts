@@ -14,7 +14,7 @@ import type { RpcCaller } from '#rpc';
 import { type Dependency, dependencyKey, type SourceReading, type TemplateSource } from '#template';
 import { VariableList } from './variable-list.ts';
 
-/** Beyond the time that a server may hold a question: then the call counts as lost. */
+/** Time in milliseconds beyond a blocking query's wait after which the call is treated as lost. */
 const callMarginMs = 30_000;
 const nsPerMs = 1_000_000;
 
@@ -23,20 +23,22 @@ const nsPerMs = 1_000_000;
  * through prefix listings.
  */
 export const maxOpenVariables = 16;
-/** Parts of a path that such a list has in common: `nomad/jobs/web` */
+/** Number of path segments in the prefix of such a listing, as in `nomad/jobs/web`. */
 const listDepth = 3;
 /** Maximum number of concurrent non-blocking reads for one task's templates. Further ones wait. */
 const maxReads = 64;
 
+/** The task's job and the wait time for its queries. */
 export interface NomadSourceOptions {
   readonly namespace: string;
   readonly job: string;
   readonly blockQueryWaitMs: number;
 }
 
+/** The dependencies of `NomadSource`. */
 export interface NomadSourceDependencies {
   readonly rpc: RpcCaller;
-  /** the task's own token; `anew`: the last one was refused */
+  /** Returns the task's token. `refresh` is true if the previous one was rejected. */
   readonly token: (signal: AbortSignal, anew: boolean) => Promise<string>;
 }
 
@@ -48,11 +50,12 @@ interface Question {
   readonly MaxQueryTime: number;
 }
 
+/** Watches variables and services for one task's templates. */
 export class NomadSource implements TemplateSource {
   readonly #options: NomadSourceOptions;
   readonly #deps: NomadSourceDependencies;
   readonly #slots = new Semaphore(maxReads);
-  /** variables with a question of their own */
+  /** Variables that have their own blocking query. */
   readonly #own = new Set<string>();
   readonly #lists = new Map<string, VariableList>();
 
@@ -66,7 +69,7 @@ export class NomadSource implements TemplateSource {
     try {
       for (let [known, index] = [0, 0]; !signal.aborted; ) {
         const reading = await this.#allowed(dependency, index, signal);
-        // back at an earlier state: whoever asks again begins anew
+        // The servers reverted to an earlier state, so the caller must restart the watch.
         if (reading.index < known) return;
         if (reading.index > known || known === 0) yield reading;
         known = Math.max(1, reading.index);
@@ -77,12 +80,12 @@ export class NomadSource implements TemplateSource {
     }
   }
 
-  /** With a new token when the last one is refused: its key is gone, or the servers did not know the allocation yet. */
+  /** Retries with a new token if access is denied, since its key may be gone or the allocation was not yet known. */
   async #allowed(dependency: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     const ask = async (anew: boolean): Promise<SourceReading> => {
       const token = await this.#deps.token(signal, anew);
       const work = (): Promise<SourceReading> => this.#ask(dependency, { index, token }, signal);
-      // the others stay open until there is something new
+      // Blocking queries stay open, so they do not take a slot.
       return index === 0 ? await this.#slots.run(signal, work) : await work();
     };
     try {
@@ -98,7 +101,7 @@ export class NomadSource implements TemplateSource {
     }
   }
 
-  /** True: a list has told of a change. False: the next question may stay open itself. */
+  /** Returns true once a prefix listing has shown a change, or false if the variable needs its own blocking query. */
   async #isTold(of: Dependency, { value, index }: SourceReading, signal: AbortSignal): Promise<boolean> {
     if (of.kind !== 'nomad.var' || value === null) return false;
     const key = dependencyKey(of);
@@ -166,7 +169,7 @@ export class NomadSource implements TemplateSource {
         };
       }
       default:
-        throw new AppError('invalid', `the cluster is not asked for "${of.kind}"`);
+        throw new AppError('invalid', `the Nomad source does not support "${of.kind}"`);
     }
   }
 }

@@ -6,11 +6,12 @@ import type { WaitSettings } from './settings.ts';
 
 interface Pending {
   changes: number;
-  /** of the clock that never jumps */
+  /** Monotonic time. */
   quietMs: number;
   readonly latestMs: number;
 }
 
+/** Decides when each changed template is due for rendering. */
 export class RenderTimes {
   readonly #waits: ReadonlyMap<string, WaitSettings>;
   readonly #pending = new Map<string, Pending>();
@@ -19,7 +20,7 @@ export class RenderTimes {
     this.#waits = waits;
   }
 
-  /** `dirty`: how often the data of each has changed. Returns those whose time has come, and when the next one's does. */
+  /** Returns the due templates and the next due time. `dirty` maps each template to its number of data changes. */
   due(
     dirty: ReadonlyMap<string, number>,
     nowMs: number,
@@ -35,7 +36,7 @@ export class RenderTimes {
       const atMs = Math.min(pending.quietMs, pending.latestMs);
       if (atMs <= nowMs) {
         names.add(name);
-        // It is rendered now. What changes meanwhile waits anew, or data without rest would be told at every change.
+        // Later changes start a new wait. Otherwise constantly changing data would notify the task at every change.
         this.#pending.delete(name);
         continue;
       }

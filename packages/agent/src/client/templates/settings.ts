@@ -1,36 +1,40 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the `template` block of the agent says about all templates of this client.
+// The client-wide template settings from the agent's `template` block.
 
 import { AppError } from '#base';
 import type { SourceName, TemplateEvaluator } from '#template';
 
+/** The quiet period before a template is rendered, and the maximum delay. */
 export interface WaitSettings {
   readonly minMs: number;
   readonly maxMs: number;
 }
 
+/** The retry policy of a template data source. */
 export interface RetrySettings {
-  /** tries in a row that may fail before the task does; 0: as many as it takes */
+  /** Consecutive failures after which the task fails. 0 means unlimited. */
   readonly attempts: number;
   readonly backoffMs: number;
   readonly maxBackoffMs: number;
 }
 
+/** The settings that apply to all templates on a client. */
 export interface TemplateSettings {
-  /** functions that templates may not call */
+  /** Functions that templates may not call. */
   readonly denied: readonly string[];
-  /** files are read and written in the task's and the shared directory only */
+  /** Confines file access to the task's directory and the shared directory. */
   readonly sandbox: boolean;
   readonly wait: WaitSettings;
-  /** what a job's own `wait` is cut to; 0: no bound */
+  /** The bounds for a job's own `wait`. 0 means unbounded. */
   readonly waitBounds: WaitSettings;
-  /** how long a server may hold a question that has no new answer */
+  /** The maximum wait of a blocking query. */
   readonly blockQueryWaitMs: number;
   readonly retry: Readonly<Record<Exclude<SourceName, 'local'>, RetrySettings>>;
 }
 
 const retry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 60_000 };
 
+/** The settings of an agent without a `template` block. */
 export const defaultTemplateSettings: TemplateSettings = {
   denied: ['plugin', 'writeToFile'],
   sandbox: true,
@@ -50,7 +54,7 @@ export function waitOf(
   const min = asked?.Min ?? null;
   const max = asked?.Max ?? null;
   const minMs = min === null ? (asked ? 0 : wait.minMs) : min / nsPerMs;
-  // four times the shortest where the job names that alone
+  // If the job sets only the minimum, the maximum is four times that.
   const maxMs = max === null ? (asked ? minMs * 4 : wait.maxMs) : max / nsPerMs;
   const from = Math.max(minMs, waitBounds.minMs);
   const to = waitBounds.maxMs > 0 ? Math.min(maxMs, waitBounds.maxMs) : maxMs;

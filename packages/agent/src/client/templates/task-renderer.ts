@@ -14,22 +14,23 @@ export const maxUnpacedRenderings = 32;
 const pacingMs = 1_000;
 /** Estimated memory of a template's reference to a dependency, in addition to the strings, in bytes. */
 const referenceBytes = 128;
-/** Dependencies that a message names; the others are counted. */
+/** Number of missing dependencies that a message names. The rest are counted. */
 const namedMissing = 3;
 
+/** A template as `TaskRenderer` sees it. */
 export interface Rendering {
-  /** for messages, and the same as long as the job is */
+  /** Used in messages. Stable for a given job version. */
   readonly name: string;
   /** Renders the template with the given data. */
   readonly render: (data: RenderRequest['data'], signal: AbortSignal) => Promise<RenderResult>;
-  /** its text never changes again once it is there */
+  /** True if the template is rendered only once. */
   readonly once: boolean;
 }
 
 interface Entry {
   readonly of: Rendering;
   isDirty: boolean;
-  /** of its data, counted */
+  /** The number of changes to its data. */
   changes: number;
   used: ReadonlyMap<string, Dependency>;
   missing: readonly string[];
@@ -46,6 +47,7 @@ export function isTransient(error: unknown): boolean {
   return ['timeout', 'unavailable', 'limit'].includes(AppError.from(error).code);
 }
 
+/** Renders one task's templates and holds their output. */
 export class TaskRenderer {
   readonly #entries: readonly Entry[];
   readonly #watcher: DependencyWatcher;
@@ -78,17 +80,17 @@ export class TaskRenderer {
     this.#watcher = parts.watcher((key) => this.#noteChange(key));
   }
 
-  /** Resolves at the next change of anything that is asked for. */
+  /** Resolves at the next change of any dependency. */
   async changed(signal: AbortSignal): Promise<void> {
     await this.#changed.next(signal);
   }
 
-  /** All are rendered again, but for those that stay as they are. */
+  /** Marks all templates for rendering, except `once` templates that have been rendered. */
   refresh(): void {
     for (const entry of this.#entries) if (!entry.of.once || !entry.bytes) entry.isDirty = true;
   }
 
-  /** Each template has a text. */
+  /** True once every template has output. */
   get isComplete(): boolean {
     return this.#entries.every(({ bytes }) => bytes !== undefined);
   }
@@ -102,13 +104,13 @@ export class TaskRenderer {
     return this.#entries.find(({ of }) => of.name === name)?.bytes;
   }
 
-  /** What can be rendered now, and how often its data has changed. */
+  /** Returns the templates that can be rendered now, with their number of data changes. */
   dirty(): ReadonlyMap<string, number> {
     const ready = this.#entries.filter((entry) => this.#canRender(entry));
     return new Map(ready.map(({ of, changes }) => [of.name, changes]));
   }
 
-  /** A dependency that nobody will answer any more. */
+  /** The error of a dependency that has failed permanently. */
   get failure(): WatchFailure | undefined {
     return this.#watcher.failure;
   }
@@ -170,7 +172,7 @@ export class TaskRenderer {
     entry.isChanged = true;
   }
 
-  /** `nomad.var.block(…), …, and 2 more`, with what is known of the reasons; '': nothing is missing */
+  /** Describes the missing data and its errors, as in `nomad.var.block(…), …, and 2 more`. Empty if nothing is missing. */
   missingText(): string {
     const labels = [...new Set(this.#entries.flatMap(({ missing }) => missing))];
     if (labels.length === 0) return '';

@@ -6,6 +6,7 @@ import type { TaskSetup } from '#drivers';
 import type { SourceName, TemplateSource } from '#template';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
+/** Creates a template data source for one task. */
 export type SourceFactory = (context: TaskContext, setup: TaskSetup) => TemplateSource;
 
 /**

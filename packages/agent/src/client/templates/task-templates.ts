@@ -24,18 +24,19 @@ import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
 import { ToldDigests } from './told-digests.ts';
 
-/** A task that waits says so after this time, and no more often, in milliseconds. */
+/** Delay and minimum interval in milliseconds for task events about missing template data. */
 const missingEventMs = 3_000;
 /** Delay before a running task's template is rendered again after a transient failure, in milliseconds. */
 const retryMs = 30_000;
 
+/** The dependencies of the templates hook. */
 export interface TemplateNeeds {
   readonly clock: Clock;
   readonly random: Random;
   readonly templates: TemplateSettings;
   readonly sources: TaskSources;
   readonly evaluator: TemplateEvaluator;
-  /** aborted when the client stops */
+  /** Aborted when the client stops. */
   readonly stopping: AbortSignal;
 }
 
@@ -49,10 +50,11 @@ interface TaskFile {
   readonly of: Template;
   readonly name: string;
   readonly source: Buffer;
-  /** undefined: only variables come of it */
+  /** Undefined if the template only produces environment variables. */
   readonly target: FileTarget | undefined;
 }
 
+/** The templates of one task. */
 export class TaskTemplates {
   readonly #needs: TemplateNeeds;
   readonly #files: TaskFiles;
@@ -100,7 +102,7 @@ export class TaskTemplates {
     });
   }
 
-  /** Reads the sources. @throws AppError that names the template that can't be used. */
+  /** Reads the template sources. @throws AppError that names the unusable template */
   static async open(
     context: TaskContext,
     setup: TaskSetup,
@@ -156,10 +158,10 @@ export class TaskTemplates {
     return { name, render, once: of.Once ?? false };
   }
 
-  /** Waits until everything is there, writes the files, and returns the variables for the next start. */
+  /** Waits for all data, writes the files, and returns the variables for the next start. */
   async prepare(context: TaskContext, setup: TaskSetup): Promise<TaskSetup['env']> {
     this.#env = setup.env;
-    // a template may read the token of this very start
+    // A template may read the token that was issued for this start.
     this.#renderer.refresh();
     await this.#complete(context);
     const digests: Record<string, string> = {};
@@ -181,7 +183,7 @@ export class TaskTemplates {
     return env;
   }
 
-  /** Until the process has ended. */
+  /** Keeps the templates up to date until the process exits. */
   async keep(context: TaskContext, run: TaskRun): Promise<void> {
     if (run.recovered) {
       this.#env = run.setup.env;
@@ -196,7 +198,7 @@ export class TaskTemplates {
     this.#renderer.close();
   }
 
-  /** After a restart of the agent: what is missing now is no reason to touch a task that runs. */
+  /** Renders after an agent restart. Missing data must not disturb the running task. */
   async #catchUp(context: TaskContext, run: TaskRun): Promise<void> {
     await this.#renderAgain(context);
     if (this.#renderer.isComplete || this.#renderer.dirty().size > 0) return;
@@ -210,7 +212,7 @@ export class TaskTemplates {
     return failure?.exhausted ?? false;
   }
 
-  /** One wait, or one rendering. */
+  /** Waits once or renders once. */
   async #round(context: TaskContext, run: TaskRun): Promise<void> {
     const { signal } = context;
     const { clock } = this.#needs;
@@ -244,15 +246,15 @@ export class TaskTemplates {
     }
   }
 
-  /** The task goes on with the files that it has. */
+  /** Reports a rendering failure. The task keeps its current files. */
   #keepFiles({ signal, log, emit }: TaskContext, error: unknown): void {
     signal.throwIfAborted();
     const { message } = AppError.from(error);
     log.warn('a template could not be rendered again', { reason: message });
-    emit(taskEvents.template(`not rendered again, the task keeps what it has: ${message}`));
+    emit(taskEvents.template(`not rendered again, the task keeps its current files: ${message}`));
   }
 
-  /** Resolves at the next change, or after the time. */
+  /** Resolves at the next change, or after `waitMs`. */
   async #changedWithin(waitMs: number | undefined, signal: AbortSignal): Promise<void> {
     if (waitMs === undefined) {
       await this.#renderer.changed(signal);
@@ -267,7 +269,7 @@ export class TaskTemplates {
     }
   }
 
-  /** Until each template has a text: a task waits for it, and says for what. */
+  /** Renders until every template has output, and reports missing data in task events. */
   async #complete(context: TaskContext): Promise<void> {
     const { clock } = this.#needs;
     const { signal } = context;
@@ -295,7 +297,7 @@ export class TaskTemplates {
     }
   }
 
-  /** Writes what is new, then tells the process of it. */
+  /** Writes the changed files, then notifies the process. */
   async #apply(files: readonly TaskFile[], context: TaskContext, run: TaskRun): Promise<void> {
     const digests: Record<string, string> = {};
     const changed: Template[] = [];
@@ -315,7 +317,7 @@ export class TaskTemplates {
     if (restart) run.process.restart('Template with change_mode restart re-rendered');
     for (const signal of signals) await this.#signal(signal, context, run);
     await runChangeScripts(scripts, context, run, clock);
-    // a restart tells by itself what it starts with
+    // A restart records its own digests in `prepare`.
     if (!restart) await this.#told.tell(digests);
   }
 
@@ -323,8 +325,8 @@ export class TaskTemplates {
     try {
       await run.process.signal(signal);
     } catch (error) {
-      // it has just ended: the next one finds the new file
-      log.warn('the task was not told of its new file', { reason: AppError.from(error).message });
+      // The process has just exited, and the next one reads the new file.
+      log.warn('the task could not be signaled after a template change', { reason: AppError.from(error).message });
     }
   }
 
@@ -354,7 +356,7 @@ function targetOf(of: Template, { context, setup, files }: Parts): FileTarget | 
   const [uid, gid] = [of.Uid ?? -1, of.Gid ?? -1];
   const isOwned = uid >= 0 || gid >= 0;
   const agent = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
-  // a file for its owner alone would be of no use to the task otherwise
+  // The task could not read an owner-only file unless it owns it.
   const owner = isOwned
     ? { uid: uid >= 0 ? uid : agent.uid, gid: gid >= 0 ? gid : agent.gid }
     : (mode & 0o004) === 0 && setup.user

@@ -2,6 +2,7 @@
 // Persists digests of the rendered output that a task has been notified of, out of its reach. After an agent restart,
 // the task is notified only of real changes. The digests are keyed, so that short secrets can't be guessed from them.
 
+import { decode,map,str,struct } from '@serai/api';
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,6 +11,9 @@ import { type Random, writeFileAtomic } from '#base';
 const fileName = 'templates.json';
 const keyBytes = 32;
 
+const StoredDigests = struct('digests', { key: str, told: map(str) });
+
+/** The digests of the template output that a task's process has been notified of. */
 export class ToldDigests {
   readonly #path: string;
   readonly #key: Buffer;
@@ -21,18 +25,15 @@ export class ToldDigests {
     this.#told = told;
   }
 
-  /** A file that is missing or broken counts as none. */
+  /** Loads the digests. A missing or damaged file counts as empty. */
   static async load(stateDir: string, random: Random): Promise<ToldDigests> {
     const path = join(stateDir, fileName);
     try {
-      const stored = JSON.parse(await readFile(path, 'utf8')) as {
-        key: string;
-        told: Record<string, string>;
-      };
+      const stored = decode(StoredDigests, JSON.parse(await readFile(path, 'utf8')));
       const key = Buffer.from(stored.key, 'base64');
-      if (key.length === keyBytes) return new ToldDigests(path, key, stored.told);
+      if (key.length === keyBytes) return new ToldDigests(path, key, stored.told ?? {});
     } catch {
-      // the first start
+      // There is no file before the first start.
     }
     return new ToldDigests(path, Buffer.from(random.bytes(keyBytes)), {});
   }
@@ -41,7 +42,7 @@ export class ToldDigests {
     return createHmac('sha256', this.#key).update(data).digest('hex');
   }
 
-  /** Of what the process has; undefined: it was told of nothing by that name. */
+  /** Returns the recorded digest of a template, if any. */
   of(name: string): string | undefined {
     return Object.hasOwn(this.#told, name) ? this.#told[name] : undefined;
   }

@@ -5,9 +5,10 @@ import type { VariableMetadata } from '@serai/api';
 import { Notifier } from '#base';
 import type { SourceReading } from '#template';
 
-/** Answers once there is something newer than the index. */
+/** Runs a blocking query that returns once there is data newer than the index. */
 type AskList = (index: number, signal: AbortSignal) => Promise<SourceReading>;
 
+/** A shared watch on the variables under one prefix. */
 export class VariableList {
   readonly #ask: AskList;
   readonly #changed = new Notifier();
@@ -20,7 +21,7 @@ export class VariableList {
     this.#ask = ask;
   }
 
-  /** Resolves when the variable has another index than this one; false: who asks may not list it. */
+  /** Resolves when the variable's index differs from `index`. Returns false if the listing does not include it. */
   async change(path: string, index: number, signal: AbortSignal): Promise<boolean> {
     this.#waiting += 1;
     this.#running ??= this.#run();

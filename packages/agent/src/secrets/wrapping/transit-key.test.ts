@@ -69,7 +69,7 @@ test('root keys are wrapped and unwrapped by the vault, each for its own purpose
   assert.match(wrapped, /^vault:v1:/);
   assert.equal(Buffer.from(await active.unwrap(wrapped, 'root key 1')).toString(), 'key');
   await assert.rejects(active.unwrap(wrapped, 'root key 2'), /is not the root key 2/);
-  await assert.rejects(active.unwrap('vault:v1:x', 'root key 1'), /answered 400 .*invalid ciphertext/);
+  await assert.rejects(active.unwrap('vault:v1:x', 'root key 1'), /returned 400 .*invalid ciphertext/);
   assert.equal(all.length, 2, 'what the older sealing key has wrapped still opens');
   assert.equal(exportKeys(), undefined, 'a joining server asks the vault');
   await source.keepAlive?.();
@@ -88,7 +88,7 @@ test('a vault that is sealed for a moment is asked again; one that refuses is no
     mayMake: false,
   });
   await assert.rejects(stranger.active.wrap(Buffer.from('key'), 'x'), (error: Error) => {
-    assert.match(error.message, /answered 403 .*permission denied/);
+    assert.match(error.message, /returned 403 .*permission denied/);
     assert.doesNotMatch(error.message, /nope/);
     return true;
   });

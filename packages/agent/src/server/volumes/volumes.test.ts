@@ -103,7 +103,7 @@ test('what a node could not make leaves nothing behind', async (t) => {
   assert.equal((await cluster.call(HostVolume_List, {})).Volumes?.length ?? 0, 0);
   for (const PluginID of ['../../bin/sh', '/bin/sh', '', 'a/b', '.hidden'])
     await assert.rejects(create({ PluginID }), /can't be the name of a plugin/, PluginID);
-  await assert.rejects(create({ ID: '../../etc' }), /id .* is none/);
+  await assert.rejects(create({ ID: '../../etc' }), /id .* is not a UUID/);
   await assert.rejects(create({ Namespace: 'nowhere' }), /no namespace "nowhere"/);
 });
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Downloads the task's artifacts before its first start. A restart finds them as the task has left them.
+// Task hook that downloads artifacts before the first start. Restarts do not download them again.
 
+import { decode,list,str } from '@serai/api';
 import { createHash } from 'node:crypto';
 import { lstat, readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
@@ -19,31 +20,33 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Maximum number of concurrent artifact downloads on a client, each a process of about 50 MB. Further ones wait. */
 export const maxDownloadsAtOnce = 16;
-/** In the allocation's directory: where downloads lie until they are whole. No task has such a name. */
+/** Prefix of the directories in the allocation directory that hold incomplete downloads. It is not a valid task name. */
 const waitingRoom = '.artifact';
-/** The fetcher's directory in there. It changes its owner, while the one around it stays closed to tasks. */
+/** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */
 const workName = 'work';
 
+/** The dependencies of the artifacts hook. */
 export interface ArtifactNeeds {
   readonly clock: Clock;
-  /** undefined: this client gets none */
+  /** Undefined if this client cannot download artifacts. */
   readonly artifacts: TaskDownloads | undefined;
 }
 
 interface Wanted {
   readonly artifact: TaskArtifact;
-  /** tells it from all others that the task could have */
+  /** Identifies the artifact among those of the task. */
   readonly key: string;
-  /** relative to the allocation's directory, as `to` */
+  /** Relative to the allocation directory, like `to`. */
   readonly room: string;
   readonly to: string;
   readonly fileName: string;
 }
 
+/** Creates the task hook that downloads artifacts. */
 export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => {
   const slots = new Semaphore(maxDownloadsAtOnce);
   const download = async (wanted: Wanted, context: TaskContext, owner: TaskSetup['user']): Promise<void> => {
-    if (!artifacts) throw new AppError('unsupported', 'this client gets no artifacts');
+    if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
     const { artifact, room } = wanted;
     const { GetterSource: source, GetterMode: mode } = artifact;
     const directory = join(context.allocDir.path, room, workName);
@@ -93,7 +96,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
         missing.map((each) => download(each, context, ownerOf(each.artifact))),
       );
       try {
-        // in the order of the job: of two files with one name the later one counts
+        // Install in job order, so that the later of two files with the same name wins.
         for (const [index, { artifact, key, room, to }] of missing.entries()) {
           const result = results[index];
           if (result?.status === 'rejected') throw failed(artifact, result.reason);
@@ -132,7 +135,7 @@ function wantedOf(
   const artifact = taskEnv(setup.env, context).replace(given);
   const visible = visiblePaths(paths, driver.capabilities.fsIsolation);
   const place = placeInAlloc(artifact.RelativeDest, { taskName: task.Name, visible });
-  // with mode "file" the last name is the file's, unless it is marked as a folder
+  // In mode "file", the last path element is the file name, unless it ends with a slash.
   const isFile = artifact.GetterMode === 'file' && !place.endsWith('/');
   return {
     artifact,
@@ -166,7 +169,7 @@ function failed({ GetterSource }: TaskArtifact, reason: unknown): AppError {
 
 async function readDone(path: string): Promise<readonly string[]> {
   try {
-    return JSON.parse(await readFile(path, 'utf8')) as string[];
+    return decode(list(str), JSON.parse(await readFile(path, 'utf8'))) ?? [];
   } catch {
     return [];
   }

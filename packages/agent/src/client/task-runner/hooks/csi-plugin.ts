@@ -14,6 +14,7 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 const socketName = 'csi.sock';
 
+/** Creates the task hook that registers a task as a CSI plugin. */
 export const csiPluginHook = ({ csi }: { readonly csi: CsiVolumes }): TaskHook => {
   const { plugins, mounter } = csi;
   const places = (context: TaskContext, config: TaskCSIPluginConfig) => {
@@ -24,7 +25,7 @@ export const csiPluginHook = ({ csi }: { readonly csi: CsiVolumes }): TaskHook =
       socketDir,
       mountDir,
       isInside,
-      /** as the task sees them */
+      /** The paths as the task sees them. */
       socket: join(isInside ? config.MountDir : socketDir, socketName),
       mountBase: isInside ? config.StagePublishBaseDir : mountDir,
     };
@@ -37,7 +38,7 @@ export const csiPluginHook = ({ csi }: { readonly csi: CsiVolumes }): TaskHook =
       const { socketDir, mountDir, isInside, socket } = places(context, config);
       await mkdir(socketDir, { recursive: true, mode: 0o700 });
       await mkdir(mountDir, { recursive: true, mode: 0o711 });
-      // of the start before: not every plugin removes it by itself
+      // Not every plugin removes the socket of its previous run.
       await rm(join(socketDir, socketName), { force: true });
       const env = { CSI_ENDPOINT: `unix://${socket}` };
       if (!isInside) return { env };
@@ -74,7 +75,7 @@ export const csiPluginHook = ({ csi }: { readonly csi: CsiVolumes }): TaskHook =
   };
 };
 
-/** Volumes that it mounts are seen by the node, and those of its devices that the node has are seen by it. */
+/** Returns the plugin's mounts. Volumes that it mounts are visible to the node, and the node's devices are visible to it. */
 function mountsOf(
   config: TaskCSIPluginConfig,
   at: { readonly socketDir: string; readonly mountDir: string },

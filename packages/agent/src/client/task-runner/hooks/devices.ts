@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Hands a task the devices that the scheduler has given it.
+// Task hook for the devices that the scheduler assigned to a task.
 
 import { AppError } from '#base';
 import type { Device, DeviceSource } from '#drivers';
 import type { TaskHook } from '../task-hook.ts';
 
+/** Creates the task hook that provides device nodes and their environment variables. */
 export const devicesHook = ({ devices }: { readonly devices: DeviceSource | undefined }): TaskHook => ({
   name: 'devices',
   prestart: async ({ alloc, task }) => {

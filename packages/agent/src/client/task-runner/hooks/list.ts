@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The hooks of a task in the order in which they run before each start; on the way out in reverse order.
+// The list of task hooks.
 
 import type { Random } from '#base';
 import type { DeviceSource } from '#drivers';
@@ -29,20 +29,21 @@ import { volumeMountsHook } from './volume-mounts.ts';
 /** The dependencies of all task hooks. Each hook uses a subset. */
 export interface HookNeeds extends ArtifactNeeds, TemplateNeeds {
   readonly random: Random;
-  /** the client's `options` map */
+  /** The client's `options` map. */
   readonly options: Readonly<Record<string, string>>;
   readonly host: HostReader;
   readonly identities: IdentitySigner;
   readonly vaults: TaskVaults;
   readonly csi: CsiVolumes;
-  /** undefined: there is no HTTP API that tasks could reach */
+  /** Undefined if the agent has no HTTP API that tasks can reach. */
   readonly taskApi: TaskApi | undefined;
-  /** undefined: all tasks are on the network of the host */
+  /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
-  /** undefined: this client offers none */
+  /** Undefined if this client offers no devices. */
   readonly devices: DeviceSource | undefined;
 }
 
+/** Creates the task hooks in the order in which they run before each start. They are stopped in reverse order. */
 export const taskHooks = (needs: HookNeeds): readonly TaskHook[] => [
   validateHook(needs),
   missingPartsHook,

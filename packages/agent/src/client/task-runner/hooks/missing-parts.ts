@@ -15,6 +15,7 @@ export function missingParts(task: Task, group: TaskGroup): string[] {
   return asked.filter(([, is]) => is).map(([name]) => name);
 }
 
+/** Fails a task that uses an unsupported block. */
 export const missingPartsHook: TaskHook = {
   name: 'missing_parts',
   prestart: async ({ task, group }) => {
@@ -22,7 +23,7 @@ export const missingPartsHook: TaskHook = {
     if (parts.length === 0) return {};
     throw new AppError(
       'unsupported',
-      `this version of the client can not provide: ${parts.join(', ')}; remove the block from the task`,
+      `this version of the client does not support: ${parts.join(', ')}; remove the block from the task`,
     );
   },
 };

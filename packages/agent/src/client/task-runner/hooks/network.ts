@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Puts a task into the network of its group, with the names that are known there.
+// Task hook for the group's network.
 
 import type { Mount } from '#drivers';
 import type { AllocNetworks, TaskNetworkFiles } from '#network';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskHook } from '../task-hook.ts';
 
+/** Creates the task hook that joins the group's network namespace and mounts its `hosts` and `resolv.conf`. */
 export const networkHook = ({ networks }: { readonly networks: AllocNetworks | undefined }): TaskHook => ({
   name: 'network',
   prestart: async ({ alloc, driver, log, emit }) => {
@@ -14,21 +15,21 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
     const { namespace, files } = network;
     if (files.lostServers.length > 0) emit(taskEvents.noResolver(files.lostServers));
     if (driver.capabilities.mounts) return { network: namespace, mounts: mountsOf(files) };
-    // its tasks see the files of the host
-    log.debug('task has the names and resolvers of its machine', { driver: driver.name });
+    // This driver's tasks see the host's files.
+    log.debug('task uses the host's hosts file and resolvers', { driver: driver.name });
     return { network: namespace };
   },
-  /** What an agent before this one has started may be in a namespace that was lost since: the machine lets go of its file. */
+  /** Restarts a recovered task whose network namespace was lost and has been recreated. */
   beside: async ({ alloc }, { recovered, setup, process }) => {
     const path = networks?.find(alloc.ID)?.namespace?.path;
     if (recovered && path !== undefined && setup.network?.path !== path)
-      process.restart('The network of the allocation was lost and made anew');
+      process.restart('The network of the allocation was lost and has been recreated');
   },
 });
 
 function mountsOf({ hosts, resolvConf }: TaskNetworkFiles): Mount[] {
   const mount = (source: string | null, target: string, readOnly: boolean): Mount[] =>
     source === null ? [] : [{ source, target, readOnly, propagation: 'private' }];
-  // some programs write their own names into the one, as they can with the original
+  // `/etc/hosts` is writable, as in Nomad, because some programs add their own names.
   return [...mount(hosts, '/etc/hosts', false), ...mount(resolvConf, '/etc/resolv.conf', true)];
 }

@@ -6,6 +6,7 @@ import type { TaskApi } from '../../identity/task-api.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskHook } from '../task-hook.ts';
 
+/** Creates the task hook that serves the Task API. */
 export const taskApiHook = ({ taskApi }: { readonly taskApi: TaskApi | undefined }): TaskHook => ({
   name: 'task_api',
   prestart: async (context, { user }) => {
@@ -15,7 +16,7 @@ export const taskApiHook = ({ taskApi }: { readonly taskApi: TaskApi | undefined
     const { secretsDir } = visiblePaths(paths, driver.capabilities.fsIsolation);
     return { env: { NOMAD_UNIX_ADDR: `unix://${join(secretsDir, 'api.sock')}` } };
   },
-  // it ended with the agent that had opened it
+  // The socket closed when the previous agent exited.
   beside: async (context, { recovered, setup }) => {
     if (recovered) await taskApi?.open(context, setup.user);
   },

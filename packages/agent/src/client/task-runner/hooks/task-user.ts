@@ -17,6 +17,7 @@ export async function userOf(context: TaskContext, env: TaskSetup['env']): Promi
   return name === '' ? null : await lookUpIdentity(name);
 }
 
+/** Gives the task's user access to its secrets directory. */
 export const taskUserHook: TaskHook = {
   name: 'task_user',
   prestart: async ({ allocDir, task, driver }, { user }) => {

@@ -271,7 +271,7 @@ test('after a restart of the agent, data that is wrong or missing leaves the tas
   vault.set('db', 'canary');
   recover();
   await until(() => events.length > 0);
-  assert.match(events.join(), /^not rendered again, the task keeps what it has: .* local\/a:1:/);
+  assert.match(events.join(), /^not rendered again, the task keeps its current files: .* local\/a:1:/);
   assert.doesNotMatch(events.join(), /canary/);
   await pass(10_000);
   assert.deepEqual([told, await read('local/a')], [[], '1']);

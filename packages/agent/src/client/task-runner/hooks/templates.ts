@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files and variables from templates: before each start, and while the process runs.
+// Task hook for templates.
 
 import { AppError, Semaphore } from '#base';
 import type { TaskSetup } from '#drivers';
@@ -11,9 +11,10 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 /** Maximum number of files that a client reads concurrently for templates, one per task. Further reads wait. */
 export const maxTemplateFileReads = 2;
 
+/** Creates the task hook that renders files and variables before each start and updates them while the task runs. */
 export const templatesHook = (given: TemplateNeeds): TaskHook => {
   const needs = { ...given, budgets: new NamespaceBudgets(), fileReads: new Semaphore(maxTemplateFileReads) };
-  /** from the first start of a task to its end: what is known is not asked for at each start */
+  /** Kept from a task's first start until it is dead, so that restarts do not fetch the data again. */
   const open = new Map<string, TaskTemplates>();
   const keyOf = ({ alloc, task }: Pick<TaskContext, 'alloc' | 'task'>): string => `${alloc.ID}/${task.Name}`;
   const close = (key: string): void => {

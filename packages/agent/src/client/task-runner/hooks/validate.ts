@@ -7,6 +7,7 @@ import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { userOf } from './task-user.ts';
 
+/** Creates the task hook that resolves the task's user and checks it against the client's user policy. */
 export const validateHook = ({
   options,
 }: {

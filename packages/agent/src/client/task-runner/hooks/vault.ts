@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Gives the task its Vault token: in secrets/vault_token and VAULT_TOKEN, as its vault block says.
+// Task hook for Vault tokens.
 
 import type { Vault } from '@serai/api';
 import type { Secret } from '#base';
@@ -7,6 +7,7 @@ import type { TaskSetup } from '#drivers';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
+/** Creates the task hook that provides the token in `secrets/vault_token` and `VAULT_TOKEN`, as the `vault` block specifies. */
 export const vaultHook = ({ vaults }: { readonly vaults: TaskVaults }): TaskHook => ({
   name: 'vault',
   prestart: async (context, { user }) => {
@@ -37,7 +38,7 @@ async function writeToken(
   { token, user }: { readonly token: Secret; readonly user: TaskSetup['user'] },
 ): Promise<void> {
   if (vault.DisableFile) return;
-  // for the user that the task runs as, and nobody else
+  // Readable only by the task's user.
   const secret = { data: Buffer.from(token.reveal()), owner: user ?? undefined };
   await allocDir.writeSecret(task.Name, 'secrets/vault_token', secret);
 }

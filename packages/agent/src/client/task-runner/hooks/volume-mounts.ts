@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Turns `volume_mount` into what the driver mounts. Read-only is whatever any side says is: the node, the group's volume
-// or the mount.
+// Task hook for `volume_mount`. A mount is read-only if the node, the group's volume or the mount itself says so.
 
 import { posix } from 'node:path';
 import type { TaskGroup, VolumeMount, VolumeRequest } from '@serai/api';
@@ -12,6 +11,7 @@ import { taskEnv } from '../../task/env-builder.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
+/** Creates the task hook that translates `volume_mount` blocks into driver mounts. */
 export const volumeMountsHook = ({
   host,
   csi,
@@ -27,7 +27,7 @@ export const volumeMountsHook = ({
     if (!driver.capabilities.mounts)
       throw new AppError(
         'unsupported',
-        `task driver "${driver.name}" does not support volume_mount: its tasks see the files of the node as they are. Use a driver that isolates, such as exec or docker, or remove the block`,
+        `task driver "${driver.name}" does not support volume_mount: its tasks use the node's file system directly. Use a driver that isolates, such as exec or docker, or remove the block`,
       );
     const { replace } = taskEnv(env, context);
     // The servers authorized the volume and the propagation mode as they are written, so those are not interpolated.
@@ -74,13 +74,13 @@ function requestOf(group: TaskGroup, name: string): VolumeRequest {
   return request;
 }
 
-/** Relative paths begin at the task's root, as its working directory is not known here. */
+/** Relative paths start at the task's root, because its working directory is not known here. */
 function targetOf({ Destination, Volume }: VolumeMount): string {
   const target = posix.resolve('/', Destination);
   if (Destination.includes('\0') || target === '/')
     throw new AppError(
       'invalid',
-      `volume_mount of "${Volume}": ${JSON.stringify(Destination)} is no place for a volume: write a path inside the task, such as /data`,
+      `volume_mount of "${Volume}": ${JSON.stringify(Destination)} is not a valid destination: use a path inside the task, such as /data`,
     );
   return target;
 }

@@ -28,24 +28,26 @@ import {
   withDatacenter,
 } from './catalog-views.ts';
 
-/** Beyond the time that a server may hold a question: then the call counts as lost. */
+/** Time in milliseconds beyond a blocking query's wait after which the call is treated as lost. */
 const callMarginMs = 30_000;
 const nsPerMs = 1_000_000;
-/** No question about regions stays open: they are asked for again after this. Milliseconds. */
+/** Polling interval in milliseconds for the list of regions, which has no blocking query. */
 const regionsMs = 60_000;
 
+/** The node's location and the wait time for catalog queries. */
 export interface CatalogSourceOptions {
   readonly region: string;
-  /** of this node; the region goes by its name, too */
+  /** This node's datacenter, which also serves as a name for the region. */
   readonly datacenter: string;
   readonly node: () => string;
   readonly blockQueryWaitMs: number;
 }
 
+/** The dependencies of `CatalogSource`. */
 export interface CatalogSourceDependencies {
   readonly clock: Clock;
   readonly rpc: RpcCaller;
-  /** '' : what everybody may ask */
+  /** Returns '' for anonymous access. */
   readonly token: () => string;
 }
 
@@ -68,6 +70,7 @@ export function catalogSource(
 
 type Question = Pick<QueryOptions, 'Region' | 'AuthToken' | 'MinQueryIndex' | 'MaxQueryTime'>;
 
+/** Watches catalog services, nodes and keys for templates. */
 export class CatalogSource implements TemplateSource {
   readonly #options: CatalogSourceOptions;
   readonly #deps: CatalogSourceDependencies;
@@ -81,7 +84,7 @@ export class CatalogSource implements TemplateSource {
     for (let known = 0; !signal.aborted; ) {
       const { value, ...answer } = await this.#ask(dependency, known, signal);
       const index = Math.max(1, answer.index);
-      // back at an earlier state: whoever asks again begins anew
+      // The servers reverted to an earlier state, so the caller must restart the watch.
       if (index < known) return;
       if (index > known) yield { index, value };
       known = index;
@@ -90,14 +93,14 @@ export class CatalogSource implements TemplateSource {
   }
 
   async #ask(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
-    if (!('query' in of)) throw new AppError('invalid', `the catalog is not asked for "${of.kind}"`);
+    if (!('query' in of)) throw new AppError('invalid', `the catalog source does not support "${of.kind}"`);
     try {
       return await this.#answer(of.kind, of.query, { index, signal });
     } catch (error) {
       const cause = AppError.from(error);
       if (cause.code !== 'denied') throw error;
-      const hint = 'give this agent a token that may: `serai consul acl set-agent-token default <SecretID>`';
-      throw new AppError('denied', `the catalog refuses it: ${hint}`, { cause });
+      const hint = 'give this agent a token with read access: `serai consul acl set-agent-token default <SecretID>`';
+      throw new AppError('denied', `the catalog denied access: ${hint}`, { cause });
     }
   }
 
@@ -151,7 +154,7 @@ export class CatalogSource implements TemplateSource {
         return { index: index + 1, value: [datacenter, ...others] };
       }
       default:
-        throw new AppError('unsupported', `the catalog of this region does not answer "${kind}"`);
+        throw new AppError('unsupported', `the catalog of this region does not support "${kind}"`);
     }
   }
 

@@ -4,20 +4,22 @@
 import type { CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
 import { AppError } from '#base';
 
-/** `tag.name@datacenter~near|passing,warning`, each part but the name may be left out. */
+/** `tag.name@datacenter~near|passing,warning`. Only the name is required. */
 const grammar = /^(?:([\w=:.\-/]+)\.)?([\w-]+)(?:@([\w.-]+))?(?:~([\w.-]+))?(?:\|([\w,]+))?$/;
 
+/** The parsed argument of the `service` template function. */
 export interface ServiceQuery {
   readonly name: string;
   readonly tag: string;
-  /** '' : the own one */
+  /** Empty for the local datacenter. */
   readonly datacenter: string;
-  /** states of instances that count; `any`: all */
+  /** The health states to include. `any` includes all. */
   readonly states: ReadonlySet<string>;
 }
 
 const known: ReadonlySet<string> = new Set(['any', 'passing', 'warning', 'critical', 'maintenance']);
 
+/** Parses the argument of `service`. @throws AppError `invalid` */
 export function readServiceQuery(text: string): ServiceQuery {
   const [, tag = '', name = '', datacenter = '', , states = 'passing'] = grammar.exec(text) ?? [];
   const wanted = states.split(',').filter((state) => state !== '');
@@ -30,7 +32,7 @@ export function readServiceQuery(text: string): ServiceQuery {
   if (strange !== undefined)
     throw new AppError(
       'invalid',
-      `service ${JSON.stringify(text)}: ${strange} is none of ${[...known].join(', ')}`,
+      `service ${JSON.stringify(text)}: ${strange} is not one of ${[...known].join(', ')}`,
     );
   return { name, tag, datacenter, states: new Set(wanted) };
 }
@@ -41,7 +43,7 @@ export function withDatacenter(text: string): { readonly path: string; readonly 
   return { path: path.replace(/^\/+/, ''), datacenter };
 }
 
-/** The worst state of its checks. */
+/** Returns the worst status among an instance's checks. */
 function statusOf({ Checks }: CatalogInstance): string {
   const checks = Checks ?? [];
   if (
@@ -56,6 +58,7 @@ function statusOf({ Checks }: CatalogInstance): string {
 
 const sortedTags = ({ Tags }: Pick<CatalogService, 'Tags'>): readonly string[] => [...(Tags ?? [])].sort();
 
+/** Returns the result of `service`: the matching instances, sorted by node and ID. */
 export function instancesView(
   all: readonly CatalogInstance[],
   { states, tag }: ServiceQuery,
@@ -87,16 +90,19 @@ export function instancesView(
 
 const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
+/** Returns the result of `services`: names and tags, sorted by name. */
 export function servicesView(all: Readonly<Record<string, readonly string[] | null>>): readonly object[] {
   return Object.entries(all)
     .map(([Name, Tags]) => ({ Name, Tags: sortedTags({ Tags }) }))
     .sort((a, b) => order(a.Name, b.Name));
 }
 
+/** Returns a node as templates see it. */
 export function nodeView({ ID, Node, Address, Datacenter, TaggedAddresses, Meta }: CatalogNode): object {
   return { ID, Node, Address, Datacenter, TaggedAddresses: TaggedAddresses ?? {}, Meta: Meta ?? {} };
 }
 
+/** Returns the result of `node`: a node and its services. */
 export function nodeServicesView(node: CatalogNode, services: readonly CatalogService[]): object {
   return {
     Node: nodeView(node),
@@ -122,6 +128,7 @@ export function keyView([pair]: readonly KvPair[]): string | null {
   return pair ? textOf(pair) : null;
 }
 
+/** Returns KV pairs for a template, with keys relative to the prefix. */
 export function keysView(pairs: readonly KvPair[], prefix: string): readonly object[] {
   return pairs.map((pair) => ({
     Path: pair.Key,

@@ -13,6 +13,7 @@ export const maxTemplateEnvBytes = 1024 * 1024;
 
 const keyForm = /^[A-Za-z_][A-Za-z0-9_./]*$/;
 
+/** Parses `KEY=value` lines. `name` identifies the template in errors. @throws AppError `invalid` */
 export function parseEnvText(text: string, name: string): Readonly<Record<string, string>> {
   const env: Record<string, string> = {};
   let count = 0;
@@ -51,13 +52,13 @@ const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|(#[\s\S]*)|([^'"#]+)|(['"])[\s\S]*/
 function parseValue(value: string): Parsed {
   if (/[\x00-\x1f]/.test(value)) return { text: '', problem: 'has a control character' };
   let text = '';
-  // blanks before a comment don't count, unless they are quoted
+  // Unquoted whitespace before a comment is dropped.
   let significant = 0;
   for (const [, single, double, comment, plain, open] of value.matchAll(piece)) {
-    if (open !== undefined) return { text: '', problem: `has a ${open} without its other half` };
+    if (open !== undefined) return { text: '', problem: `has a ${open} without a closing quote` };
     if (comment !== undefined) return { text: text.slice(0, significant) };
     const part = double === undefined ? (single ?? plain ?? '') : unescaped(double);
-    if (part === undefined) return { text: '', problem: 'has an escape that JSON does not know' };
+    if (part === undefined) return { text: '', problem: 'has an invalid JSON escape' };
     const kept = plain === undefined ? part.length : part.trimEnd().length;
     if (plain === undefined || kept > 0) significant = text.length + kept;
     text += part;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Is a file itself, not its directory, mounted into a container? Pure.
+// Detects files that are bind-mounted into a container individually. Pure.
 
 import { posix } from 'node:path';
 

@@ -12,20 +12,21 @@ import type { TaskContext } from '../../task-runner/task-hook.ts';
 
 /** Maximum size in bytes of a file that a template reads. Larger files are an error. */
 export const maxTemplateFileBytes = 16 * 1024 * 1024;
-/** Between two looks at a file that a template reads, in milliseconds. */
+/** Polling interval in milliseconds for a file that a template reads. */
 const lookMs = 2_000;
 
-/** Of the permissions of a file; setuid and setgid bits would lend the agent's rights to a program from a template. */
+/** The permission bits that a template may set. Setuid and setgid would give a rendered program the agent's privileges. */
 const modeBits = 0o777;
 
+/** Where and how a rendered template is written. */
 export interface FileTarget {
-  /** below the allocation's directory */
+  /** Relative to the allocation directory. */
   readonly path: string;
   readonly mode: number;
   readonly owner: SafeOwner | undefined;
-  /** by `uid` or `gid`; else it is only meant well */
+  /** True if the template sets `uid` or `gid`. Otherwise, setting the owner is best effort. */
   readonly isOwnerAsked: boolean;
-  /** a container has this very file mounted: a new one in its place would not be seen there */
+  /** True if a container bind-mounts this file, and so would not see a replacement. */
   readonly inPlace: boolean;
 }
 
@@ -39,6 +40,7 @@ async function hostPlace(path: string): Promise<Place> {
   return { dir: new SafeDir('/'), path: (await realpath(path)).slice(1) };
 }
 
+/** Reads, watches and writes the files of one task's templates. */
 export class TaskFiles implements TemplateSource {
   readonly #context: Pick<TaskContext, 'allocDir' | 'task' | 'paths' | 'driver'>;
   readonly #sandbox: boolean;
@@ -60,13 +62,13 @@ export class TaskFiles implements TemplateSource {
     this.#clientReads = fileReads;
   }
 
-  /** Where a destination lies. An absolute one that is none of the task's directories is taken below the task's. */
+  /** Resolves a destination. An absolute path outside the task's directories is taken as relative to the task directory. */
   destination(path: string): string {
     const inside = this.#inside(path) ?? (path.startsWith('/') ? this.#inside(`.${path}`) : undefined);
     if (inside !== undefined) return inside;
     throw new AppError(
       'invalid',
-      `template destination ${JSON.stringify(path)} leads out of the task's and the shared directory; write it below local/, secrets/ or ../alloc/`,
+      `template destination ${JSON.stringify(path)} is outside the task directory and the shared directory; write it below local/, secrets/ or ../alloc/`,
     );
   }
 
@@ -107,7 +109,7 @@ export class TaskFiles implements TemplateSource {
     }
   }
 
-  /** True when it was written: content, owner or permissions were others. */
+  /** Writes a file unless its content, owner and mode already match. Returns true if it was written. */
   async write(target: FileTarget, data: Uint8Array): Promise<boolean> {
     if (await this.#isWritten(target, data)) return false;
     const { path, owner, isOwnerAsked } = target;
@@ -121,7 +123,7 @@ export class TaskFiles implements TemplateSource {
       if (isOwnerAsked)
         throw new AppError(
           'denied',
-          `${JSON.stringify(path)} can't be given to user ${owner.uid} and group ${owner.gid}, since the agent has no right to do so, or its disk no owners: leave out uid and gid of the template, or run the agent as root`,
+          `${JSON.stringify(path)} can't be given to user ${owner.uid} and group ${owner.gid}, because the agent lacks permission or the file system does not support owners: remove uid and gid from the template, or run the agent as root`,
           { cause },
         );
       await this.#put({ ...target, owner: undefined }, data);
@@ -168,11 +170,11 @@ export class TaskFiles implements TemplateSource {
     if (!this.#sandbox && path.startsWith('/')) return;
     throw new AppError(
       'invalid',
-      `${JSON.stringify(path)} is outside of the task's and the shared directory; bring it there with an artifact, or set client { template { disable_file_sandbox = true } } on the agent`,
+      `${JSON.stringify(path)} is outside the task directory and the shared directory; download it with an artifact, or set client { template { disable_file_sandbox = true } } on the agent`,
     );
   }
 
-  /** Changes with the file. */
+  /** Returns a string that changes whenever the file does. */
   async #mark(path: string): Promise<string> {
     const inside = this.#inside(path);
     if (inside === undefined) {

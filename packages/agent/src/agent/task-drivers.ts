@@ -6,7 +6,7 @@ import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ArtifactDownloader } from '#artifact';
 import { type Clock, type Logger, nullLogger, type Random, systemRandom } from '#base';
-import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, Orphans, parseCpuInfo } from '#client';
+import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, OrphanReaper, parseCpuInfo } from '#client';
 import { DeviceDetector, DriverRegistry } from '#drivers';
 import { AllocNetworks, networkHost } from '#network';
 import { Supervisor } from '#supervisor';
@@ -81,7 +81,7 @@ export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverConte
   const nodeId = (): Promise<string> => nodeIdOf(dirname(root), systemRandom);
   const supervisor = supervisorOf({ dataDir, clock, log });
   const drivers = registryOf({ plugins: {} }, supervisor, { dataDir, nodeId, clock, log });
-  let count = await new Orphans({ supervisor, log }).sweep(root, () => false);
+  let count = await new OrphanReaper({ supervisor, log }).sweep(root, () => false);
   await takeDownNetworks(dirname(root), drivers, log);
   for (const name of drivers.names) count += (await drivers.get(name).sweep?.(() => false)) ?? 0;
   return count;

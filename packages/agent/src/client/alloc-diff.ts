@@ -19,7 +19,7 @@ export interface AllocDiff {
  * Whether the servers list an allocation at an older index than the client has, because the list is stale or the state
  * was restored.
  */
-export function hasOlder(here: AllocIndexes, listed: AllocIndexes): boolean {
+export function hasOlderAllocs(here: AllocIndexes, listed: AllocIndexes): boolean {
   return [...listed].some(([id, index]) => index < (here.get(id) ?? 0));
 }
 

@@ -5,7 +5,7 @@
 import type { Allocation } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import { isClientTerminal } from '#model';
-import type { NeighbourAllocs } from './alloc-runner/alloc-hook.ts';
+import type { LocalAllocs } from './alloc-runner/alloc-hook.ts';
 import { AllocRunner } from './alloc-runner/alloc-runner.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner/alloc-runner-options.ts';
 import type { AllocRecord } from './store/alloc-record.ts';
@@ -18,7 +18,7 @@ import type { ReadDisk } from './task/disk-reader.ts';
 type AllocsOptions = Omit<AllocRunnerOptions, 'alloc' | 'record'> & { readonly stateDir: string };
 
 export interface AllocsDependencies
-  extends Omit<AllocRunnerDependencies, 'neighbours' | 'onUpdate' | 'store'> {
+  extends Omit<AllocRunnerDependencies, 'localAllocs' | 'onUpdate' | 'store'> {
   readonly store: AllocStore;
   readonly log: Logger;
   readonly readDisk: ReadDisk;
@@ -31,7 +31,7 @@ export interface AllocsDependencies
 }
 
 /** Manages the runners of all allocations on this node. */
-export class Allocs implements NeighbourAllocs {
+export class Allocs implements LocalAllocs {
   readonly #options: AllocsOptions;
   readonly #deps: AllocsDependencies;
   readonly #runners = new Map<string, AllocRunner>();
@@ -98,7 +98,7 @@ export class Allocs implements NeighbourAllocs {
       runner?.update(alloc);
       if (runner && alloc.ClientStatus === 'unknown') {
         runner.noteReconnected();
-        this.#tellAgain(runner);
+        this.#reportAgain(runner);
       }
     }
     for (const id of diff.added) {
@@ -113,8 +113,8 @@ export class Allocs implements NeighbourAllocs {
   }
 
   /** Reports every allocation again, even if unchanged, after the servers lost contact with this node. */
-  tellAll(): void {
-    for (const runner of this.#runners.values()) this.#tellAgain(runner);
+  reportAll(): void {
+    for (const runner of this.#runners.values()) this.#reportAgain(runner);
   }
 
   /**
@@ -123,7 +123,7 @@ export class Allocs implements NeighbourAllocs {
    */
   rewind(): void {
     this.#collected.clear();
-    this.tellAll();
+    this.reportAll();
   }
 
   /** Garbage collects a finished allocation, and remembers it so that it is not started again. */
@@ -187,7 +187,7 @@ export class Allocs implements NeighbourAllocs {
   }
 
   async untilTerminal(allocId: string, signal: AbortSignal): Promise<void> {
-    await this.#runners.get(allocId)?.untilOver(signal);
+    await this.#runners.get(allocId)?.untilFinished(signal);
   }
 
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
@@ -210,13 +210,13 @@ export class Allocs implements NeighbourAllocs {
   #add(alloc: Allocation, record: AllocRecord | undefined): AllocRunner {
     const runner: AllocRunner = new AllocRunner(
       { ...this.#options, alloc, record },
-      { ...this.#deps, neighbours: this, onUpdate: (urgent) => this.#onUpdate(runner, urgent) },
+      { ...this.#deps, localAllocs: this, onUpdate: (urgent) => this.#onUpdate(runner, urgent) },
     );
     this.#runners.set(runner.id, runner);
     return runner;
   }
 
-  #tellAgain(runner: AllocRunner): void {
+  #reportAgain(runner: AllocRunner): void {
     this.#deps.sync.forget(runner.id);
     this.#onUpdate(runner, true);
   }

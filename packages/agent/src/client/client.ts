@@ -12,13 +12,13 @@ import type { HostVolumes } from '#volumes';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
 import { maxChecksAtOnce } from './checks/check-runner.ts';
-import { watchSilence } from './disconnect-stop.ts';
+import { watchDisconnect } from './disconnect-stop.ts';
 import { Evictor } from './disk-pressure/evictor.ts';
 import { registerClient } from './endpoints/list.ts';
 import { DriverFingerprints } from './fingerprint/driver-fingerprints.ts';
 import { FingerprintManager } from './fingerprint/fingerprint-manager.ts';
 import { nameFilter } from './fingerprint/name-filter.ts';
-import { Collector } from './gc/collector.ts';
+import { AllocCollector } from './gc/collector.ts';
 import type { HostReader } from './host/host-reader.ts';
 import { systemHost } from './host/system-host.ts';
 import { IdentitySigner } from './identity/identity-signer.ts';
@@ -31,7 +31,7 @@ import { NodeEvents } from './node/node-events.ts';
 import { loadNodeIdentity, type NodeIdentity } from './node/node-identity.ts';
 import { Registration, type RegistrationStatus } from './node/registration.ts';
 import type { ClientDependencies, ClientOptions } from './options.ts';
-import { Orphans } from './orphans.ts';
+import { OrphanReaper } from './orphans.ts';
 import { RegistrationSync } from './services/registration-sync.ts';
 import { HostStatsCollector } from './stats/host-stats.ts';
 import { StatsPublisher } from './stats/publisher.ts';
@@ -60,7 +60,7 @@ interface Parts {
   readonly sync: AllocSync;
   readonly services: RegistrationSync;
   readonly watcher: AllocWatcher;
-  readonly collector: Collector;
+  readonly collector: AllocCollector;
   readonly hostStats: HostStatsCollector;
   readonly publisher: StatsPublisher;
 }
@@ -73,7 +73,7 @@ export class Client {
   readonly #host: HostReader;
   readonly #lifecycle: Lifecycle;
   readonly #work: TaskSet;
-  readonly #orphans: Orphans;
+  readonly #orphans: OrphanReaper;
   readonly #taskApi: TaskApi | undefined;
   readonly #network: ClientNetworks;
   readonly #vaults: ClientVaultConfig;
@@ -94,7 +94,7 @@ export class Client {
     this.#host = dependencies.host ?? systemHost;
     this.#lifecycle = new Lifecycle(this.#log);
     this.#work = new TaskSet(this.#log);
-    this.#orphans = new Orphans({ supervisor: dependencies.supervisor, log: this.#log });
+    this.#orphans = new OrphanReaper({ supervisor: dependencies.supervisor, log: this.#log });
     this.#vaults = new ClientVaultConfig(options.vaults);
     this.#network = buildNetworks(options, dependencies, this.#log.child('network'));
     const { serveTask: serve } = dependencies;
@@ -132,7 +132,7 @@ export class Client {
     this.#lifecycle.onStop('client', () => this.#work.stop());
     const heardMs = (): number => parts.registration.status.lastHeartbeatMs ?? this.#startedMs;
     const watched = { clock: this.#deps.clock, allocs: parts.allocs, heardMs };
-    this.#work.run('disconnect check', (signal) => watchSilence(watched, signal));
+    this.#work.run('disconnect check', (signal) => watchDisconnect(watched, signal));
   }
 
   /** Makes `stop` kill all tasks and remove their directories. Allocations that are still wanted restart with the next client. */
@@ -219,7 +219,7 @@ export class Client {
       introduction: () => introductionOf(this.node, options, this.#deps.introduce),
       onServers: this.#deps.onServers ?? (() => {}),
       onReturned: () => {
-        allocs.tellAll();
+        allocs.reportAll();
         services.repeat();
       },
       onRefused: () => allocs.suspend(),
@@ -251,7 +251,7 @@ export class Client {
         },
       },
     );
-    const collector = new Collector(
+    const collector = new AllocCollector(
       { ...options.gc, allocDir: options.allocDir },
       { clock, log: this.#log.child('gc'), host: this.#host, allocs },
     );

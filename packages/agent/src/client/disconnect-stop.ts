@@ -14,7 +14,7 @@ const silenceCheckMs = 1_000;
  * Returns how long in milliseconds the client may be disconnected before it stops an allocation, or undefined for no
  * limit.
  */
-export function silenceLimitMs(alloc: Allocation): number | undefined {
+export function disconnectLimitMs(alloc: Allocation): number | undefined {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   const limit = group?.Disconnect?.StopOnClientAfter ?? group?.StopAfterClientDisconnect ?? null;
   return limit === null || limit <= 0 ? undefined : limit / nsPerMs;
@@ -22,12 +22,12 @@ export function silenceLimitMs(alloc: Allocation): number | undefined {
 
 /** Whether an allocation must stop after the client has been disconnected for `silentMs`. */
 export function mustStop(alloc: Allocation, silentMs: number): boolean {
-  const limitMs = silenceLimitMs(alloc);
+  const limitMs = disconnectLimitMs(alloc);
   return limitMs !== undefined && silentMs > limitMs;
 }
 
 /** Stops allocations whose limit has passed since `heardMs`, the time of the last heartbeat. */
-export async function watchSilence(
+export async function watchDisconnect(
   { clock, allocs, heardMs }: { clock: Clock; allocs: Pick<Allocs, 'runners'>; heardMs: () => number },
   signal: AbortSignal,
 ): Promise<void> {

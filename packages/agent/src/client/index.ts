@@ -15,11 +15,11 @@ export { coreMhzOf, parseCpuInfo } from './fingerprint/detectors/cpu.ts';
 export { nomadCompatVersion } from './fingerprint/detectors/version.ts';
 export { nameFilter } from './fingerprint/name-filter.ts';
 export type { FileSystemUsage, HostAddress, HostReader } from './host/host-reader.ts';
-export { takeNodeBack } from './node/departure.ts';
+export { deregisterCatalogOnlyNode } from './node/departure.ts';
 export { nodeIdOf } from './node/node-identity.ts';
 export { Registration, type RegistrationStatus } from './node/registration.ts';
 export * from './options.ts';
-export { Orphans } from './orphans.ts';
+export { OrphanReaper } from './orphans.ts';
 export {
   type AllocRecord,
   type DriverTaskRecord,
@@ -30,5 +30,5 @@ export { AllocStore } from './store/alloc-store.ts';
 export { AllocSync } from './sync/alloc-sync.ts';
 export { type AllocChanges, AllocWatcher } from './sync/alloc-watcher.ts';
 export { AllocDir } from './task/alloc-dir.ts';
-export type { AskNode } from './task/disk-reader.ts';
+export type { NodeHttpRequest } from './task/disk-reader.ts';
 export { stopParameters } from './task-runner/kill-options.ts';

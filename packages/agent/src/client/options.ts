@@ -13,7 +13,7 @@ import type { HostVolumeOptions } from '#volumes';
 import type { TaskDownloads } from './artifacts/task-downloads.ts';
 import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
-import type { AskNode } from './task/disk-reader.ts';
+import type { NodeHttpRequest } from './task/disk-reader.ts';
 import { defaultTemplateSettings, type TemplateSettings } from './templates/settings.ts';
 
 /** A `host_network` block of the client's configuration. */
@@ -166,7 +166,7 @@ export interface ClientDependencies {
   /** The agent's logs, profiles and host data, for the `Agent.*` endpoints. */
   readonly diagnostics?: AgentDiagnostics;
   /** Sends HTTP requests to other nodes, for migrating ephemeral disks from Nomad clients. */
-  readonly askNode?: AskNode;
+  readonly askNode?: NodeHttpRequest;
 }
 
 /** Default client options, the same as Nomad's. The agent must supply the rest. */

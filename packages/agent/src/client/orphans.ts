@@ -8,7 +8,7 @@ import { AppError, type Logger } from '#base';
 import type { Supervisor } from '#supervisor';
 
 /** Finds and kills task processes that no known allocation owns. */
-export class Orphans {
+export class OrphanReaper {
   readonly #supervisor: Pick<Supervisor, 'attach'> | undefined;
   readonly #log: Logger;
 

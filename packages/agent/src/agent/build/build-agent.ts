@@ -17,7 +17,7 @@ import {
 import { AppError, installPaths, must, TaskSet } from '#base';
 import type { AgentTls } from '#certs';
 import { type AgentPort, tlsReport } from '#certs';
-import { buildConsul, Client, takeNodeBack } from '#client';
+import { buildConsul, Client, deregisterCatalogOnlyNode } from '#client';
 import { splitHostPort } from '#config';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
@@ -357,7 +357,7 @@ async function startClient(
   });
   client.register(reverse);
   lifecycle.onStop('node', async () => {
-    if (late.leaves) await takeNodeBack(client.node, options, { rpc, log });
+    if (late.leaves) await deregisterCatalogOnlyNode(client.node, options, { rpc, log });
   });
   await lifecycle.start('client', client);
   return client;

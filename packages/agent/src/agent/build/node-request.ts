@@ -3,7 +3,7 @@
 
 import { connect, type Socket } from 'node:net';
 import { AppError, openHttp } from '#base';
-import type { AskNode } from '#client';
+import type { NodeHttpRequest } from '#client';
 import { splitHostPort } from '#config';
 import { type TlsStore, tlsConnect } from '#pki';
 
@@ -16,7 +16,7 @@ export function nodeHttpRequester({
 }: {
   readonly region: string;
   readonly store: TlsStore;
-}): AskNode {
+}): NodeHttpRequest {
   return async ({ address, secure, path, token }, signal) => {
     const { host, port = defaultPort } = splitHostPort(address) ?? { host: address };
     const raw = await connected(host, port, signal);

@@ -8,7 +8,7 @@ import type { Clock, Logger } from '#base';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { AllocSetup } from '../store/alloc-record.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
-import type { TaskHappening } from '../task/task-events.ts';
+import type { TaskEventDraft } from '../task/task-events.ts';
 import type { TaskPhase } from '../task/task-view.ts';
 
 /** A task's lifecycle phase and state, as allocation hooks see it. */
@@ -20,7 +20,7 @@ export interface HookedTask {
 }
 
 /** What an allocation's hooks may learn about other allocations, such as its predecessor. */
-export interface NeighbourAllocs {
+export interface LocalAllocs {
   /** Resolves when an allocation's tasks have stopped, or immediately if it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;
   isLocal(allocId: string): boolean;
@@ -36,7 +36,7 @@ export interface AllocHookContext {
   /** Whether any of its tasks ran before this client process started. */
   readonly restored: boolean;
   readonly dir: AllocDir;
-  readonly neighbours: NeighbourAllocs;
+  readonly localAllocs: LocalAllocs;
   readonly clock: Clock;
   readonly log: Logger;
   /** Aborted when the allocation finishes or is detached. For `watch`, also when a new deployment updates it. */
@@ -46,7 +46,7 @@ export interface AllocHookContext {
   nextChange(signal: AbortSignal): Promise<void>;
   /** Returns the service checks that health depends on. Their changes also resolve `nextChange`. */
   checks(): readonly CheckHealth[];
-  emit(event: TaskHappening): void;
+  emit(event: TaskEventDraft): void;
   setHealth(healthy: boolean): void;
 }
 

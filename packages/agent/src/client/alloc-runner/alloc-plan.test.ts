@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { TaskView } from '../task/task-view.ts';
-import { type AllocStep, allocSteps, isOver } from './alloc-plan.ts';
+import { type AllocStep, allocSteps, isAllocFinished } from './alloc-plan.ts';
 
 function view(name: string, overrides: Partial<TaskView> = {}): TaskView {
   return {
@@ -155,9 +155,9 @@ test('poststop that runs is left alone by a stop', () => {
 });
 
 test('it is over when all are dead', () => {
-  assert.equal(isOver([{ ...main, ...ended }, clean]), false);
+  assert.equal(isAllocFinished([{ ...main, ...ended }, clean]), false);
   assert.equal(
-    isOver([
+    isAllocFinished([
       { ...main, ...ended },
       { ...clean, ...ended },
     ]),
@@ -212,7 +212,7 @@ test('whatever fails: everything ends, nothing starts twice, and the order holds
           }),
         );
         const { order, end } = play(made, (name) => luck[Number(name.slice(1))] ?? true);
-        assert.ok(isOver(end), 'all are dead');
+        assert.ok(isAllocFinished(end), 'all are dead');
         assert.equal(new Set(order).size, order.length, 'none started twice');
         const rank = { prestart: 0, main: 1, poststart: 2, poststop: 3 };
         const ranks = order.map((name) => rank[made.find((item) => item.name === name)?.phase ?? 'main']);

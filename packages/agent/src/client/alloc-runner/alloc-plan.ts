@@ -5,13 +5,13 @@
 //
 // A failed task or a dead leader stops all others. Poststop tasks run in that case too.
 
-import { type TaskHappening, taskEvents } from '../task/task-events.ts';
+import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 
 /** A task to start or kill. */
 export type AllocStep =
   | { readonly kind: 'start'; readonly task: string }
-  | { readonly kind: 'kill'; readonly task: string; readonly event: TaskHappening | undefined };
+  | { readonly kind: 'kill'; readonly task: string; readonly event: TaskEventDraft | undefined };
 
 /** The state from which an allocation's next steps are planned. */
 export interface AllocView {
@@ -30,7 +30,7 @@ export function allocSteps({ tasks, stopping }: AllocView): AllocStep[] {
 }
 
 /** Whether all of an allocation's tasks are dead. */
-export function isOver(tasks: readonly TaskView[]): boolean {
+export function isAllocFinished(tasks: readonly TaskView[]): boolean {
   return tasks.every((task) => task.state === 'dead');
 }
 
@@ -58,7 +58,7 @@ function mains(tasks: readonly TaskView[]): readonly TaskView[] {
 }
 
 /** Returns why the remaining tasks must stop now, or undefined if they need not. */
-function endCause(tasks: readonly TaskView[]): { event: TaskHappening } | undefined {
+function endCause(tasks: readonly TaskView[]): { event: TaskEventDraft } | undefined {
   const failed = tasks.find((task) => task.failed && task.state === 'dead' && task.phase !== 'poststop');
   if (failed) return { event: taskEvents.siblingFailed(failed.name) };
   if (tasks.some((task) => task.leader && task.state === 'dead')) return { event: taskEvents.leaderDead() };
@@ -68,7 +68,7 @@ function endCause(tasks: readonly TaskView[]): { event: TaskHappening } | undefi
 }
 
 /** Stops the leader first, then the other tasks, and then starts the poststop tasks. */
-function endSteps(tasks: readonly TaskView[], event: TaskHappening | undefined): AllocStep[] {
+function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined): AllocStep[] {
   const others = tasks.filter((task) => task.phase !== 'poststop');
   const leader = others.find((task) => task.leader);
   const kill = (task: TaskView): AllocStep[] =>

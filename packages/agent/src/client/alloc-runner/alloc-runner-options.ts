@@ -2,12 +2,12 @@
 // The options and dependencies of an allocation runner.
 
 import type { Allocation } from '@serai/api';
-import type { ServiceBook } from '../services/alloc-services.ts';
+import type { ServiceRegistry } from '../services/alloc-services.ts';
 import type { AllocRecord } from '../store/alloc-record.ts';
 import type { AllocStore } from '../store/alloc-store.ts';
 import type { SecretsMounts } from '../task/secrets-mounts.ts';
 import type { TaskRunnerDependencies } from '../task-runner/task-runner-options.ts';
-import type { AllocHook, NeighbourAllocs } from './alloc-hook.ts';
+import type { AllocHook, LocalAllocs } from './alloc-hook.ts';
 
 export interface AllocRunnerOptions {
   readonly region: string;
@@ -35,8 +35,8 @@ export interface AllocRunnerDependencies
     | 'confirmed'
   > {
   readonly store: AllocStore;
-  readonly neighbours: NeighbourAllocs;
-  readonly services: ServiceBook;
+  readonly localAllocs: LocalAllocs;
+  readonly services: ServiceRegistry;
   /** Without it, task secrets are stored on disk. */
   readonly secrets?: SecretsMounts;
   /** In execution order. */

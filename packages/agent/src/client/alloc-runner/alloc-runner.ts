@@ -15,9 +15,9 @@ import { allocSteps } from './alloc-plan.ts';
 import type { AllocRunnerDependencies, AllocRunnerOptions } from './alloc-runner-options.ts';
 import { AllocTasks } from './alloc-tasks.ts';
 import type { ClientStatus } from './client-status.ts';
-import { afterUpdate, withHealth } from './deployment-status.ts';
+import { deploymentStatusAfterUpdate, withHealth } from './deployment-status.ts';
 import { prerun, runHooks } from './hook-runs.ts';
-import { RecordKeeper } from './record-keeper.ts';
+import { RecordWriter } from './record-keeper.ts';
 
 /** Runs one allocation: its hooks, tasks and services, and the persistence of its state. */
 export class AllocRunner {
@@ -31,7 +31,7 @@ export class AllocRunner {
   readonly #changed = new Notifier();
   readonly #services: AllocServices;
   readonly #restored: boolean;
-  readonly #keeper: RecordKeeper;
+  readonly #keeper: RecordWriter;
   #setup: AllocSetup;
   #alloc: Allocation;
   #deploymentStatus: AllocDeploymentStatus | null;
@@ -45,7 +45,7 @@ export class AllocRunner {
   #copies = 0;
   #watch = new AbortController();
   /** Aborted when the allocation must stop, which cancels any setup in progress. */
-  readonly #endWish = new AbortController();
+  readonly #stopping = new AbortController();
 
   constructor(options: AllocRunnerOptions, dependencies: AllocRunnerDependencies) {
     this.id = options.alloc.ID;
@@ -56,7 +56,7 @@ export class AllocRunner {
     this.#alloc = options.alloc;
     this.#setup = options.record?.setup ?? emptySetup;
     const { store, clock } = dependencies;
-    this.#keeper = new RecordKeeper({
+    this.#keeper = new RecordWriter({
       store,
       clock,
       log: this.#log,
@@ -120,9 +120,9 @@ export class AllocRunner {
   update(alloc: Allocation): void {
     const before = this.#alloc;
     this.#alloc = alloc;
-    this.#deploymentStatus = afterUpdate(this.#deploymentStatus, { before, now: alloc });
+    this.#deploymentStatus = deploymentStatusAfterUpdate(this.#deploymentStatus, { before, now: alloc });
     for (const task of this.#tasks.all) task.update(alloc);
-    if (isServerTerminal(alloc)) this.#endWish.abort();
+    if (isServerTerminal(alloc)) this.#stopping.abort();
     this.#keeper.saveSoon();
     if (this.#ready) this.#services.update();
     if (this.#ready && alloc.DeploymentID !== before.DeploymentID && !isServerTerminal(alloc))
@@ -138,7 +138,7 @@ export class AllocRunner {
   /** Stops all tasks, regardless of the desired status. */
   stop(): void {
     this.#stopRequested = true;
-    this.#endWish.abort();
+    this.#stopping.abort();
     this.#advance();
   }
 
@@ -153,11 +153,11 @@ export class AllocRunner {
 
   /** Kills all tasks, including poststop ones, and removes the allocation's directories and state. */
   async destroy(): Promise<void> {
-    this.#endWish.abort();
+    this.#stopping.abort();
     this.#stopRequested = true;
     for (const task of this.#tasks.all) task.kill(undefined, { skipShutdownDelay: true });
     this.#advance();
-    await this.untilOver();
+    await this.untilFinished();
     await this.#services.destroy();
     await this.detach();
     await this.dir.dropSecrets([...this.tasks.keys()]);
@@ -174,14 +174,14 @@ export class AllocRunner {
   async *copyDisk({ ended, signal }: { ended: boolean; signal: AbortSignal }): AsyncGenerator<Buffer> {
     this.#copies += 1;
     try {
-      if (ended) await this.untilOver(signal);
+      if (ended) await this.untilFinished(signal);
       yield* this.dir.packDisk([...this.tasks.keys()]);
     } finally {
       this.#copies -= 1;
     }
   }
 
-  async untilOver(signal?: AbortSignal): Promise<void> {
+  async untilFinished(signal?: AbortSignal): Promise<void> {
     while (!this.isOver) {
       signal?.throwIfAborted();
       await this.#changed.next(signal);
@@ -225,14 +225,14 @@ export class AllocRunner {
     if (this.isOver) return;
     try {
       this.#keeper.saveSoon();
-      const context = this.#context(AbortSignal.any([signal, this.#endWish.signal]));
+      const context = this.#context(AbortSignal.any([signal, this.#stopping.signal]));
       this.#setup = await prerun(this.#deps.allocHooks, context, this.#setup);
       this.#services.prepare();
     } catch (error) {
       if (this.#detached || signal.aborted) return;
-      if (!this.#endWish.signal.aborted) {
+      if (!this.#stopping.signal.aborted) {
         this.#failSetup(error);
-        await this.untilOver(signal);
+        await this.untilFinished(signal);
         await this.#cleanUp(signal);
         return;
       }
@@ -241,7 +241,7 @@ export class AllocRunner {
     for (const task of this.#tasks.all) this.#runTask(task);
     this.#startWatch();
     this.#advance();
-    await this.untilOver(signal);
+    await this.untilFinished(signal);
     await this.#cleanUp(signal);
   }
 
@@ -296,7 +296,7 @@ export class AllocRunner {
       if (!hook.watch || this.isOver) continue;
       const watch = hook.watch;
       this.#work.run(`watch ${hook.name}`, (end) =>
-        watch(this.#context(AbortSignal.any([signal, end, this.#endWish.signal]))),
+        watch(this.#context(AbortSignal.any([signal, end, this.#stopping.signal]))),
       );
     }
   }
@@ -337,7 +337,7 @@ export class AllocRunner {
       group,
       restored: this.#restored,
       dir: this.dir,
-      neighbours: this.#deps.neighbours,
+      localAllocs: this.#deps.localAllocs,
       clock: this.#deps.clock,
       log: this.#log,
       signal,
@@ -359,7 +359,7 @@ export class AllocRunner {
       tasks: this.#tasks.byName,
       onCheck: () => this.#changed.notify(),
     });
-    return new AllocServices(served, { book: services, clock, log: this.#log });
+    return new AllocServices(served, { registry: services, clock, log: this.#log });
   }
 
   #makeTask(taskName: string): TaskRunner {

@@ -4,11 +4,11 @@
 import type { TaskState } from '@serai/api';
 import { AppError } from '#base';
 import type { TaskRecord } from '../store/alloc-record.ts';
-import type { TaskHappening } from '../task/task-events.ts';
+import type { TaskEventDraft } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 import type { TaskRunner } from '../task-runner/task-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
-import { type AllocStep, isOver } from './alloc-plan.ts';
+import { type AllocStep, isAllocFinished } from './alloc-plan.ts';
 import { type ClientStatus, clientStatusOf } from './client-status.ts';
 
 /** The task runners of one allocation, with operations on all of them. */
@@ -27,7 +27,7 @@ export class AllocTasks {
   }
   /** Whether all tasks are dead. */
   get areOver(): boolean {
-    return isOver(this.views);
+    return isAllocFinished(this.views);
   }
   get status(): ClientStatus {
     return clientStatusOf(this.hooked);
@@ -64,7 +64,7 @@ export class AllocTasks {
   }
 
   /** Adds an event to every task that is not dead. */
-  addEvent(event: TaskHappening): void {
+  addEvent(event: TaskEventDraft): void {
     for (const task of this.all) if (task.state.State !== 'dead') task.addEvent(event);
   }
 

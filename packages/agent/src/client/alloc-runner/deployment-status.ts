@@ -7,13 +7,13 @@ import type { Allocation, AllocDeploymentStatus } from '@serai/api';
  * Returns an allocation's deployment status after an update from the servers. A new deployment resets it, and the
  * servers decide the canary flag.
  */
-export function afterUpdate(
+export function deploymentStatusAfterUpdate(
   known: AllocDeploymentStatus | null,
   { before, now }: { readonly before: Allocation; readonly now: Allocation },
 ): AllocDeploymentStatus | null {
-  const told = now.DeploymentStatus;
-  if (now.DeploymentID !== before.DeploymentID) return told;
-  return known && told ? { ...known, Canary: told.Canary } : known;
+  const fromServer = now.DeploymentStatus;
+  if (now.DeploymentID !== before.DeploymentID) return fromServer;
+  return known && fromServer ? { ...known, Canary: fromServer.Canary } : known;
 }
 
 /** Returns an allocation's deployment status with its health set. */

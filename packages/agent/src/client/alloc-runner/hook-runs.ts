@@ -6,7 +6,7 @@ import type { AllocSetup } from '../store/alloc-record.ts';
 import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 
 /** Retries of a prerun hook while the host is out of resources. After them, the allocation fails and can be rescheduled. */
-const setupPatience = { attempts: 12, pauseMs: 5_000 };
+const setupRetry = { attempts: 12, pauseMs: 5_000 };
 
 /**
  * Runs the prerun hooks in order, and returns `before` extended with what they set up. @throws AppError of the first
@@ -20,7 +20,7 @@ export async function prerun(
   const { clock, signal } = context;
   let setup = before;
   for (const hook of hooks) {
-    const added = await retryOnResourceExhaustion({ ...setupPatience, clock, signal }, () =>
+    const added = await retryOnResourceExhaustion({ ...setupRetry, clock, signal }, () =>
       hook.prerun?.(context),
     );
     setup = { ...setup, ...added };

@@ -8,7 +8,7 @@ import type { AllocStore } from '../store/alloc-store.ts';
 /** Delay in milliseconds before a failed write is retried. */
 const saveAgainMs = 5_000;
 
-export interface RecordKeeperParts {
+export interface RecordWriterDependencies {
   readonly store: AllocStore;
   readonly clock: Clock;
   readonly log: Logger;
@@ -17,19 +17,19 @@ export interface RecordKeeperParts {
 }
 
 /** Writes an allocation's record to disk, and retries while that fails. */
-export class RecordKeeper {
-  readonly #parts: RecordKeeperParts;
+export class RecordWriter {
+  readonly #deps: RecordWriterDependencies;
   /** Whether a retry is scheduled. */
   #unsaved = false;
 
-  constructor(parts: RecordKeeperParts) {
-    this.#parts = parts;
+  constructor(deps: RecordWriterDependencies) {
+    this.#deps = deps;
   }
 
   /** Writes the record. On failure, it rejects and schedules a retry. */
   async save(): Promise<void> {
     try {
-      await this.#parts.store.save(this.#parts.record());
+      await this.#deps.store.save(this.#deps.record());
     } catch (error) {
       this.#saveLater();
       throw error;
@@ -39,7 +39,7 @@ export class RecordKeeper {
   /** Writes the record in the background. */
   saveSoon(): void {
     this.save().catch((error: unknown) => {
-      this.#parts.log.error('allocation state could not be stored', { error });
+      this.#deps.log.error('allocation state could not be stored', { error });
     });
   }
 
@@ -47,8 +47,8 @@ export class RecordKeeper {
   #saveLater(): void {
     if (this.#unsaved) return;
     this.#unsaved = true;
-    this.#parts.work.run('save', async (signal) => {
-      await this.#parts.clock.sleep(saveAgainMs, signal);
+    this.#deps.work.run('save', async (signal) => {
+      await this.#deps.clock.sleep(saveAgainMs, signal);
       this.#unsaved = false;
       this.saveSoon();
     });

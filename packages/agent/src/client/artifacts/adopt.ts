@@ -7,7 +7,7 @@ import { symlinkStaysInside, walkTree } from '#artifact';
 import { AppError, SafeDir, type SafeOwner, type SafeStat } from '#base';
 
 /** The source, destination and rules for moving a downloaded artifact into a task's directories. */
-export interface Adoption {
+export interface ArtifactInstall {
   /** Relative to the allocation directory, in a directory that only the agent can enter. */
   readonly from: string;
   /** Relative to the allocation directory. */
@@ -26,7 +26,7 @@ const setuidOrSetgid = 0o6000;
  * Checks a finished download and moves it into the task's directories. Returns the first path placed in the secrets
  * directory, if any, relative to the allocation directory. @throws AppError `invalid` that names an unsafe entry
  */
-export async function adopt(dir: SafeDir, adoption: Adoption): Promise<string | undefined> {
+export async function installArtifact(dir: SafeDir, adoption: ArtifactInstall): Promise<string | undefined> {
   await inspect(dir, adoption);
   const move = new Move(dir, adoption);
   await move.into(adoption.from, posix.normalize(adoption.to).replace(/\/$/, ''));
@@ -34,7 +34,7 @@ export async function adopt(dir: SafeDir, adoption: Adoption): Promise<string | 
 }
 
 /** Does not trust the fetcher, which has run parsers on untrusted input. */
-async function inspect(dir: SafeDir, { from, to, secrets, inspect: checksLinks }: Adoption): Promise<void> {
+async function inspect(dir: SafeDir, { from, to, secrets, inspect: checksLinks }: ArtifactInstall): Promise<void> {
   for await (const { path, relative, stats } of walkTree(join(dir.root, from))) {
     const place = posix.join(to, relative);
     const refuse = (problem: string): never => {
@@ -71,9 +71,9 @@ function below(directory: string, path: string): string | undefined {
 class Move {
   firstSecret: string | undefined;
   readonly #dir: SafeDir;
-  readonly #adoption: Adoption;
+  readonly #adoption: ArtifactInstall;
 
-  constructor(dir: SafeDir, adoption: Adoption) {
+  constructor(dir: SafeDir, adoption: ArtifactInstall) {
     this.#dir = dir;
     this.#adoption = adoption;
   }

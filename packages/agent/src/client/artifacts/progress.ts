@@ -21,16 +21,16 @@ export function followProgress(
   { clock, report }: { readonly clock: Clock; readonly report: (text: string) => void },
 ): { readonly update: (progress: Progress) => void; readonly stop: () => void } {
   let latest: Progress | undefined;
-  const tellAfter = (ms: number): ReturnType<Clock['after']> =>
+  const reportAfter = (ms: number): ReturnType<Clock['after']> =>
     clock.after(
       ms === firstMs ? ms : ms - ms / factor,
       () => {
         report(`${name}: ${textOf(latest)} after ${ms / 1000} s`);
-        timer = tellAfter(ms * factor);
+        timer = reportAfter(ms * factor);
       },
       { unref: true },
     );
-  let timer = tellAfter(firstMs);
+  let timer = reportAfter(firstMs);
   return {
     update: (progress) => {
       latest = progress;

@@ -4,7 +4,7 @@
 import { CheckQueryResult, make } from '@serai/api';
 import type { Clock, Semaphore } from '#base';
 import { type CheckOutcome, failureOutcome, nomadConventions } from '#checks';
-import { askRestart, type CheckState, initialState, isAwaited, nextState } from './check-state.ts';
+import { evaluateCheckRestart, type CheckState, initialCheckState, isAwaited, nextCheckState } from './check-state.ts';
 import type { PlannedCheck } from './planned-check.ts';
 import { probe, type ScriptRunner } from './probe.ts';
 
@@ -45,7 +45,7 @@ export class CheckRunner {
     this.planned = planned;
     this.#deps = dependencies;
     this.#atMs = dependencies.clock.nowMs();
-    this.#state = initialState(planned.check, this.#atMs);
+    this.#state = initialCheckState(planned.check, this.#atMs);
   }
 
   /** The check's health, or undefined if the allocation's health does not depend on it. */
@@ -102,8 +102,8 @@ export class CheckRunner {
     const nowMs = clock.nowMs();
     this.#last = outcome;
     this.#atMs = nowMs;
-    const next = nextState(this.#state, outcome, { check, nowMs });
-    const asked = askRestart(next, { check, taskStartedMs: taskStartedMs(target), nowMs });
+    const next = nextCheckState(this.#state, outcome, { check, nowMs });
+    const asked = evaluateCheckRestart(next, { check, taskStartedMs: taskStartedMs(target), nowMs });
     this.#state = asked.state;
     onResult();
     if (asked.restart) restart(target, `healthcheck: check ${JSON.stringify(check.Name)} unhealthy`);

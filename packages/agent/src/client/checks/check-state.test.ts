@@ -5,16 +5,16 @@ import type { CheckRestart, ServiceCheck } from '@serai/api';
 import fc from 'fast-check';
 import type { CheckStatus } from '#checks';
 import { mockCheck } from '#testing';
-import { askRestart, type CheckState, initialState, isAwaited, nextState } from './check-state.ts';
+import { evaluateCheckRestart, type CheckState, initialCheckState, isAwaited, nextCheckState } from './check-state.ts';
 
 const letters: Readonly<Record<string, CheckStatus>> = { p: 'passing', w: 'warning', c: 'critical' };
 
 /** "ccp" → the states after each result. */
 function states(results: string, overrides: Partial<ServiceCheck> = {}): CheckState[] {
   const check = mockCheck(overrides);
-  let state = initialState(check, 0);
+  let state = initialCheckState(check, 0);
   return [...results].map((letter, i) => {
-    state = nextState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs: (i + 1) * 1000 });
+    state = nextCheckState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs: (i + 1) * 1000 });
     return state;
   });
 }
@@ -25,7 +25,7 @@ const kinds = (results: string, overrides: Partial<ServiceCheck> = {}): string =
 
 describe('the state of a check', () => {
   test('begins as its initial_status says, else pending', () => {
-    const first = (InitialStatus: string) => initialState(mockCheck({ InitialStatus }), 7);
+    const first = (InitialStatus: string) => initialCheckState(mockCheck({ InitialStatus }), 7);
     assert.deepEqual([first('').kind, first('').healthySinceMs], ['pending', undefined]);
     assert.deepEqual([first('passing').kind, first('passing').healthySinceMs], ['passing', 7]);
     assert.deepEqual([first('warning').kind, first('warning').healthySinceMs], ['warning', undefined]);
@@ -85,11 +85,11 @@ describe('check_restart', () => {
   /** Results each second for a task that started at 0; gives the seconds at which it asks for a restart. */
   function restarts(results: string, CheckRestart: CheckRestart | null, startedMs: number | undefined = 0) {
     const check = mockCheck({ CheckRestart });
-    let state = initialState(check, 0);
+    let state = initialCheckState(check, 0);
     return [...results].flatMap((letter, i) => {
       const nowMs = (i + 1) * 1000;
-      state = nextState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs });
-      const asked = askRestart(state, { check, taskStartedMs: startedMs, nowMs });
+      state = nextCheckState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs });
+      const asked = evaluateCheckRestart(state, { check, taskStartedMs: startedMs, nowMs });
       state = asked.state;
       return asked.restart ? [i + 1] : [];
     });
@@ -111,7 +111,7 @@ describe('check_restart', () => {
     assert.deepEqual(restarts('cccccc', null), []);
     assert.deepEqual(restarts('cccccc', { ...policy, Grace: 0, Limit: 0 }), []);
     const check = mockCheck({ CheckRestart: { ...policy, Grace: 0, Limit: 1 } });
-    const state = nextState(initialState(check, 0), { status: 'critical' }, { check, nowMs: 1 });
-    assert.equal(askRestart(state, { check, taskStartedMs: undefined, nowMs: 1 }).restart, false);
+    const state = nextCheckState(initialCheckState(check, 0), { status: 'critical' }, { check, nowMs: 1 });
+    assert.equal(evaluateCheckRestart(state, { check, taskStartedMs: undefined, nowMs: 1 }).restart, false);
   });
 });

@@ -36,7 +36,7 @@ type Thresholds = Pick<
 >;
 
 /** Returns a health check's state before its first result. */
-export function initialState(check: Thresholds, nowMs: number): CheckState {
+export function initialCheckState(check: Thresholds, nowMs: number): CheckState {
   const kind = initialKind(check.InitialStatus);
   return {
     kind,
@@ -51,7 +51,7 @@ function initialKind(status: string): CheckKind {
 }
 
 /** Returns a health check's state after a result, applying its thresholds. */
-export function nextState(
+export function nextCheckState(
   state: CheckState,
   outcome: Pick<CheckOutcome, 'status'>,
   { check, nowMs }: { readonly check: Thresholds; readonly nowMs: number },
@@ -73,7 +73,7 @@ export function isAwaited({ OnUpdate }: Pick<ServiceCheck, 'OnUpdate'>): boolean
   return OnUpdate !== 'ignore';
 }
 
-export interface RestartQuestion {
+export interface CheckRestartInput {
   readonly check: Pick<ServiceCheck, 'CheckRestart'>;
   /** When the task last started. Undefined while it is not running. */
   readonly taskStartedMs: number | undefined;
@@ -81,9 +81,9 @@ export interface RestartQuestion {
 }
 
 /** Applies `check_restart`: returns the updated state, and whether the task must be restarted now. */
-export function askRestart(
+export function evaluateCheckRestart(
   state: CheckState,
-  { check, taskStartedMs, nowMs }: RestartQuestion,
+  { check, taskStartedMs, nowMs }: CheckRestartInput,
 ): { readonly state: CheckState; readonly restart: boolean } {
   const policy = check.CheckRestart;
   if (!policy || policy.Limit <= 0) return { state, restart: false };

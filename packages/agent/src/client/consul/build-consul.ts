@@ -4,13 +4,13 @@
 import type { Clock, Logger, Startable } from '#base';
 import { consulFingerprinter } from '../fingerprint/detectors/consul.ts';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
-import type { ConsulBook } from '../services/alloc-services.ts';
+import type { ConsulRegistry } from '../services/alloc-services.ts';
 import { type ClientConsulOptions, ConsulAgent } from './consul-agent.ts';
 import { ConsulServices } from './consul-services.ts';
 
 /** A client's integration with a local Consul agent: service registration and fingerprinting. */
 export interface ClientConsul extends Startable {
-  readonly services: ConsulBook;
+  readonly services: ConsulRegistry;
   readonly fingerprinter: Fingerprinter;
 }
 

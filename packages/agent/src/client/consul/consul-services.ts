@@ -5,10 +5,10 @@
 import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { PlannedCheck } from '../checks/planned-check.ts';
-import type { ConsulBook } from '../services/alloc-services.ts';
+import type { ConsulRegistry } from '../services/alloc-services.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 import type { ConsulAgent } from './consul-agent.ts';
-import { type ConsulRegistration, checkIdOf, consulRegistration, ownPrefix } from './registration.ts';
+import { type ConsulRegistration, checkIdOf, consulRegistration, consulServicePrefix } from './registration.ts';
 
 /** Interval in milliseconds between full reconciliations with Consul. */
 const compareMs = 30_000;
@@ -24,7 +24,7 @@ interface KnownCheck {
 }
 
 /** Keeps this node's services registered with the local Consul agent. */
-export class ConsulServices implements ConsulBook {
+export class ConsulServices implements ConsulRegistry {
   readonly #consul: Pick<ConsulAgent, 'call'>;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -142,7 +142,7 @@ export class ConsulServices implements ConsulBook {
     const there = (await this.#consul.call('GET', 'agent/services')) as Readonly<Record<string, object>>;
     const wanted = new Set([...this.#wanted.values()].flat().map(({ ID }) => ID));
     const isOver = this.#clock.monotonicMs() - this.#startMs >= probationMs;
-    const left = Object.keys(there).filter((ID) => ID.startsWith(ownPrefix) && !wanted.has(ID));
+    const left = Object.keys(there).filter((ID) => ID.startsWith(consulServicePrefix) && !wanted.has(ID));
     for (const ID of left) {
       if (!isOver && !this.#removals.has(ID) && !this.#settled.has(ID)) continue;
       await this.#consul.call('PUT', `agent/service/deregister/${encodeURIComponent(ID)}`);

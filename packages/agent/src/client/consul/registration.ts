@@ -6,7 +6,7 @@ import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 
 /** Prefix of the Consul service IDs that come from allocations. Only services with it are ever removed. */
-export const ownPrefix = '_nomad-task-';
+export const consulServicePrefix = '_nomad-task-';
 /** Nanoseconds by which a script check's TTL exceeds its interval, to allow for the script's run time. */
 const ttlSlackNs = 31e9;
 

@@ -106,7 +106,7 @@ export class Evictor {
     runner.stop();
     const waiting = new AbortController();
     const until = AbortSignal.any([signal, waiting.signal]);
-    await Promise.race([runner.untilOver(until), clock.sleep(evictionTimeoutMs, until)]).finally(() =>
+    await Promise.race([runner.untilFinished(until), clock.sleep(evictionTimeoutMs, until)]).finally(() =>
       waiting.abort(),
     );
     try {

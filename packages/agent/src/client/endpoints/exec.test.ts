@@ -109,11 +109,11 @@ test('input, its end, sizes and heartbeats reach the program', async (t) => {
 test('output is cut into frames, and a caller that does not read holds the program up', async (t) => {
   const { bench, started } = await setUp(t);
   const { stream, program } = await started();
-  const piece = Buffer.alloc(maxExecFrameBytes + 1, 'x');
+  const chunk = Buffer.alloc(maxExecFrameBytes + 1, 'x');
   const pieces = 40;
   let taken = 0;
   const write = (): void => {
-    program.stdout.write(piece, () => {
+    program.stdout.write(chunk, () => {
       taken += 1;
       if (taken < pieces) write();
       else program.exit(0);
@@ -129,7 +129,7 @@ test('output is cut into frames, and a caller that does not read holds the progr
     assert.ok(length <= maxExecFrameBytes);
     bytes += length;
   }
-  assert.equal(bytes, pieces * piece.length);
+  assert.equal(bytes, pieces * chunk.length);
 });
 
 test('a caller that goes away takes the program with it', async (t) => {

@@ -128,8 +128,8 @@ export class FileSystemEndpoint {
     } as const;
     const writer = new FrameWriter(stream, request.PlainText);
     const beat = this.#heartbeat(writer);
-    for await (const piece of readLog(options, this.#clock, signal)) {
-      if (piece) await writer.write(piece);
+    for await (const chunk of readLog(options, this.#clock, signal)) {
+      if (chunk) await writer.write(chunk);
       else await beat();
     }
   }
@@ -140,9 +140,9 @@ export class FileSystemEndpoint {
     signal: AbortSignal,
   ): Promise<void> {
     const runner = this.#find(request.AllocID);
-    for await (const piece of runner.copyDisk({ ended: request.Ended, signal })) {
+    for await (const chunk of runner.copyDisk({ ended: request.Ended, signal })) {
       signal.throwIfAborted();
-      await stream.send({ Error: null, Payload: piece });
+      await stream.send({ Error: null, Payload: chunk });
     }
   }
 
@@ -164,14 +164,14 @@ export class FileSystemEndpoint {
     let left = request.Limit > 0 ? request.Limit : Number.POSITIVE_INFINITY;
     try {
       while (!signal.aborted && left > 0) {
-        const piece = await follower.next(left);
-        if (piece.kind === 'data') {
-          left -= piece.data.length;
-          await writer.write({ data: piece.data, file: request.Path, offset: piece.offset });
+        const chunk = await follower.next(left);
+        if (chunk.kind === 'data') {
+          left -= chunk.data.length;
+          await writer.write({ data: chunk.data, file: request.Path, offset: chunk.offset });
         } else if (!request.Follow) return;
-        else if (piece.kind === 'truncated')
+        else if (chunk.kind === 'truncated')
           await writer.write({ file: request.Path, event: 'file truncated' });
-        else if (piece.kind === 'deleted') {
+        else if (chunk.kind === 'deleted') {
           await writer.write({ file: request.Path, offset: follower.offset, event: 'file deleted' });
           return;
         } else {

@@ -7,7 +7,7 @@ import type { AgentDiagnostics, Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs.ts';
-import type { Collector } from '../gc/collector.ts';
+import type { AllocCollector } from '../gc/collector.ts';
 import type { DynamicMeta } from '../node/dynamic-meta.ts';
 import type { CsiVolumes } from '../volumes/open-csi.ts';
 import { registerAgent } from './agent.ts';
@@ -18,7 +18,7 @@ import { ExecEndpoint } from './exec.ts';
 import { FileSystemEndpoint } from './file-system.ts';
 import { registerHostVolumes } from './host-volumes.ts';
 import { registerNodeMeta } from './node-meta.ts';
-import { timer } from './timed.ts';
+import { rpcTimer } from './timed.ts';
 
 /** The parts of a client that its RPC endpoints use. */
 export interface ServedClient {
@@ -31,7 +31,7 @@ export interface ServedClient {
   /** Available once the client has started. */
   readonly parts: () => {
     readonly allocs: Allocs;
-    readonly collector: Collector;
+    readonly collector: AllocCollector;
     readonly volumes: HostVolumes;
     readonly csi: CsiVolumes;
     readonly meta: DynamicMeta;
@@ -44,7 +44,7 @@ export interface ServedClient {
 export function registerClient(router: Router, client: ServedClient): void {
   const { clock, metrics, log, diagnostics, parts, nodeId } = client;
   const runner = (allocId: string): AllocRunner => parts().allocs.get(allocId);
-  const timed = timer(clock, metrics);
+  const timed = rpcTimer(clock, metrics);
   const own = { timed, checkNode: (id: string) => checkNode(id, nodeId()) };
   new FileSystemEndpoint({ clock, timed, runner }).register(router);
   new ExecEndpoint({ timed, log, runner, disabled: client.disableRemoteExec }).register(router);

@@ -5,7 +5,7 @@ import type { Clock, Metrics } from '#base';
 export type Timed = <T>(name: string, work: () => Promise<T> | T) => Promise<T>;
 
 /** Returns a wrapper that records the duration of client RPCs as metrics. */
-export function timer(clock: Pick<Clock, 'monotonicMs'>, metrics: Pick<Metrics, 'sample'>): Timed {
+export function rpcTimer(clock: Pick<Clock, 'monotonicMs'>, metrics: Pick<Metrics, 'sample'>): Timed {
   return async (name, work) => {
     const beganMs = clock.monotonicMs();
     try {

@@ -10,12 +10,12 @@ import { Notifier } from '#base';
  * Maximum number of bytes read at a time from a followed file, which bounds the memory per reader. The rest follows in
  * later chunks.
  */
-export const maxPieceBytes = 64 * 1024;
+export const maxChunkBytes = 64 * 1024;
 /** Interval in milliseconds at which a followed file is polled, for file systems without change notifications. */
 export const pollMs = 200;
 
 /** The result of reading from a followed file. */
-export type FilePiece =
+export type FileChunk =
   /** `offset` is the position after the data. */
   | { readonly kind: 'data'; readonly data: Buffer; readonly offset: number }
   /** There is nothing new. Call `wait` before reading again. */
@@ -46,9 +46,9 @@ export class FileFollower {
     return this.#offset;
   }
 
-  async next(maxBytes = maxPieceBytes): Promise<FilePiece> {
+  async next(maxBytes = maxChunkBytes): Promise<FileChunk> {
     this.#dirty = false;
-    const data = Buffer.allocUnsafe(Math.min(maxBytes, maxPieceBytes));
+    const data = Buffer.allocUnsafe(Math.min(maxBytes, maxChunkBytes));
     const { bytesRead } = await this.#file.read(data, 0, data.length, this.#offset);
     if (bytesRead > 0) {
       this.#offset += bytesRead;

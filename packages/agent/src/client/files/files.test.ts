@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, systemClock } from '#base';
 import { AllocFiles } from './alloc-files.ts';
-import { FileFollower, maxPieceBytes } from './file-follower.ts';
+import { FileFollower, maxChunkBytes } from './file-follower.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { type LogReaderOptions, readLog } from './log-reader.ts';
 
@@ -86,12 +86,12 @@ test('links inside the allocation are followed for reading', async (t) => {
 
 test('a follower reads in bounded pieces, then sees what is added, cut off and removed', async (t) => {
   const path = join(await allocDir(t), 'alloc/data/f');
-  await writeFile(path, 'x'.repeat(maxPieceBytes + 10));
+  await writeFile(path, 'x'.repeat(maxChunkBytes + 10));
   const follower = new FileFollower(await open(path, 'r'), 0, systemClock);
   t.after(() => follower.close());
   const never = new AbortController().signal;
   const first = await follower.next(1e9);
-  assert.ok(first.kind === 'data' && first.data.length === maxPieceBytes && first.offset === maxPieceBytes);
+  assert.ok(first.kind === 'data' && first.data.length === maxChunkBytes && first.offset === maxChunkBytes);
   assert.ok((await follower.next()).kind === 'data');
   assert.equal((await follower.next()).kind, 'end');
   await follower.wait(never);
@@ -127,8 +127,8 @@ function logOptions(root: string, rest: Partial<LogReaderOptions> = {}): LogRead
 
 async function readAll(options: LogReaderOptions): Promise<string> {
   let text = '';
-  for await (const piece of readLog(options, systemClock, new AbortController().signal))
-    text += piece?.data.toString() ?? '';
+  for await (const chunk of readLog(options, systemClock, new AbortController().signal))
+    text += chunk?.data.toString() ?? '';
   return text;
 }
 
@@ -162,8 +162,8 @@ test('following goes from one file to the next without losing what was written l
       else grown.push({ text: wanted, resolve });
     });
   const reading = (async () => {
-    for await (const piece of readLog(logOptions(dir, { follow: true }), systemClock, controller.signal)) {
-      text += piece?.data.toString() ?? '';
+    for await (const chunk of readLog(logOptions(dir, { follow: true }), systemClock, controller.signal)) {
+      text += chunk?.data.toString() ?? '';
       for (const waiter of grown) if (waiter.text === text) waiter.resolve();
     }
   })().catch(() => {});
@@ -196,10 +196,10 @@ test('a log that does not exist yet is waited for', async (t) => {
   const lines = readLog(logOptions(dir, { follow: true }), systemClock, controller.signal);
   assert.equal((await lines.next()).value, undefined);
   await writeFile(join(dir, 'alloc/logs/web.stdout.0'), 'first');
-  let piece = (await lines.next()).value;
-  while (!piece) piece = (await lines.next()).value;
-  assert.equal(piece.data.toString(), 'first');
-  assert.deepEqual([piece.file, piece.offset], ['alloc/logs/web.stdout.0', 5]);
+  let chunk = (await lines.next()).value;
+  while (!chunk) chunk = (await lines.next()).value;
+  assert.equal(chunk.data.toString(), 'first');
+  assert.deepEqual([chunk.file, chunk.offset], ['alloc/logs/web.stdout.0', 5]);
   controller.abort();
   await lines.return(undefined);
 });

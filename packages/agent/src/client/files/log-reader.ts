@@ -2,7 +2,7 @@
 // Reads a task's log across its rotated files, and follows it into new ones.
 
 import { AppError, type Clock, SafeDir } from '#base';
-import { FileFollower, type FilePiece } from './file-follower.ts';
+import { FileFollower, type FileChunk } from './file-follower.ts';
 import { findPosition, type LogFile, logFilesOf } from './log-files.ts';
 
 export interface LogReaderOptions {
@@ -18,7 +18,7 @@ export interface LogReaderOptions {
 }
 
 /** A chunk of a task's log, with its file and the offset after it. */
-export interface LogPiece {
+export interface LogChunk {
   readonly data: Buffer;
   /** Relative to the allocation's directory. */
   readonly file: string;
@@ -35,7 +35,7 @@ export async function* readLog(
   options: LogReaderOptions,
   clock: Clock,
   signal: AbortSignal,
-): AsyncGenerator<LogPiece | undefined> {
+): AsyncGenerator<LogChunk | undefined> {
   const dir = new SafeDir(options.root);
   let position = findPosition(await listLogs(dir, options), options.origin, options.offset);
   while (!position && options.follow && !options.isOver?.()) {
@@ -61,7 +61,7 @@ interface OneFile {
 }
 
 /** Reads one log file to its end or, when following, until a newer file exists. */
-async function* readOne(one: OneFile): AsyncGenerator<LogPiece | undefined> {
+async function* readOne(one: OneFile): AsyncGenerator<LogChunk | undefined> {
   const path = `${logDir}/${one.file.name}`;
   const handle = await one.dir.openRead(path).catch((error: unknown) => {
     // It was rotated away after the listing, so continue with the next.
@@ -75,11 +75,11 @@ async function* readOne(one: OneFile): AsyncGenerator<LogPiece | undefined> {
     while (!one.signal.aborted) {
       // Checked first, so that the read below sees everything that the task wrote.
       const over = one.options.isOver?.() === true;
-      const piece: FilePiece = await follower.next();
-      if (piece.kind === 'data') yield { data: piece.data, file: path, offset: piece.offset };
-      else if (piece.kind === 'truncated') continue;
+      const chunk: FileChunk = await follower.next();
+      if (chunk.kind === 'data') yield { data: chunk.data, file: path, offset: chunk.offset };
+      else if (chunk.kind === 'truncated') continue;
       // Anything written between the previous read and the rotation has now been read.
-      else if (rotated || piece.kind === 'deleted' || !one.options.follow) return;
+      else if (rotated || chunk.kind === 'deleted' || !one.options.follow) return;
       else {
         const files = await listLogs(one.dir, one.options);
         rotated = files.some((entry) => entry.index > one.file.index);

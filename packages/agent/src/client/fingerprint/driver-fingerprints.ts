@@ -8,7 +8,7 @@ import { deniedDescription } from '#model';
 import type { TaskDrivers } from '../options.ts';
 
 /** Timeout in milliseconds for a driver's fingerprint. After it, the driver is marked unhealthy. */
-export const driverAnswerTimeoutMs = 10_000;
+export const driverResponseTimeoutMs = 10_000;
 
 /** A driver's latest health and node attributes. */
 export interface DriverState {
@@ -77,11 +77,11 @@ export class DriverFingerprints {
 
   async #ask(driver: TaskDriver, signal: AbortSignal): Promise<DriverFingerprint> {
     const limit = new AbortController();
-    const timer = this.#clock.after(driverAnswerTimeoutMs, () => limit.abort(), { unref: true });
+    const timer = this.#clock.after(driverResponseTimeoutMs, () => limit.abort(), { unref: true });
     try {
       const late = new Promise<never>((_, reject) => {
         limit.signal.addEventListener('abort', () =>
-          reject(new AppError('timeout', `no response within ${driverAnswerTimeoutMs / 1000} s`)),
+          reject(new AppError('timeout', `no response within ${driverResponseTimeoutMs / 1000} s`)),
         );
       });
       return await Promise.race([driver.fingerprint(AbortSignal.any([signal, limit.signal])), late]);

@@ -5,7 +5,7 @@ import { make, NetworkResource, NodeNetworkResource } from '@serai/api';
 import { AppError, nullLogger } from '#base';
 import { FakeDriver, FakeDrivers, FakeHost, VirtualClock } from '#testing';
 import { clientDefaults } from '../options.ts';
-import { type DriverChange, DriverFingerprints, driverAnswerTimeoutMs } from './driver-fingerprints.ts';
+import { type DriverChange, DriverFingerprints, driverResponseTimeoutMs } from './driver-fingerprints.ts';
 import { driverPeriodMs, FingerprintManager } from './fingerprint-manager.ts';
 import type { Fingerprinter } from './fingerprinter.ts';
 import { nameFilter } from './name-filter.ts';
@@ -146,7 +146,7 @@ test('a driver that throws or never answers is unhealthy and holds nobody up', a
   absent.health = { health: 'undetected', description: 'disabled', attributes: { 'driver.absent.x': '1' } };
   const { clock, drivers } = setUp({ drivers: [broken, stuck, absent] });
   const refresh = drivers.refresh(new AbortController().signal);
-  await clock.advance(driverAnswerTimeoutMs);
+  await clock.advance(driverResponseTimeoutMs);
   await refresh;
   assert.equal(drivers.states.get('broken')?.info.HealthDescription, 'exploded');
   assert.equal(drivers.states.get('stuck')?.info.HealthDescription, 'no response within 10 s');

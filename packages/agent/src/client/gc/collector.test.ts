@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError, Notifier, nullLogger } from '#base';
 import { ClientBench, fakeAlloc, fakeTask } from '#testing';
-import { Orphans } from '../orphans.ts';
+import { OrphanReaper } from '../orphans.ts';
 
 async function endedAllocs(bench: ClientBench, names: readonly string[]): Promise<string[]> {
   const ids: string[] = [];
@@ -72,12 +72,12 @@ test('processes that nobody knows are ended, and only they', async (t) => {
     if (name === 'lost/done') return process(name, false);
     throw new AppError('not-found', 'nothing is known of the task');
   };
-  const orphans = new Orphans({ supervisor: { attach: attach as never }, log: nullLogger });
+  const orphans = new OrphanReaper({ supervisor: { attach: attach as never }, log: nullLogger });
   await orphans.sweep(root, (id) => id === 'known');
   assert.deepEqual(killed, ['lost/web']);
   assert.deepEqual(await readdir(root), ['known']);
   await orphans.reap(join(root, 'known/web'));
-  await new Orphans({ supervisor: undefined, log: nullLogger }).reap(join(root, 'known/web'));
+  await new OrphanReaper({ supervisor: undefined, log: nullLogger }).reap(join(root, 'known/web'));
 });
 
 test('a notifier wakes all who wait, once, and those who gave up are forgotten', async () => {

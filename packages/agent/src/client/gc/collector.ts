@@ -18,7 +18,7 @@ const maxRounds = 1_000;
  */
 const maxParallelDestroys = 32;
 
-export interface CollectorDependencies {
+export interface AllocCollectorDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly host: HostReader;
@@ -26,16 +26,16 @@ export interface CollectorDependencies {
 }
 
 /** Garbage collects finished allocations when the disk is too full, there are too many, or a user requests it. */
-export class Collector {
+export class AllocCollector {
   readonly #options: GcOptions & { readonly allocDir: string };
-  readonly #deps: CollectorDependencies;
+  readonly #deps: AllocCollectorDependencies;
   readonly #work: TaskSet;
   /** Serializes runs. */
   #running: Promise<void> = Promise.resolve();
   /** A queued run that has not started, so later callers can share it. */
   #next: Promise<void> | undefined;
 
-  constructor(options: GcOptions & { readonly allocDir: string }, dependencies: CollectorDependencies) {
+  constructor(options: GcOptions & { readonly allocDir: string }, dependencies: AllocCollectorDependencies) {
     this.#options = options;
     this.#deps = dependencies;
     this.#work = new TaskSet(dependencies.log);

@@ -7,15 +7,15 @@ import { AppError, parseMountInfo } from '#base';
 import type { Supervisor } from '#supervisor';
 
 /** The bit of CAP_SYS_ADMIN in a capability mask. */
-const mountRight = 1n << 21n;
+const capSysAdmin = 1n << 21n;
 
 /** Whether this process has the capability to mount file systems. @param status the contents of /proc/self/status */
-export function mayMount(status: string): boolean {
+export function hasMountCapability(status: string): boolean {
   const [, effective = '0'] = /^CapEff:\s*([0-9a-f]+)/m.exec(status) ?? [];
-  return (BigInt(`0x${effective}`) & mountRight) !== 0n;
+  return (BigInt(`0x${effective}`) & capSysAdmin) !== 0n;
 }
 
-const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Mounts and unmounts file systems with the host's `mount` and `umount` commands. */
 export class Mounter {
@@ -30,7 +30,7 @@ export class Mounter {
   /** Whether the agent may mount. Root in a container may lack the capability. */
   get canMount(): boolean {
     this.#isAllowed ??=
-      this.#supervisor !== undefined && mayMount(readFileSync('/proc/self/status', 'latin1'));
+      this.#supervisor !== undefined && hasMountCapability(readFileSync('/proc/self/status', 'latin1'));
     return this.#isAllowed;
   }
 
@@ -65,7 +65,7 @@ export class Mounter {
       label: name,
       command: [`/bin/${name}`, `/usr/bin/${name}`, `/sbin/${name}`],
       args: [name, ...args],
-      env: { PATH: programPath, LC_ALL: 'C' },
+      env: { PATH: searchPath, LC_ALL: 'C' },
       workDir: '/',
     });
     session.stdin.end();

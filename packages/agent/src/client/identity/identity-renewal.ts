@@ -7,9 +7,9 @@ import { AppError, type Clock, type Logger, type Random } from '#base';
 import { workloadIdentityName } from '#secrets';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
-import { askedIdentities, issueIdentities } from './task-identities.ts';
+import { requestedIdentities, issueIdentities } from './task-identities.ts';
 
-export interface IdentityNeeds {
+export interface IdentityDependencies {
   /** Obtains signed workload identities from the servers. */
   readonly identities: IdentitySigner;
   readonly clock: Clock;
@@ -36,10 +36,10 @@ export function renewAfterMs(identities: readonly WorkloadIdentity[], random: nu
 export async function renewIdentities(
   context: TaskContext,
   run: TaskRun,
-  { identities, clock, random }: IdentityNeeds,
+  { identities, clock, random }: IdentityDependencies,
 ): Promise<void> {
   const { log, signal } = context;
-  const asked = askedIdentities(context.task);
+  const asked = requestedIdentities(context.task);
   if (renewAfterMs(asked, 0) === undefined) return;
   const pauseMs = (): number => renewAfterMs(asked, random.float()) ?? leastPauseMs;
   // The age of a recovered task's tokens is unknown, so they are renewed immediately.
@@ -55,11 +55,11 @@ export async function renewIdentities(
       nextMs = Math.max(leastPauseMs, pauseMs() / 10);
       continue;
     }
-    await tell(asked, run.process, log);
+    await notifyTask(asked, run.process, log);
   }
 }
 
-async function tell(
+async function notifyTask(
   asked: readonly WorkloadIdentity[],
   task: TaskRun['process'],
   log: Logger,

@@ -10,7 +10,7 @@ import type { TaskContext } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 
 /** Returns the workload identities that a task receives in a file or an environment variable. */
-export function askedIdentities({ Identity, Identities }: Task): readonly WorkloadIdentity[] {
+export function requestedIdentities({ Identity, Identities }: Task): readonly WorkloadIdentity[] {
   const all = [...(Identity ? [Identity] : []), ...(Identities ?? [])];
   return all.filter(({ Env, File }) => Env || File);
 }
@@ -26,7 +26,7 @@ export async function issueIdentities(
 ): Promise<TaskSetup['env']> {
   const { task, alloc, allocDir, signal } = context;
   const env: Record<string, string> = {};
-  const asked = askedIdentities(task);
+  const asked = requestedIdentities(task);
   if (asked.length === 0) return env;
   const names = asked.map(workloadIdentityName);
   const signed = await signer.sign({ alloc, taskName: task.Name, names }, signal);

@@ -14,7 +14,7 @@ export function networkFingerprinters(
   detector: NetworkDetector,
   { log, restoreFirewall }: { readonly log: Logger; readonly restoreFirewall: () => Promise<void> },
 ): readonly Fingerprinter[] {
-  const told = new Set<string>();
+  const logged = new Set<string>();
   let isFirst = true;
   const bridge: Fingerprinter = {
     name: 'bridge',
@@ -40,9 +40,9 @@ export function networkFingerprinters(
       // Startup does not wait for a dozen plugins to report their versions.
       const versions = isFirst ? {} : await detector.versions();
       isFirst = false;
-      for (const problem of problems.filter((each) => !told.has(each)))
+      for (const problem of problems.filter((each) => !logged.has(each)))
         log.warn('skipping an invalid CNI network', { problem });
-      for (const problem of problems) told.add(problem);
+      for (const problem of problems) logged.add(problem);
       const offers = cniNetworks.map((name) => offer(`cni/${name}`, ''));
       return {
         attributes: Object.fromEntries(

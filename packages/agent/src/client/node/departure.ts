@@ -10,7 +10,7 @@ import type { RpcCaller } from '#rpc';
 const timeoutMs = 5_000;
 
 /** Deregisters a node that has no task drivers when its agent leaves. A failure is only logged. */
-export async function takeNodeBack(
+export async function deregisterCatalogOnlyNode(
   { ID, Drivers, SecretID }: Pick<Node, 'ID' | 'Drivers' | 'SecretID'>,
   { region }: { readonly region: string },
   { rpc, log }: { readonly rpc: RpcCaller; readonly log: Logger },

@@ -5,7 +5,7 @@ import type { NodeEvent } from '@serai/api';
 import { make, Node_EmitEvents, NodeEvent as NodeEventSchema } from '@serai/api';
 import { type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { retryMs, spread } from './retry.ts';
+import { retryMs, jitteredMs } from './retry.ts';
 
 /** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */
 export const maxPendingEvents = 10;
@@ -66,7 +66,7 @@ export class NodeEvents {
     const { nodeId, region, secretId } = this.#options;
     while (!signal.aborted) {
       if (this.#pending.length === 0) await this.#added.next(signal);
-      await clock.sleep(spread(retryMs.events, random), signal);
+      await clock.sleep(jitteredMs(retryMs.events, random), signal);
       await registered(signal);
       const sending = this.#pending;
       try {

@@ -7,7 +7,7 @@ import type { Node, NodeUpdateResponse } from '@serai/api';
 import { instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, spread } from './retry.ts';
+import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, jitteredMs } from './retry.ts';
 
 const nsPerMs = 1_000_000;
 /** Timeout in milliseconds for a node registration call. After it, the call is retried. */
@@ -278,7 +278,7 @@ export class Registration {
         this.#registered = false;
         return 0;
       }
-      if (this.#options.devMode) return spread(devRetryMs, random);
+      if (this.#options.devMode) return jitteredMs(devRetryMs, random);
       return heartbeatRetryMs({
         expiresMs: this.#expiresMs,
         nowMs: clock.monotonicMs(),
@@ -297,7 +297,7 @@ export class Registration {
   }
 
   #delay(baseMs: number, random: Random): number {
-    return spread(this.#options.devMode ? Math.min(baseMs, devRetryMs) : baseMs, random);
+    return jitteredMs(this.#options.devMode ? Math.min(baseMs, devRetryMs) : baseMs, random);
   }
 
   /** Sleeps, and returns whether it was woken early. */

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, spread } from './retry.ts';
+import { firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, jitteredMs } from './retry.ts';
 
 const low = { float: () => 0 };
 const high = { float: () => 0.999 };
 
 test('a wait is between its base and twice that', () => {
-  assert.equal(spread(1000, low), 1000);
-  assert.ok(spread(1000, high) < 2000);
+  assert.equal(jitteredMs(1000, low), 1000);
+  assert.ok(jitteredMs(1000, high) < 2000);
 });
 
 test('after a failed heartbeat: soon while the TTL can still be kept or was just missed', () => {

@@ -25,7 +25,7 @@ export const retryMs = {
 export const reportTimeoutMs = 5_000;
 
 /** Returns a random delay between `baseMs` and twice that. */
-export function spread(baseMs: number, random: Pick<Random, 'float'>): number {
+export function jitteredMs(baseMs: number, random: Pick<Random, 'float'>): number {
   return withJitter(baseMs, [1, 2], random.float());
 }
 
@@ -55,9 +55,9 @@ export interface HeartbeatRetryInput {
  * spread out.
  */
 export function heartbeatRetryMs({ expiresMs, nowMs, random }: HeartbeatRetryInput): number {
-  if (expiresMs === undefined) return spread(retryMs.heartbeatFar, random);
+  if (expiresMs === undefined) return jitteredMs(retryMs.heartbeatFar, random);
   const leftMs = expiresMs - nowMs;
-  const low = spread(retryMs.heartbeatLate, random);
+  const low = jitteredMs(retryMs.heartbeatLate, random);
   if (leftMs <= 0 && -leftMs < justMissedMs) return low;
   const high = retryMs.heartbeatMax * (1 + 0.2 * random.float());
   return Math.min(high, Math.max(low, Math.abs(leftMs) * random.float()));

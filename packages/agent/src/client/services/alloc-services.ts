@@ -16,7 +16,7 @@ import type { TaskView } from '../task/task-view.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
 import { type PlannedService, planServices } from './service-plan.ts';
-import { isReady } from './service-readiness.ts';
+import { isServiceReady } from './service-readiness.ts';
 
 /**
  * Timeout in milliseconds for the servers to confirm that a stopping task's services are deregistered. After it, the
@@ -25,17 +25,17 @@ import { isReady } from './service-readiness.ts';
 export const maxWithdrawMs = 1_000;
 
 /** The service registration dependencies that all allocations on a node share. */
-export interface ServiceBook {
+export interface ServiceRegistry {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: Semaphore;
   /** Whether the region has the built-in catalog, which also receives the states of checks. */
   readonly catalog?: boolean | undefined;
   /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
-  readonly consul?: ConsulBook | undefined;
+  readonly consul?: ConsulRegistry | undefined;
 }
 
 /** Registers this node's services and checks with an external Consul agent. */
-export interface ConsulBook {
+export interface ConsulRegistry {
   /** Replaces an allocation's desired services. */
   set(allocId: string, services: readonly PlannedService[]): void;
   /** Resolves when an allocation's removed services are deregistered from Consul. */
@@ -62,13 +62,13 @@ export interface ServedAlloc {
   readonly neverHasNetwork: (task: string) => string | undefined;
   readonly networkOf: (task: string) => Promise<DriverNetwork | string>;
   /** Adds an event to a task, or to all tasks if it is undefined. */
-  readonly tell: (task: string | undefined, message: string) => void;
+  readonly emitEvent: (task: string | undefined, message: string) => void;
   /** Called when a check has a new result. */
   readonly onCheck: () => void;
 }
 
 export interface AllocServicesDependencies {
-  readonly book: ServiceBook;
+  readonly registry: ServiceRegistry;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -82,7 +82,7 @@ export class AllocServices {
   readonly #checks = new Map<string, CheckRunner>();
   readonly #stopping = new Set<string>();
   /** The state that was last sent to the catalog, by check ID. */
-  readonly #told = new Map<string, ServiceCheckState>();
+  readonly #reported = new Map<string, ServiceCheckState>();
   #planned: readonly PlannedService[] = [];
   /** Whether the allocation is stopping, so that nothing is registered. */
   #withdrawn = false;
@@ -120,7 +120,7 @@ export class AllocServices {
       this.#planned = this.#plan();
       for (const { task, obstacle, registration } of this.#planned)
         if (obstacle && !before.has(obstacle))
-          this.#served.tell(task, `Service "${registration.ServiceName}" is not registered: ${obstacle}`);
+          this.#served.emitEvent(task, `Service "${registration.ServiceName}" is not registered: ${obstacle}`);
     } catch (error) {
       this.#deps.log.error('failed to update services', { error: AppError.from(error).message });
     }
@@ -138,7 +138,7 @@ export class AllocServices {
       ? []
       : this.#planned.filter(
           ({ task, obstacle }) =>
-            obstacle === undefined && isReady({ tasks, task, stopping: this.#stopping }),
+            obstacle === undefined && isServiceReady({ tasks, task, stopping: this.#stopping }),
         );
     this.#runChecks(ready);
     this.#offer(ready);
@@ -191,7 +191,7 @@ export class AllocServices {
     if (!this.#offered && ready.length === 0) return;
     this.#offered = true;
     const { ID } = this.#served.alloc();
-    const { sync, consul } = this.#deps.book;
+    const { sync, consul } = this.#deps.registry;
     const ours = ready.filter((service) => !this.#isConsuls(service));
     sync.set(
       ID,
@@ -204,16 +204,16 @@ export class AllocServices {
   }
 
   #isConsuls({ service }: PlannedService): boolean {
-    return service.Provider === 'consul' && this.#deps.book.consul !== undefined;
+    return service.Provider === 'consul' && this.#deps.registry.consul !== undefined;
   }
 
   /** Adds check states to a registration. Output changes often, so it is sent only when the status changes. */
   #withChecks({ registration, checks }: PlannedService): PlannedService['registration'] {
-    if (!this.#deps.book.catalog || checks.length === 0) return registration;
+    if (!this.#deps.registry.catalog || checks.length === 0) return registration;
     const Checks = checks.map(({ id, check }) => {
       const runner = this.#checks.get(id);
       const status = runner?.status ?? 'critical';
-      const known = this.#told.get(id);
+      const known = this.#reported.get(id);
       if (known?.Status === status) return known;
       const ID = `_nomad-check-${id}`;
       const state = {
@@ -223,7 +223,7 @@ export class AllocServices {
         Status: status,
         Output: runner?.result.Output ?? '',
       };
-      this.#told.set(id, state);
+      this.#reported.set(id, state);
       return state;
     });
     return { ...registration, Checks };
@@ -231,8 +231,8 @@ export class AllocServices {
 
   #plan(): PlannedService[] {
     const { region, node, paths } = this.#served;
-    const { book } = this.#deps;
-    const consul = book.catalog === true || book.consul !== undefined;
+    const { registry } = this.#deps;
+    const consul = registry.catalog === true || registry.consul !== undefined;
     const alloc = this.#served.alloc();
     const job = alloc.Job;
     const group = findTaskGroup(job, alloc.TaskGroup);
@@ -251,14 +251,14 @@ export class AllocServices {
       if (wanted.has(id)) continue;
       runner.stop();
       this.#checks.delete(id);
-      this.#told.delete(id);
+      this.#reported.delete(id);
     }
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
       const { startedMs, restart, runScript } = this.#served;
       const runner = new CheckRunner(check, {
         clock: this.#deps.clock,
-        slots: this.#deps.book.slots,
+        slots: this.#deps.registry.slots,
         runScript,
         taskStartedMs: startedMs,
         restart,
@@ -279,13 +279,13 @@ export class AllocServices {
       this.#hasNewResults = false;
       if (this.#ended) return;
       this.#served.onCheck();
-      if (this.#deps.book.catalog) this.evaluate();
+      if (this.#deps.registry.catalog) this.evaluate();
     });
   }
 
   /** With an external Consul, network checks run there and are polled, while script checks run here and are reported. */
   #askConsul(check: PlannedCheck, service: PlannedService): Partial<CheckRunnerDependencies> {
-    const { consul } = this.#deps.book;
+    const { consul } = this.#deps.registry;
     if (!consul || !this.#isConsuls(service)) return {};
     if (check.check.Type !== 'script') return { ask: () => consul.outcome(check) };
     return { onOutcome: (outcome) => consul.report(check, outcome) };
@@ -293,13 +293,13 @@ export class AllocServices {
 
   async #untilRemoved(signal: AbortSignal): Promise<void> {
     if (!this.#offered) return;
-    const { book, clock } = this.#deps;
+    const { registry, clock } = this.#deps;
     const { ID } = this.#served.alloc();
     const end = new AbortController();
     const either = AbortSignal.any([signal, end.signal]);
     try {
       await Promise.race([
-        Promise.all([book.sync.untilRemoved(ID, either), book.consul?.untilRemoved(ID, either)]),
+        Promise.all([registry.sync.untilRemoved(ID, either), registry.consul?.untilRemoved(ID, either)]),
         clock.sleep(maxWithdrawMs, either),
       ]);
     } catch (error) {

@@ -8,7 +8,7 @@ import type { DriverNetwork } from '#drivers';
 /** Delay in milliseconds before a failed lookup is retried. */
 const askAgainMs = 2_000;
 
-export interface DriverNetworksParts {
+export interface DriverNetworksDependencies {
   /** Returns a running task's network, or a string that says why it has none. */
   readonly ask: (task: string) => Promise<DriverNetwork | string>;
   /** Returns why a task can never have a driver network, if so. */
@@ -27,29 +27,29 @@ interface Found {
 
 /** Looks up and caches the driver network of each of an allocation's tasks. */
 export class DriverNetworks {
-  readonly #parts: DriverNetworksParts;
+  readonly #deps: DriverNetworksDependencies;
   readonly #found = new Map<string, Found>();
 
-  constructor(parts: DriverNetworksParts) {
-    this.#parts = parts;
+  constructor(deps: DriverNetworksDependencies) {
+    this.#deps = deps;
   }
 
   /** Returns a task's network or the reason that it has none. Undefined until the lookup has finished. */
   of(task: string): DriverNetwork | string | undefined {
-    return this.#parts.never(task) ?? this.#found.get(task)?.network;
+    return this.#deps.never(task) ?? this.#found.get(task)?.network;
   }
 
   /** Starts a lookup, once for each start of the task. */
   look(task: string, startedMs: number | undefined): void {
     if (startedMs === undefined || this.#found.get(task)?.startedMs === startedMs) return;
-    if (this.#parts.never(task) !== undefined) return;
+    if (this.#deps.never(task) !== undefined) return;
     const found: Found = { startedMs, network: undefined };
     this.#found.set(task, found);
-    this.#parts.work.run(`network of ${task}`, (signal) => this.#ask(task, found, signal));
+    this.#deps.work.run(`network of ${task}`, (signal) => this.#ask(task, found, signal));
   }
 
   async #ask(task: string, found: Found, signal: AbortSignal): Promise<void> {
-    const { ask, clock, log, onFound } = this.#parts;
+    const { ask, clock, log, onFound } = this.#deps;
     while (this.#found.get(task) === found) {
       try {
         found.network = await ask(task);

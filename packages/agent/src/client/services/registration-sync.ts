@@ -10,7 +10,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
+import { reportTimeoutMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
 
 /** Maximum number of service registrations in one RPC. The rest is sent in the next. */
 export const maxRegistrationsPerCall = 100;
@@ -120,7 +120,7 @@ export class RegistrationSync {
         if (signal.aborted) throw error;
         log.warn('failed to sync services with the servers', { error: AppError.from(error).message });
         failures += 1;
-        await clock.sleep(spread(retryBackoffMs(retryMs.sync, failures), random), signal);
+        await clock.sleep(jitteredMs(retryBackoffMs(retryMs.sync, failures), random), signal);
       }
     }
   }
@@ -134,7 +134,7 @@ export class RegistrationSync {
     try {
       await Promise.race([
         this.#wake.next(either),
-        clock.sleep(spread(fullSyncIntervalMs, random), either).then(() => this.repeat()),
+        clock.sleep(jitteredMs(fullSyncIntervalMs, random), either).then(() => this.repeat()),
       ]);
     } finally {
       end.abort();

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import type { DriverNetwork, ExecSession } from '#drivers';
 import { scriptResult } from '../checks/script-session.ts';
 import type { AllocDir } from '../task/alloc-dir.ts';
-import { type TaskHappening, taskEvents } from '../task/task-events.ts';
+import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import type { ServedAlloc } from './alloc-services.ts';
@@ -17,13 +17,13 @@ export interface ServedTask {
   readonly state: TaskState;
   readonly isRunning: boolean;
   restart(reason: string, options: { readonly failure: boolean }): void;
-  exec(program: { readonly command: readonly string[] }): Promise<ExecSession>;
+  exec(options: { readonly command: readonly string[] }): Promise<ExecSession>;
   network(): Promise<DriverNetwork | string>;
   readonly neverHasNetwork: string | undefined;
-  addEvent(event: TaskHappening): void;
+  addEvent(event: TaskEventDraft): void;
 }
 
-export interface ServedAllocParts {
+export interface ServedAllocDependencies {
   readonly region: string;
   readonly node: () => Node;
   readonly dir: AllocDir;
@@ -33,7 +33,7 @@ export interface ServedAllocParts {
 }
 
 /** Builds the view of an allocation that its services and checks use. */
-export function servedAlloc(parts: ServedAllocParts): ServedAlloc {
+export function servedAlloc(parts: ServedAllocDependencies): ServedAlloc {
   const { region, node, dir, alloc, tasks, onCheck } = parts;
   return {
     region,
@@ -51,7 +51,7 @@ export function servedAlloc(parts: ServedAllocParts): ServedAlloc {
     },
     neverHasNetwork: (name) => tasks.get(name)?.neverHasNetwork,
     networkOf: async (name) => (await tasks.get(name)?.network()) ?? 'there is no such task',
-    tell: (name, message) => {
+    emitEvent: (name, message) => {
       for (const task of name === undefined ? tasks.values() : targets(tasks, name))
         task.addEvent(taskEvents.hookMessage(message));
     },

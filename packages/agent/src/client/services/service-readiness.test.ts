@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TaskView } from '../task/task-view.ts';
-import { isReady } from './service-readiness.ts';
+import { isServiceReady } from './service-readiness.ts';
 
 function view(name: string, overrides: Partial<TaskView> = {}): TaskView {
   return {
@@ -19,8 +19,8 @@ function view(name: string, overrides: Partial<TaskView> = {}): TaskView {
   };
 }
 const none = new Set<string>();
-const group = (...tasks: TaskView[]) => isReady({ tasks, task: undefined, stopping: none });
-const own = (task: TaskView, stopping = none) => isReady({ tasks: [task, view('b')], task: 'a', stopping });
+const group = (...tasks: TaskView[]) => isServiceReady({ tasks, task: undefined, stopping: none });
+const own = (task: TaskView, stopping = none) => isServiceReady({ tasks: [task, view('b')], task: 'a', stopping });
 
 test('a group is ready once every task that lasts has run', () => {
   assert.equal(group(view('a'), view('b')), true);
@@ -40,7 +40,7 @@ test('a group is ready while one of its main tasks runs, so not while its only o
   const side = view('s', { phase: 'prestart', sidecar: true });
   assert.equal(group(view('a', { state: 'pending' })), false);
   assert.equal(group(view('a', { state: 'pending' }), side), false);
-  assert.equal(isReady({ tasks: [view('a'), side], task: undefined, stopping: new Set(['a']) }), false);
+  assert.equal(isServiceReady({ tasks: [view('a'), side], task: undefined, stopping: new Set(['a']) }), false);
   assert.equal(group(view('a', { state: 'pending' }), view('b')), true);
   assert.equal(group(view('a', { state: 'dead' }), view('b')), true);
   assert.equal(group(view('a', { state: 'dead' }), view('b', { state: 'dead' })), false);
@@ -56,5 +56,5 @@ test('a task is ready while it runs and nobody is about to end it', () => {
   assert.equal(own(view('a', { state: 'dead' })), false);
   assert.equal(own(view('a', { killed: true })), false);
   assert.equal(own(view('a'), new Set(['a'])), false);
-  assert.equal(isReady({ tasks: [view('b')], task: 'a', stopping: none }), false);
+  assert.equal(isServiceReady({ tasks: [view('b')], task: 'a', stopping: none }), false);
 });

@@ -16,7 +16,7 @@ export interface ReadinessInput {
  * service is from when all long-running tasks have started once until the first is asked to stop permanently, and only
  * while a main task runs.
  */
-export function isReady({ tasks, task, stopping }: ReadinessInput): boolean {
+export function isServiceReady({ tasks, task, stopping }: ReadinessInput): boolean {
   if (task !== undefined) {
     const own = tasks.find((each) => each.name === task);
     return own !== undefined && own.state === 'running' && !own.killed && !stopping.has(task);

@@ -270,9 +270,9 @@ test('a container without an address of its own offers what does not need one, a
   await bench.untilStatus(alloc.ID, 'running');
   await bench.until(() => names(bench).join() === 'auto');
   const events = bench.state(alloc.ID, 'web').Events ?? [];
-  const [told] = events.filter(({ DisplayMessage }) => /is not registered/.test(DisplayMessage));
+  const [reported] = events.filter(({ DisplayMessage }) => /is not registered/.test(DisplayMessage));
   assert.match(
-    told?.DisplayMessage ?? '',
+    reported?.DisplayMessage ?? '',
     /^Service "own" is not registered: cannot use address_mode="driver": .*: it is on the network of the host$/,
   );
 });

@@ -71,7 +71,7 @@ export class AllocStore {
   /** Loads all records. An unusable file is renamed to `*.corrupt` and does not affect the others. */
   async load(): Promise<LoadedRecords> {
     await makeDurableDirectory(this.#dir, 0o700);
-    await this.#takeNotes();
+    await this.#replayNotes();
     const records: AllocRecord[] = [];
     const jobs = new Map<string, Job>();
     const corrupt: { allocId: string; error: AppError }[] = [];
@@ -178,7 +178,7 @@ export class AllocStore {
   }
 
   /** Applies the notes that a killed agent left, unless they are incomplete or older than the file. */
-  async #takeNotes(): Promise<void> {
+  async #replayNotes(): Promise<void> {
     const found = (await readdir(this.#dir)).flatMap((name) => {
       const [, allocId = '', number] = noteName.exec(name) ?? [];
       return number === undefined ? [] : [{ allocId, number: Number(number), path: join(this.#dir, name) }];

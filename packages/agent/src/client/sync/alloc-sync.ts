@@ -6,7 +6,7 @@ import type { Allocation } from '@serai/api';
 import { make, Node_UpdateAlloc } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { reportTimeoutMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
+import { reportTimeoutMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
 
 /** Time in milliseconds for which non-urgent allocation changes, such as events, are batched. */
 export const syncTickMs = 200;
@@ -97,7 +97,7 @@ export class AllocSync {
           kept: this.#pending.size,
         });
         failures += 1;
-        await clock.sleep(spread(retryBackoffMs(retryMs.sync, failures), random), signal);
+        await clock.sleep(jitteredMs(retryBackoffMs(retryMs.sync, failures), random), signal);
       }
     }
   }
@@ -122,21 +122,21 @@ export class AllocSync {
 
   async #flush(signal: AbortSignal): Promise<void> {
     const batch = [...this.#pending].slice(0, maxUpdatesPerCall);
-    const news = batch
+    const changed = batch
       .map(([id, alloc]) => ({ id, alloc, text: JSON.stringify(alloc) }))
       .filter(({ id, text }) => this.#acknowledged.get(id) !== text);
-    if (news.length > 0) {
+    if (changed.length > 0) {
       await this.#deps.rpc.call(
         Node_UpdateAlloc,
         make(Node_UpdateAlloc.request, {
-          Alloc: news.map(({ alloc }) => alloc),
+          Alloc: changed.map(({ alloc }) => alloc),
           Region: this.#options.region,
           AuthToken: this.#options.secretId,
         }),
         { signal, timeoutMs: 30_000, failoverAfterMs: reportTimeoutMs },
       );
     }
-    for (const { id, text } of news) this.#acknowledged.set(id, text);
+    for (const { id, text } of changed) this.#acknowledged.set(id, text);
     // Updates that changed during the call stay pending.
     for (const [id, alloc] of batch) if (this.#pending.get(id) === alloc) this.#pending.delete(id);
     for (const id of this.#leaving) this.forget(id, { afterSending: true });

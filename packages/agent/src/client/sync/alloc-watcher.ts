@@ -5,8 +5,8 @@ import type { Allocation } from '@serai/api';
 import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { type AllocDiff, diffAllocs, hasOlder } from '../alloc-diff.ts';
-import { devRetryMs, retryBackoffMs, retryMs, spread } from '../node/retry.ts';
+import { type AllocDiff, diffAllocs, hasOlderAllocs } from '../alloc-diff.ts';
+import { devRetryMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
 
 /**
  * Maximum time in nanoseconds that a server may hold a client's blocking query for allocations. The client then repeats
@@ -120,7 +120,7 @@ export class AllocWatcher {
     if (reply.Index > 0 && reply.Index === this.#index) return true;
     const listed = new Map(Object.entries(reply.Allocs ?? {}));
     // A restored state may have a newer index than what was known here, with older allocations in it.
-    const older = !rewound && hasOlder(this.#deps.indexes(), listed);
+    const older = !rewound && hasOlderAllocs(this.#deps.indexes(), listed);
     if (older && this.#index > 0) {
       // The server may also be lagging, so ask the leader.
       this.#index = 0;
@@ -187,6 +187,6 @@ export class AllocWatcher {
   }
 
   #delay(baseMs: number): number {
-    return spread(this.#options.devMode ? Math.min(baseMs, devRetryMs) : baseMs, this.#deps.random);
+    return jitteredMs(this.#options.devMode ? Math.min(baseMs, devRetryMs) : baseMs, this.#deps.random);
   }
 }

@@ -5,7 +5,7 @@ import { AppError, isResourceExhaustion } from '#base';
 import { emptyTaskSetup, type TaskSetup } from '#drivers';
 import { buildTaskEnv } from '../task/env-builder.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
-import { userOf } from './hooks/task-user.ts';
+import { resolveTaskUser } from './hooks/task-user.ts';
 import type { TaskContext, TaskHook, TaskRun } from './task-hook.ts';
 
 /** Runs the hooks of one task. */
@@ -46,7 +46,7 @@ export class HookRunner {
     this.processEnded();
     const { signal } = this.#ended;
     for (const hook of this.#hooks) {
-      void hook.beside?.({ ...context, signal }, run).catch((error: unknown) => {
+      void hook.whileRunning?.({ ...context, signal }, run).catch((error: unknown) => {
         if (!signal.aborted) context.log.error('task hook failed', { hook: hook.name, error });
       });
     }
@@ -75,7 +75,7 @@ export class HookRunner {
  */
 export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
   const env = ownEnv(context);
-  return { ...emptyTaskSetup, env, user: await userOf(context, env) };
+  return { ...emptyTaskSetup, env, user: await resolveTaskUser(context, env) };
 }
 
 /** The values in `env` that don't come from the job or the allocation: tokens and the output of templates. */

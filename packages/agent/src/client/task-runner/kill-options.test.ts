@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
-import { mustStop, silenceLimitMs } from '../disconnect-stop.ts';
+import { mustStop, disconnectLimitMs } from '../disconnect-stop.ts';
 import { shutdownDelayMs, stopParameters } from './kill-options.ts';
 
 const second = 1_000_000_000;
@@ -26,7 +26,7 @@ test('shutdown_delay in milliseconds, none when absent', () => {
 test('a group may ask to be stopped when the servers are silent', () => {
   const alloc = (limit: number | null) =>
     mockAlloc({ Job: mockJob({ TaskGroups: [mockTaskGroup({ StopAfterClientDisconnect: limit })] }) });
-  assert.equal(silenceLimitMs(alloc(null)), undefined);
+  assert.equal(disconnectLimitMs(alloc(null)), undefined);
   assert.equal(mustStop(alloc(null), 1e9), false);
   assert.equal(mustStop(alloc(5 * second), 5_000), false);
   assert.equal(mustStop(alloc(5 * second), 5_001), true);
@@ -44,9 +44,9 @@ test('the disconnect block says the same, and goes before the older key', () => 
         ],
       }),
     });
-  assert.equal(silenceLimitMs(alloc(5 * second, null)), 5_000);
-  assert.equal(silenceLimitMs(alloc(5 * second, 9 * second)), 5_000);
-  assert.equal(silenceLimitMs(alloc(null, 9 * second)), 9_000);
-  assert.equal(silenceLimitMs(alloc(null, null)), undefined);
-  assert.equal(silenceLimitMs(alloc(0, null)), undefined);
+  assert.equal(disconnectLimitMs(alloc(5 * second, null)), 5_000);
+  assert.equal(disconnectLimitMs(alloc(5 * second, 9 * second)), 5_000);
+  assert.equal(disconnectLimitMs(alloc(null, 9 * second)), 9_000);
+  assert.equal(disconnectLimitMs(alloc(null, null)), undefined);
+  assert.equal(disconnectLimitMs(alloc(0, null)), undefined);
 });

@@ -7,7 +7,7 @@ import type { Allocation, Job, Node, Task, TaskGroup } from '@serai/api';
 import type { Logger } from '#base';
 import type { ExecSession, TaskDriver, TaskExec, TaskPaths, TaskSetup } from '#drivers';
 import type { AllocDir } from '../task/alloc-dir.ts';
-import type { TaskHappening } from '../task/task-events.ts';
+import type { TaskEventDraft } from '../task/task-events.ts';
 
 /**
  * The task, allocation and node that a task hook works on. Other dependencies are passed when the hook is built
@@ -26,7 +26,7 @@ export interface TaskContext {
   readonly log: Logger;
   /** Aborted when the step is canceled. */
   readonly signal: AbortSignal;
-  readonly emit: (event: TaskHappening) => void;
+  readonly emit: (event: TaskEventDraft) => void;
   /** Registers secret values that must not appear in the task's events and log lines. */
   readonly redact: (values: Iterable<string>) => void;
   /** False for a restart. */
@@ -42,7 +42,7 @@ export interface TaskRun {
   readonly process: {
     restart(reason: string): void;
     signal(signal: string): Promise<void>;
-    exec(program: Pick<TaskExec, 'command' | 'terminal'>): Promise<ExecSession>;
+    exec(options: Pick<TaskExec, 'command' | 'terminal'>): Promise<ExecSession>;
     /** Stops the task permanently and marks it as failed. */
     fail(reason: string): void;
   };
@@ -57,7 +57,7 @@ export interface TaskHook {
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
   /** Runs once the process has started or been recovered. The context's signal is aborted when it exits. */
-  beside?(context: TaskContext, run: TaskRun): Promise<void>;
+  whileRunning?(context: TaskContext, run: TaskRun): Promise<void>;
   /** Runs once the task is dead and will not restart. */
   stop?(context: TaskContext): Promise<void>;
 }

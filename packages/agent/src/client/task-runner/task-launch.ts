@@ -11,12 +11,12 @@ import { addedValues, HookRunner, setupFromJob } from './hook-runner.ts';
 import { startRequest } from './start-request.ts';
 import type { TaskContext, TaskRun } from './task-hook.ts';
 import type { TaskProcess } from './task-process.ts';
-import { definitionOf, findDriver, type TaskRunnerDependencies } from './task-runner-options.ts';
+import { taskDefinition, findDriver, type TaskRunnerDependencies } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
-import type { TaskWishes } from './task-wishes.ts';
+import type { TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskLaunch`. */
-export interface TaskLaunchParts
+export interface TaskLaunchDependencies
   extends Pick<
     TaskRunnerDependencies,
     'allocDir' | 'driverAllowed' | 'drivers' | 'hooks' | 'node' | 'random' | 'reap'
@@ -27,27 +27,27 @@ export interface TaskLaunchParts
   readonly log: Logger;
   readonly alloc: () => Allocation;
   readonly machine: TaskStateMachine;
-  readonly wishes: TaskWishes;
+  readonly requests: TaskRequests;
   readonly redactor: Redactor;
 }
 
 /** Starts or recovers a task's process and runs its hooks. */
 export class TaskLaunch {
-  readonly #parts: TaskLaunchParts;
+  readonly #deps: TaskLaunchDependencies;
   readonly #hooks: HookRunner;
   /** Set once the prestart hooks have begun, even if no process was started. */
   #preparedFor: TaskDriver | undefined;
 
-  constructor(parts: TaskLaunchParts) {
-    this.#parts = parts;
-    this.#hooks = new HookRunner(parts.hooks);
+  constructor(deps: TaskLaunchDependencies) {
+    this.#deps = deps;
+    this.#hooks = new HookRunner(deps.hooks);
   }
 
   /** @throws AppError from a hook or the driver; `canceled` if the task was stopped meanwhile */
   async start(): Promise<void> {
-    const { taskName, process, random, alloc } = this.#parts;
-    const { task } = definitionOf(alloc(), taskName);
-    const context = task && this.#context(findDriver(this.#parts, task.Driver));
+    const { taskName, process, random, alloc } = this.#deps;
+    const { task } = taskDefinition(alloc(), taskName);
+    const context = task && this.#context(findDriver(this.#deps, task.Driver));
     if (!context) throw new AppError('invalid', `task "${taskName}" is not part of its job`);
     this.#preparedFor = context.driver;
     const setup = await this.#hooks.prestart(context);
@@ -63,8 +63,8 @@ export class TaskLaunch {
    * @throws AppError if neither exists
    */
   async recover(driverName: string, knownSetup: TaskSetup | undefined): Promise<boolean> {
-    const { taskName, allocDir, process } = this.#parts;
-    const driver = findDriver(this.#parts, driverName);
+    const { taskName, allocDir, process } = this.#deps;
+    const driver = findDriver(this.#deps, driverName);
     const setup = knownSetup ?? (await this.#oldSetup(driver));
     const context = this.#context(driver);
     if (context && setup) context.redact(addedValues(context, setup.env));
@@ -73,15 +73,15 @@ export class TaskLaunch {
 
   /** Kills leftover processes for which there is no handle. */
   async reap(): Promise<void> {
-    const { taskName, allocDir, log, reap } = this.#parts;
+    const { taskName, allocDir, log, reap } = this.#deps;
     await reap(allocDir.taskPaths(taskName).stateDir).catch((error: unknown) => {
       log.error('leftover processes of the task could not be killed', { error });
     });
   }
 
   /** Starts the hooks that run alongside the process. */
-  accompany(run: Omit<TaskRun, 'setup'>): void {
-    const { driver, setup } = this.#parts.process;
+  startRunningHooks(run: Omit<TaskRun, 'setup'>): void {
+    const { driver, setup } = this.#deps.process;
     const context = driver && this.#context(driver);
     if (context && setup) this.#hooks.processRuns(context, { ...run, setup });
   }
@@ -92,7 +92,7 @@ export class TaskLaunch {
 
   /** Runs the stop hooks of a task that will not run again. */
   async finish(): Promise<void> {
-    const { driver = this.#preparedFor } = this.#parts.process;
+    const { driver = this.#preparedFor } = this.#deps.process;
     const context = driver && this.#context(driver);
     if (context) await this.#hooks.stop(context);
   }
@@ -103,16 +103,16 @@ export class TaskLaunch {
     try {
       return context && (await setupFromJob(context));
     } catch (error) {
-      this.#parts.log.warn('the setup of the task could not be reconstructed', { error });
+      this.#deps.log.warn('the setup of the task could not be reconstructed', { error });
       return undefined;
     }
   }
 
   /** Returns undefined if the job no longer contains the task. */
   #context(driver: TaskDriver): TaskContext | undefined {
-    const { taskName, region, node, allocDir, log, machine, wishes } = this.#parts;
-    const alloc = this.#parts.alloc();
-    const { task, job, group } = definitionOf(alloc, taskName);
+    const { taskName, region, node, allocDir, log, machine, requests } = this.#deps;
+    const alloc = this.#deps.alloc();
+    const { task, job, group } = taskDefinition(alloc, taskName);
     if (!task || !job || !group) return undefined;
     return {
       task,
@@ -125,9 +125,9 @@ export class TaskLaunch {
       allocDir,
       paths: allocDir.taskPaths(taskName),
       log,
-      signal: wishes.signal,
-      emit: (event) => machine.tell(event),
-      redact: (values) => this.#parts.redactor.add(values),
+      signal: requests.signal,
+      emit: (event) => machine.publish(event),
+      redact: (values) => this.#deps.redactor.add(values),
       first: !machine.hasStarted,
     };
   }

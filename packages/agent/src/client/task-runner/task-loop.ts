@@ -19,13 +19,13 @@ import { isRecoverable } from './hook-runner.ts';
 import type { TaskRun } from './task-hook.ts';
 import type { TaskLaunch } from './task-launch.ts';
 import type { TaskProcess } from './task-process.ts';
-import { definitionOf, labelsOf } from './task-runner-options.ts';
+import { taskDefinition, taskMetricLabels } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 import type { TaskStop } from './task-stop.ts';
-import type { TaskWishes } from './task-wishes.ts';
+import type { TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskLoop`. */
-export interface TaskLoopParts {
+export interface TaskLoopDependencies {
   readonly taskName: string;
   readonly alloc: () => Allocation;
   readonly clock: Clock;
@@ -36,7 +36,7 @@ export interface TaskLoopParts {
   readonly process: TaskProcess;
   readonly launch: TaskLaunch;
   readonly stop: TaskStop;
-  readonly wishes: TaskWishes;
+  readonly requests: TaskRequests;
   readonly confirmed: (signal: AbortSignal) => Promise<void>;
   /** The process controls that hooks receive. */
   readonly control: TaskRun['process'];
@@ -49,11 +49,11 @@ type StartResult =
 
 /** The run loop of one task. */
 export class TaskLoop {
-  readonly #parts: TaskLoopParts;
+  readonly #deps: TaskLoopDependencies;
   #restarts: RestartHistory;
 
-  constructor(parts: TaskLoopParts, restarts: RestartHistory = noRestarts) {
-    this.#parts = parts;
+  constructor(deps: TaskLoopDependencies, restarts: RestartHistory = noRestarts) {
+    this.#deps = deps;
     this.#restarts = restarts;
   }
 
@@ -63,18 +63,18 @@ export class TaskLoop {
 
   /** Resolves when the task is dead or detached. */
   async run(): Promise<void> {
-    const { machine, process, wishes, confirmed } = this.#parts;
+    const { machine, process, requests, confirmed } = this.#deps;
     if (machine.kind === 'dead') return;
     let running = await this.#recover();
-    while (!wishes.detached) {
+    while (!requests.detached) {
       if (!running) {
-        await wishes.untilReleased();
-        if (wishes.detached) return;
-        if (!wishes.ours) wishes.ours = await wishes.finish(confirmed);
-        if (wishes.detached) return;
-        if (wishes.kill) return await this.#dieKilled();
+        await requests.untilReleased();
+        if (requests.detached) return;
+        if (!requests.isConfirmed) requests.isConfirmed = await requests.finish(confirmed);
+        if (requests.detached) return;
+        if (requests.kill) return await this.#dieKilled();
         const started = await this.#start();
-        if (wishes.detached) return;
+        if (requests.detached) return;
         if (started.kind === 'killed') return await this.#dieKilled();
         if (started.kind === 'failed') {
           const outcome = { kind: 'start-failed', recoverable: started.recoverable } as const;
@@ -82,7 +82,7 @@ export class TaskLoop {
           continue;
         }
       }
-      const exit = await process.wait(wishes.detachSignal);
+      const exit = await process.wait(requests.detachSignal);
       if (exit === undefined) return;
       running = false;
       if (!(await this.#ended(exit))) return;
@@ -91,20 +91,20 @@ export class TaskLoop {
 
   /** Recovers the process that a previous agent started. Returns true if it or its exit code was found. */
   async #recover(): Promise<boolean> {
-    const { machine, process, launch, log, wishes } = this.#parts;
+    const { machine, process, launch, log, requests } = this.#deps;
     const known = process.record;
     if (!known) {
       // The agent may have been killed between starting a process and recording it.
-      if (!wishes.ours) await launch.reap();
+      if (!requests.isConfirmed) await launch.reap();
       return false;
     }
     try {
-      wishes.ours = await launch.recover(known.driver, known.setup);
+      requests.isConfirmed = await launch.recover(known.driver, known.setup);
       machine.run({ event: undefined });
-      this.#accompany({ recovered: true });
+      this.#startRunningHooks({ recovered: true });
       await machine.changed({ urgent: true });
       // A kill may have been requested during the recovery.
-      if (wishes.kill) this.#stopProcess();
+      if (requests.kill) this.#stopProcess();
       return true;
     } catch (error) {
       const { message } = AppError.from(error);
@@ -118,63 +118,63 @@ export class TaskLoop {
   }
 
   async #start(): Promise<StartResult> {
-    const { machine, launch, metrics, wishes } = this.#parts;
-    wishes.begin();
+    const { machine, launch, metrics, requests } = this.#deps;
+    requests.begin();
     try {
       await launch.start();
     } catch (error) {
       return await this.#startFailed(error);
     }
     machine.run({ event: taskEvents.started() });
-    this.#accompany({ recovered: false });
+    this.#startRunningHooks({ recovered: false });
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);
     await machine.changed({ urgent: true });
     // A kill or a restart may have been requested while the driver was starting the task.
-    if (wishes.kill) this.#stopProcess();
-    else if (!wishes.released) {
+    if (requests.kill) this.#stopProcess();
+    else if (!requests.released) {
       // The whole allocation was restarted, so other tasks must start first.
       machine.newRound();
-      wishes.restart = { failure: false };
+      requests.restart = { failure: false };
       this.#stopProcess();
     }
     return { kind: 'started' };
   }
 
   async #startFailed(error: unknown): Promise<StartResult> {
-    const { machine, wishes, log } = this.#parts;
-    if (wishes.detached) return { kind: 'killed' };
+    const { machine, requests, log } = this.#deps;
+    if (requests.detached) return { kind: 'killed' };
     const failure = AppError.from(error);
-    if (wishes.kill && failure.code === 'canceled') return { kind: 'killed' };
+    if (requests.kill && failure.code === 'canceled') return { kind: 'killed' };
     log.warn('task could not be started', { error: failure.message, code: failure.code });
-    machine.tell(taskEvents.driverFailure(failure.message));
+    machine.publish(taskEvents.driverFailure(failure.message));
     await machine.changed({ urgent: true });
     return { kind: 'failed', recoverable: isRecoverable(failure) };
   }
 
-  #accompany({ recovered }: { readonly recovered: boolean }): void {
-    const { wishes, launch, control } = this.#parts;
-    if (!wishes.detached) launch.accompany({ recovered, process: control });
+  #startRunningHooks({ recovered }: { readonly recovered: boolean }): void {
+    const { requests, launch, control } = this.#deps;
+    if (!requests.detached) launch.startRunningHooks({ recovered, process: control });
   }
 
   /** Handles the exit of the process. Returns true if the task restarts. */
   async #ended(exit: ExitResult): Promise<boolean> {
-    const { machine, process, launch, stop, metrics, wishes } = this.#parts;
+    const { machine, process, launch, stop, metrics, requests } = this.#deps;
     process.markEnded();
     launch.processEnded();
     await stop.settle();
     if (exit.logError !== undefined)
-      machine.tell(taskEvents.driver(`Some output of the task is missing from its logs: ${exit.logError}`));
-    machine.tell(taskEvents.terminated({ ...exit, message: exit.error ?? '' }));
+      machine.publish(taskEvents.driver(`Some output of the task is missing from its logs: ${exit.logError}`));
+    machine.publish(taskEvents.terminated({ ...exit, message: exit.error ?? '' }));
     if (exit.oomKilled) metrics.incr('nomad.client.allocs.oom_killed', 1, this.#labels);
     await process.clear();
-    if (wishes.kill) {
+    if (requests.kill) {
       await this.#dieKilled();
       return false;
     }
-    const wish = wishes.restart;
-    if (wish) {
-      wishes.restart = undefined;
-      return await this.#afterEnd(wish.failure ? { kind: 'exited', success: false } : { kind: 'requested' });
+    const restart = requests.restart;
+    if (restart) {
+      requests.restart = undefined;
+      return await this.#afterEnd(restart.failure ? { kind: 'exited', success: false } : { kind: 'requested' });
     }
     const success = exit.exitCode === 0 && exit.signal === 0 && exit.error === undefined && !exit.oomKilled;
     return await this.#afterEnd({ kind: 'exited', success });
@@ -182,8 +182,8 @@ export class TaskLoop {
 
   /** Applies the restart policy. Returns true if the task restarts. */
   async #afterEnd(outcome: TaskOutcome): Promise<boolean> {
-    const { machine, clock, random, metrics, wishes, alloc, taskName } = this.#parts;
-    const { job, task, group } = definitionOf(alloc(), taskName);
+    const { machine, clock, random, metrics, requests, alloc, taskName } = this.#deps;
+    const { job, task, group } = taskDefinition(alloc(), taskName);
     const decision = decideRestart({
       policy: task?.RestartPolicy ?? group?.RestartPolicy ?? null,
       restartOnSuccess: restartsOnSuccess(job?.Type ?? 'service', task?.Lifecycle ?? null),
@@ -203,21 +203,21 @@ export class TaskLoop {
     metrics.incr('nomad.client.allocs.restart', 1, this.#labels);
     await machine.changed({ urgent: true });
     const { delayMs } = decision;
-    if (await wishes.finish((signal) => clock.sleep(delayMs, signal))) return true;
-    if (!wishes.detached) await this.#dieKilled();
+    if (await requests.finish((signal) => clock.sleep(delayMs, signal))) return true;
+    if (!requests.detached) await this.#dieKilled();
     return false;
   }
 
   async #dieKilled(): Promise<void> {
-    const { machine, stop, wishes } = this.#parts;
-    const event = wishes.kill?.event;
+    const { machine, stop, requests } = this.#deps;
+    const event = requests.kill?.event;
     if (event && !stop.isRunning && !machine.has(event)) machine.add(event);
     if (machine.hasStarted) machine.add(taskEvents.killed());
     await this.#die(event?.fields.FailsTask === true);
   }
 
   async #die(failed: boolean): Promise<void> {
-    const { machine, launch, metrics } = this.#parts;
+    const { machine, launch, metrics } = this.#deps;
     await launch.finish();
     machine.die({ failed });
     metrics.incr(`nomad.client.allocs.${failed ? 'failed' : 'complete'}`, 1, this.#labels);
@@ -225,10 +225,10 @@ export class TaskLoop {
   }
 
   #stopProcess(): void {
-    this.#parts.stop.begin(this.#parts.alloc(), this.#parts.wishes.kill);
+    this.#deps.stop.begin(this.#deps.alloc(), this.#deps.requests.kill);
   }
 
   get #labels(): Readonly<Record<string, string>> {
-    return labelsOf(this.#parts.alloc(), this.#parts.taskName);
+    return taskMetricLabels(this.#deps.alloc(), this.#deps.taskName);
   }
 }

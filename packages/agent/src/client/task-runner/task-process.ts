@@ -17,7 +17,7 @@ import type {
 import type { DriverTaskRecord } from '../store/alloc-record.ts';
 
 /** What to run in a task, and whether in a terminal. */
-export type Program = Pick<TaskExec, 'command' | 'terminal'>;
+export type ExecCommand = Pick<TaskExec, 'command' | 'terminal'>;
 
 /** Controls a task's process through its driver. */
 export class TaskProcess {
@@ -119,14 +119,14 @@ export class TaskProcess {
   }
 
   /** @throws AppError if there is no process, or its driver does not support exec */
-  async exec(program: Program, paths: TaskExec['paths']): Promise<ExecSession> {
+  async exec(options: ExecCommand, paths: TaskExec['paths']): Promise<ExecSession> {
     const { driver, id } = this.#running();
     if (!driver.capabilities.exec)
       throw new AppError('unsupported', `driver "${driver.name}" can't run commands in a task`);
     // Never fall back to the agent's user.
     if (!this.setup)
       throw new AppError('unavailable', 'the task's user and environment are unknown; restart it first');
-    return await driver.exec(id, { ...this.setup, ...program, paths });
+    return await driver.exec(id, { ...this.setup, ...options, paths });
   }
 
   async stats(): Promise<TaskResourceUsage | undefined> {
@@ -144,7 +144,7 @@ export class TaskProcess {
   /** Returns the task's driver network, or the reason why there is none. */
   async network(): Promise<DriverNetwork | string> {
     const { driver, id } = this.#running();
-    return (await driver.network?.(id)) ?? noNetworks(driver.name);
+    return (await driver.network?.(id)) ?? noNetworksReason(driver.name);
   }
 
   /** @throws AppError with Nomad's text when there is no process. */
@@ -159,6 +159,6 @@ export class TaskProcess {
 }
 
 /** Returns the explanation for a driver that has no task networks. */
-export function noNetworks(driver: string): string {
+export function noNetworksReason(driver: string): string {
   return `the driver "${driver}" does not provide task networks`;
 }

@@ -47,12 +47,12 @@ export interface TaskRunnerOptions {
 }
 
 /** Returns the metric labels of a task. */
-export function labelsOf(alloc: Allocation, task: string): Readonly<Record<string, string>> {
+export function taskMetricLabels(alloc: Allocation, task: string): Readonly<Record<string, string>> {
   return { ...jobLabels(alloc), task_group: alloc.TaskGroup, alloc_id: alloc.ID, task };
 }
 
 /** Looks up a task's current definition, with its group and job, in an allocation. */
-export function definitionOf(
+export function taskDefinition(
   alloc: Allocation,
   name: string,
 ): { job: Job | null; group: TaskGroup | undefined; task: Task | undefined } {

@@ -6,19 +6,19 @@ import type { Allocation, TaskResourceUsage, TaskState } from '@serai/api';
 import type { DriverNetwork, ExecSession } from '#drivers';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
-import { type TaskHappening, taskEvents } from '../task/task-events.ts';
+import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import { phaseOf, type TaskView } from '../task/task-view.ts';
 import { TaskLaunch } from './task-launch.ts';
 import { TaskLoop } from './task-loop.ts';
-import { noNetworks, type Program, TaskProcess } from './task-process.ts';
-import { definitionOf, type TaskRunnerDependencies, type TaskRunnerOptions } from './task-runner-options.ts';
+import { noNetworksReason, type ExecCommand, TaskProcess } from './task-process.ts';
+import { taskDefinition, type TaskRunnerDependencies, type TaskRunnerOptions } from './task-runner-options.ts';
 import { TaskStateMachine } from './task-state.ts';
 import { TaskStop } from './task-stop.ts';
-import { TaskWishes } from './task-wishes.ts';
+import { TaskRequests } from './task-wishes.ts';
 
 /** The parts of the job that messages about a task quote. Whoever can read its events can read these. */
 function publicTextOf(alloc: Allocation, taskName: string): string {
-  const { task, job } = definitionOf(alloc, taskName);
+  const { task, job } = taskDefinition(alloc, taskName);
   return JSON.stringify([alloc.Namespace, alloc.Name, job?.Region, task]);
 }
 
@@ -30,7 +30,7 @@ export class TaskRunner {
   readonly #process: TaskProcess;
   readonly #launch: TaskLaunch;
   readonly #stop: TaskStop;
-  readonly #wishes: TaskWishes;
+  readonly #requests: TaskRequests;
   readonly #loop: TaskLoop;
   #alloc: Allocation;
 
@@ -44,8 +44,8 @@ export class TaskRunner {
     const log = redactor.logger(plainLog);
     this.#machine = new TaskStateMachine(record?.state, { ...dependencies, log: plainLog, redactor });
     this.#process = new TaskProcess(record?.driverTask ?? null, log);
-    this.#wishes = new TaskWishes({ ours: record === undefined });
-    const parts = {
+    this.#requests = new TaskRequests({ isConfirmed: record === undefined });
+    const shared = {
       ...dependencies,
       ...options,
       log,
@@ -53,16 +53,16 @@ export class TaskRunner {
       alloc: () => this.#alloc,
       machine: this.#machine,
       process: this.#process,
-      wishes: this.#wishes,
+      requests: this.#requests,
     };
-    this.#launch = new TaskLaunch(parts);
-    this.#stop = new TaskStop(parts);
+    this.#launch = new TaskLaunch(shared);
+    this.#stop = new TaskStop(shared);
     this.#loop = new TaskLoop(
-      { ...parts, launch: this.#launch, stop: this.#stop, control: this },
+      { ...shared, launch: this.#launch, stop: this.#stop, control: this },
       record?.restarts,
     );
     // It has run before, so the lifecycle order was already satisfied.
-    if (this.#process.record) this.#wishes.release();
+    if (this.#process.record) this.#requests.release();
     if (!record) this.#machine.add(taskEvents.received());
   }
 
@@ -73,7 +73,7 @@ export class TaskRunner {
     return { state: this.state, driverTask: this.#process.record, restarts: this.#loop.restarts };
   }
   get view(): TaskView {
-    const { task } = definitionOf(this.#alloc, this.name);
+    const { task } = taskDefinition(this.#alloc, this.name);
     return {
       name: this.name,
       ...phaseOf(task ?? { Lifecycle: null }),
@@ -81,8 +81,8 @@ export class TaskRunner {
       state: this.#machine.kind,
       failed: this.state.Failed,
       started: this.#machine.startedInRound,
-      released: this.#wishes.released,
-      killed: this.#wishes.kill !== undefined,
+      released: this.#requests.released,
+      killed: this.#requests.kill !== undefined,
     };
   }
   get isRunning(): boolean {
@@ -90,8 +90,8 @@ export class TaskRunner {
   }
   /** The reason why the driver never provides a task network, or undefined if it may. */
   get neverHasNetwork(): string | undefined {
-    const name = definitionOf(this.#alloc, this.name).task?.Driver;
-    return name === undefined || this.#deps.drivers.get(name).network ? undefined : noNetworks(name);
+    const name = taskDefinition(this.#alloc, this.name).task?.Driver;
+    return name === undefined || this.#deps.drivers.get(name).network ? undefined : noNetworksReason(name);
   }
   get hasStarted(): boolean {
     return this.#machine.hasStarted;
@@ -107,20 +107,20 @@ export class TaskRunner {
 
   /** Allows the task to start, according to the allocation's lifecycle order. */
   release(): void {
-    this.#wishes.release();
+    this.#requests.release();
   }
 
   /** Stops the task permanently. A second call has no effect, except that it may skip the shutdown delay. */
-  kill(event?: TaskHappening, options: { skipShutdownDelay?: boolean } = {}): void {
+  kill(event?: TaskEventDraft, options: { skipShutdownDelay?: boolean } = {}): void {
     if (options.skipShutdownDelay) this.#stop.hurry();
-    if (this.#wishes.kill || this.#machine.kind === 'dead') return;
-    this.#wishes.end({ event, skipShutdownDelay: options.skipShutdownDelay === true });
+    if (this.#requests.kill || this.#machine.kind === 'dead') return;
+    this.#requests.end({ event, skipShutdownDelay: options.skipShutdownDelay === true });
     if (this.#process.attached) this.#stopProcess();
   }
 
   /** Kills the task without its shutdown delay and kill timeout. A task that is stopping or dead only records the event. */
-  evict(event: TaskHappening): void {
-    if (this.#wishes.kill || this.#machine.kind === 'dead')
+  evict(event: TaskEventDraft): void {
+    if (this.#requests.kill || this.#machine.kind === 'dead')
       this.addEvent({ ...event, fields: { ...event.fields, FailsTask: false, Details: {} } });
     this.kill(event, { skipShutdownDelay: true });
     this.#stop.force();
@@ -129,9 +129,9 @@ export class TaskRunner {
   /** Restarts the process. With `failure`, the restart counts against the restart policy. */
   restart(reason: string, { failure = false }: { readonly failure?: boolean } = {}): void {
     this.#process.assertRunning();
-    if (this.#wishes.kill) return;
-    this.#wishes.restart = { failure };
-    this.#machine.tell(taskEvents.restartSignaled(reason));
+    if (this.#requests.kill) return;
+    this.#requests.restart = { failure };
+    this.#machine.publish(taskEvents.restartSignaled(reason));
     this.#stopProcess();
   }
 
@@ -142,33 +142,33 @@ export class TaskRunner {
 
   /** Stops the process, and restarts it once the servers confirm that it belongs on this machine. */
   suspend(): void {
-    if (!this.#process.attached || this.#wishes.kill || this.#wishes.restart) return;
-    this.#wishes.ours = false;
+    if (!this.#process.attached || this.#requests.kill || this.#requests.restart) return;
+    this.#requests.isConfirmed = false;
     this.restart('another agent runs with the identity of this node');
   }
 
   /** Part of restarting all tasks in lifecycle order: stops this task, or revives it if dead, and makes it wait for its turn. */
   requeue(reason: string): void {
-    this.#wishes.holdBack();
+    this.#requests.holdBack();
     this.#machine.newRound();
     if (this.#process.attached) {
       this.restart(reason);
       return;
     }
     if (this.#machine.kind !== 'dead') return;
-    this.#wishes.kill = undefined;
+    this.#requests.kill = undefined;
     this.#machine.restart(taskEvents.restartSignaled(reason));
   }
 
   async signal(signal: string): Promise<void> {
     this.#process.assertRunning();
-    this.#machine.tell(taskEvents.signaling(signal));
+    this.#machine.publish(taskEvents.signaling(signal));
     await this.#process.signal(signal);
   }
 
   /** Runs a command in the task's directory and environment, as its user. The caller must close the session. */
-  async exec(program: Program): Promise<ExecSession> {
-    return await this.#process.exec(program, this.#deps.allocDir.taskPaths(this.name));
+  async exec(options: ExecCommand): Promise<ExecSession> {
+    return await this.#process.exec(options, this.#deps.allocDir.taskPaths(this.name));
   }
 
   /** Returns the task's driver network, or the reason why there is none. */
@@ -185,18 +185,18 @@ export class TaskRunner {
     return await this.#process.layerBytes(device);
   }
 
-  addEvent(event: TaskHappening): void {
-    this.#machine.tell(event);
+  addEvent(event: TaskEventDraft): void {
+    this.#machine.publish(event);
   }
 
   /** Ends the loop when the agent shuts down, and leaves the process running. */
   detach(): void {
     this.#launch.processEnded();
-    this.#wishes.detach();
+    this.#requests.detach();
   }
 
   /** Asks the driver to stop the process. The loop observes the exit through `wait`. */
   #stopProcess(): void {
-    this.#stop.begin(this.#alloc, this.#wishes.kill);
+    this.#stop.begin(this.#alloc, this.#requests.kill);
   }
 }

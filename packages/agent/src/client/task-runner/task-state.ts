@@ -5,7 +5,7 @@ import type { TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';
 import type { Clock, Logger } from '#base';
 import type { Redactor } from '../task/redactor.ts';
-import { appendEvent, type TaskHappening } from '../task/task-events.ts';
+import { appendEvent, type TaskEventDraft } from '../task/task-events.ts';
 
 /**
  * A task's state. `pending`: not started yet, or between restarts. `running`: it has a process. `dead`: it will not run
@@ -13,7 +13,7 @@ import { appendEvent, type TaskHappening } from '../task/task-events.ts';
  */
 export type TaskStateKind = 'pending' | 'running' | 'dead';
 
-interface StateParts {
+interface TaskStateDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly redactor: Redactor;
@@ -26,12 +26,12 @@ export class TaskStateMachine {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #redactor: Redactor;
-  readonly #onChange: StateParts['onChange'];
+  readonly #onChange: TaskStateDependencies['onChange'];
   #state: TaskState;
   #startedInRound: boolean;
 
   /** Events are also logged, with Nomad's wording, because operators search for it. */
-  constructor(state: TaskState | undefined, { clock, log, redactor, onChange }: StateParts) {
+  constructor(state: TaskState | undefined, { clock, log, redactor, onChange }: TaskStateDependencies) {
     this.#clock = clock;
     this.#log = log;
     this.#redactor = redactor;
@@ -53,12 +53,12 @@ export class TaskStateMachine {
   get startedInRound(): boolean {
     return this.#startedInRound;
   }
-  has(event: TaskHappening): boolean {
+  has(event: TaskEventDraft): boolean {
     return (this.#state.Events ?? []).some((known) => known.Type === event.type);
   }
 
   /** Records an event. All events pass through here, and are redacted before anything stores or logs them. */
-  add(raw: TaskHappening): void {
+  add(raw: TaskEventDraft): void {
     const event = this.#redactor.event(raw);
     this.#state = appendEvent(this.#state, event, this.#clock.nowNs());
     const { DisplayMessage: msg, FailsTask: failed = false } = event.fields;
@@ -66,7 +66,7 @@ export class TaskStateMachine {
   }
 
   /** Records an event that does not change the state, and publishes it without urgency. */
-  tell(event: TaskHappening): void {
+  publish(event: TaskEventDraft): void {
     this.add(event);
     void this.changed({ urgent: false });
   }
@@ -83,7 +83,7 @@ export class TaskStateMachine {
   }
 
   /** Marks the task as running. There is no event for a recovered process. */
-  run({ event }: { event: TaskHappening | undefined }): void {
+  run({ event }: { event: TaskEventDraft | undefined }): void {
     if (event) {
       this.add(event);
       this.#startedInRound = true;
@@ -96,7 +96,7 @@ export class TaskStateMachine {
   }
 
   /** Records a restart. The task is "pending" again, as before its first start. */
-  restart(event: TaskHappening): void {
+  restart(event: TaskEventDraft): void {
     this.add(event);
     this.#state = {
       ...this.#state,
@@ -106,7 +106,7 @@ export class TaskStateMachine {
     };
   }
 
-  toPending(event: TaskHappening): void {
+  toPending(event: TaskEventDraft): void {
     this.add(event);
     this.#state = { ...this.#state, State: 'pending' };
   }

@@ -6,12 +6,12 @@ import { AppError, type Clock, type Logger } from '#base';
 import { taskEvents } from '../task/task-events.ts';
 import { shutdownDelayMs, stopParameters } from './kill-options.ts';
 import type { TaskProcess } from './task-process.ts';
-import { definitionOf } from './task-runner-options.ts';
+import { taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
-import type { KillWish, TaskWishes } from './task-wishes.ts';
+import type { KillRequest, TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskStop`. */
-export interface TaskStopParts {
+export interface TaskStopDependencies {
   readonly taskName: string;
   readonly maxKillTimeoutMs: number;
   readonly process: TaskProcess;
@@ -19,18 +19,18 @@ export interface TaskStopParts {
   readonly log: Logger;
   readonly onStopping?: (signal: AbortSignal) => Promise<void>;
   readonly machine: TaskStateMachine;
-  readonly wishes: TaskWishes;
+  readonly requests: TaskRequests;
 }
 
 /** The shutdown sequence of a task's process. */
 export class TaskStop {
-  readonly #parts: TaskStopParts;
+  readonly #deps: TaskStopDependencies;
   /** Aborted to skip the shutdown delay. */
   readonly #hurry = new AbortController();
   #running: Promise<void> | undefined;
 
-  constructor(parts: TaskStopParts) {
-    this.#parts = parts;
+  constructor(deps: TaskStopDependencies) {
+    this.#deps = deps;
   }
 
   get isRunning(): boolean {
@@ -38,11 +38,11 @@ export class TaskStop {
   }
 
   /** Starts the shutdown, at most once per process. `kill` is set if the task will not restart. */
-  begin(alloc: Allocation, kill: KillWish | undefined): void {
-    const { log, machine } = this.#parts;
+  begin(alloc: Allocation, kill: KillRequest | undefined): void {
+    const { log, machine } = this.#deps;
     this.#running ??= this.#stop(alloc, kill).catch((error: unknown) => {
       log.error('stopping the task failed', { error });
-      machine.tell(taskEvents.killed(AppError.from(error).message));
+      machine.publish(taskEvents.killed(AppError.from(error).message));
     });
   }
 
@@ -52,7 +52,7 @@ export class TaskStop {
 
   /** Sends SIGKILL now, also while a graceful stop is in progress. */
   force(): void {
-    const { process, log } = this.#parts;
+    const { process, log } = this.#deps;
     process.stop({ signal: 'SIGKILL', timeoutMs: 0 }).catch((error: unknown) => {
       log.warn('could not kill the task', { error });
     });
@@ -64,23 +64,23 @@ export class TaskStop {
     this.#running = undefined;
   }
 
-  async #stop(alloc: Allocation, kill: KillWish | undefined): Promise<void> {
-    const { process, clock, machine, wishes, onStopping, taskName, maxKillTimeoutMs } = this.#parts;
-    const { task } = definitionOf(alloc, taskName);
-    if (kill?.event) machine.tell(kill.event);
-    const cut = AbortSignal.any([wishes.detachSignal, this.#hurry.signal]);
+  async #stop(alloc: Allocation, kill: KillRequest | undefined): Promise<void> {
+    const { process, clock, machine, requests, onStopping, taskName, maxKillTimeoutMs } = this.#deps;
+    const { task } = taskDefinition(alloc, taskName);
+    if (kill?.event) machine.publish(kill.event);
+    const cut = AbortSignal.any([requests.detachSignal, this.#hurry.signal]);
     await onStopping?.(cut);
     const delayMs = shutdownDelayMs(task);
     if (kill && delayMs > 0) {
-      if (kill.skipShutdownDelay) machine.tell(taskEvents.skippingShutdownDelay(delayMs));
+      if (kill.skipShutdownDelay) machine.publish(taskEvents.skippingShutdownDelay(delayMs));
       else {
-        machine.tell(taskEvents.waitingShutdownDelay(delayMs));
+        machine.publish(taskEvents.waitingShutdownDelay(delayMs));
         await clock.sleep(delayMs, cut).catch(() => {});
       }
     }
-    if (wishes.detached || !process.attached) return;
+    if (requests.detached || !process.attached) return;
     const parameters = stopParameters(task, maxKillTimeoutMs);
-    if (kill) machine.tell(taskEvents.killing(parameters.timeoutMs));
+    if (kill) machine.publish(taskEvents.killing(parameters.timeoutMs));
     await process.stop(parameters);
   }
 }

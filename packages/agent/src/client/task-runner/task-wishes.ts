@@ -2,22 +2,22 @@
 // Pending requests for a task. The runner records them here and wakes the loop, which checks them before each step.
 
 import { once } from 'node:events';
-import type { TaskHappening } from '../task/task-events.ts';
+import type { TaskEventDraft } from '../task/task-events.ts';
 
 /** A request to stop a task permanently. */
-export interface KillWish {
-  readonly event: TaskHappening | undefined;
+export interface KillRequest {
+  readonly event: TaskEventDraft | undefined;
   readonly skipShutdownDelay: boolean;
 }
 
 /** The kill, restart and detach requests that a task's loop has yet to act on. */
-export class TaskWishes {
+export class TaskRequests {
   /** Set if the task must stop permanently. */
-  kill: KillWish | undefined;
+  kill: KillRequest | undefined;
   /** Set if the task must restart. With `failure`, the restart counts against the restart policy. */
   restart: { readonly failure: boolean } | undefined;
   /** False if the task may be running on another machine. It then waits until the servers accept this agent as its node. */
-  ours: boolean;
+  isConfirmed: boolean;
   #released = false;
   /** Interrupts every wait except the one for the process. */
   #interrupt = new AbortController();
@@ -25,8 +25,8 @@ export class TaskWishes {
   #turn = new AbortController();
   readonly #detach = new AbortController();
 
-  constructor({ ours }: { readonly ours: boolean }) {
-    this.ours = ours;
+  constructor({ isConfirmed }: { readonly isConfirmed: boolean }) {
+    this.isConfirmed = isConfirmed;
   }
 
   /** Whether the allocation's lifecycle order allows the task to start. */
@@ -54,7 +54,7 @@ export class TaskWishes {
     this.#released = false;
   }
 
-  end(kill: KillWish): void {
+  end(kill: KillRequest): void {
     this.kill = kill;
     this.#interrupt.abort();
   }
@@ -72,7 +72,7 @@ export class TaskWishes {
   /** Runs `work`. Returns false if it was interrupted or failed. */
   async finish(work: (signal: AbortSignal) => Promise<unknown>): Promise<boolean> {
     this.begin();
-    if (!this.#goesOn) return false;
+    if (!this.#isActive) return false;
     try {
       await work(this.#interrupt.signal);
       return true;
@@ -82,14 +82,14 @@ export class TaskWishes {
   }
 
   async untilReleased(): Promise<void> {
-    while (!this.released && this.#goesOn) {
+    while (!this.released && this.#isActive) {
       this.begin();
       this.#turn = new AbortController();
       await once(AbortSignal.any([this.#interrupt.signal, this.#turn.signal]), 'abort');
     }
   }
 
-  get #goesOn(): boolean {
+  get #isActive(): boolean {
     return !this.kill && !this.detached;
   }
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, parseMountInfo, systemRandom } from '#base';
 import { FakeDriver } from '#testing';
-import { mayMount } from '../host/mounter.ts';
+import { hasMountCapability } from '../host/mounter.ts';
 import { AllocDir, needsTraversal } from './alloc-dir.ts';
 import { SecretsMounts } from './secrets-mounts.ts';
 
@@ -59,14 +59,14 @@ test('a new allocation gets its directories, secrets closed, whatever the umask'
 });
 
 test('only tasks that see the host as another user need a traversable allocation directory', () => {
-  const needs = (fsIsolation: 'none' | 'chroot' | 'image', more = {}): boolean => {
+  const deps = (fsIsolation: 'none' | 'chroot' | 'image', more = {}): boolean => {
     const driver = Object.assign(new FakeDriver(), more);
     driver.capabilities = { ...driver.capabilities, fsIsolation };
     return needsTraversal(driver);
   };
-  assert.deepEqual([needs('none'), needs('none', { defaultUser: 'nobody' })], [true, true]);
+  assert.deepEqual([deps('none'), deps('none', { defaultUser: 'nobody' })], [true, true]);
   assert.deepEqual(
-    [needs('chroot'), needs('image'), needs('none', { defaultUser: '' })],
+    [deps('chroot'), deps('image'), deps('none', { defaultUser: '' })],
     [false, false, false],
   );
 });
@@ -185,5 +185,5 @@ test('mounts that Nomad has left go with the allocation, and what is in them sta
 });
 
 function cannotMount(): string | false {
-  return mayMount(readFileSync('/proc/self/status', 'latin1')) ? false : 'needs the right to mount';
+  return hasMountCapability(readFileSync('/proc/self/status', 'latin1')) ? false : 'needs the right to mount';
 }

@@ -67,7 +67,7 @@ export interface AllocDirOptions {
   /** If omitted, secrets are stored on disk. */
   readonly secrets?: Pick<
     SecretsMounts,
-    'mount' | 'unmount' | 'unmountBelow' | 'isMounted' | 'isInMemory' | 'folders'
+    'mount' | 'unmount' | 'unmountBelow' | 'isMounted' | 'isInMemory' | 'sharedMemory'
   >;
 }
 
@@ -95,22 +95,22 @@ export class AllocDir {
   }
 
   /** Resolves a path of the allocation. A task's secrets directory may be a link to another location. */
-  place(path: string): { readonly dir: SafeDir; readonly path: string } {
+  resolve(path: string): { readonly dir: SafeDir; readonly path: string } {
     const [taskName = '', name, ...rest] = path.split('/');
-    const folder = name === 'secrets' ? this.#secretsFolder(taskName) : undefined;
-    return folder === undefined
+    const memoryDir = name === 'secrets' ? this.#sharedMemoryDir(taskName) : undefined;
+    return memoryDir === undefined
       ? { dir: this.files(), path }
-      : { dir: new SafeDir(folder), path: rest.join('/') };
+      : { dir: new SafeDir(memoryDir), path: rest.join('/') };
   }
 
   /** Returns the real location of a task's secrets directory. */
   secretsDir(taskName: string): string {
-    return this.#secretsFolder(taskName) ?? this.taskPaths(taskName).secretsDir;
+    return this.#sharedMemoryDir(taskName) ?? this.taskPaths(taskName).secretsDir;
   }
 
-  #secretsFolder(taskName: string): string | undefined {
+  #sharedMemoryDir(taskName: string): string | undefined {
     const { secrets, allocId } = this.#options;
-    return secrets?.folders?.has(allocId, taskName) ? secrets.folders.pathOf(allocId, taskName) : undefined;
+    return secrets?.sharedMemory?.has(allocId, taskName) ? secrets.sharedMemory.pathOf(allocId, taskName) : undefined;
   }
 
   /** Creates any missing directories of the allocation and its tasks. */
@@ -162,20 +162,20 @@ export class AllocDir {
       await this.#all.mkdir(path, { recursive: true, mode: secretsMode });
       await secrets.mount(secretsDir, sizeMb);
     }
-    if (!secrets?.folders || secrets.isInMemory || !seesMachine) return;
-    if (!(await secrets.folders.make(allocId, taskName))) return;
+    if (!secrets?.sharedMemory || secrets.isInMemory || !seesMachine) return;
+    if (!(await secrets.sharedMemory.make(allocId, taskName))) return;
     await this.#all.remove(path, { recursive: true });
-    await this.#all.symlink(secrets.folders.pathOf(allocId, taskName), path);
+    await this.#all.symlink(secrets.sharedMemory.pathOf(allocId, taskName), path);
   }
 
   /** Returns `<task>/secrets` if it is the agent's link to an existing directory. A dangling link is removed. */
   async #keepLink(taskName: string): Promise<string | undefined> {
     const { secrets, allocId } = this.#options;
-    if (!secrets?.folders) return undefined;
+    if (!secrets?.sharedMemory) return undefined;
     const path = `${taskName}/secrets`;
     const target = await this.#all.readlink(`${allocId}/${path}`).catch(() => '');
-    if (target !== secrets.folders.pathOf(allocId, taskName)) return undefined;
-    if (secrets.folders.has(allocId, taskName)) return path;
+    if (target !== secrets.sharedMemory.pathOf(allocId, taskName)) return undefined;
+    if (secrets.sharedMemory.has(allocId, taskName)) return path;
     await this.#all.remove(`${allocId}/${path}`);
     return undefined;
   }
@@ -191,7 +191,7 @@ export class AllocDir {
   async #dropSecrets(taskNames: readonly string[]): Promise<void> {
     const { secrets, allocId } = this.#options;
     for (const name of taskNames) await secrets?.unmount(this.taskPaths(name).secretsDir);
-    await secrets?.folders?.drop(allocId);
+    await secrets?.sharedMemory?.drop(allocId);
   }
 
   /** The fast path for a new allocation directory. No task has run in it, so it needs no symlink checks. */
@@ -221,9 +221,9 @@ export class AllocDir {
   async giveSecrets(taskName: string, owner: SafeOwner): Promise<void> {
     checkTaskName(taskName);
     // A task can replace the contents of its directory, but not the directory itself.
-    const folder = this.#secretsFolder(taskName);
-    const above = folder === undefined ? join(this.path, taskName) : dirname(folder);
-    await new SafeDir(above).setAttributes(folder === undefined ? 'secrets' : taskName, {
+    const memoryDir = this.#sharedMemoryDir(taskName);
+    const above = memoryDir === undefined ? join(this.path, taskName) : dirname(memoryDir);
+    await new SafeDir(above).setAttributes(memoryDir === undefined ? 'secrets' : taskName, {
       owner: { uid: owner.uid, gid: owner.gid },
       mode: secretsMode,
     });
@@ -279,16 +279,16 @@ export class AllocDir {
   ): Promise<void> {
     checkTaskName(taskName);
     const { data, owner } = secret;
-    const directory = this.place(`${taskName}/secrets`);
+    const directory = this.resolve(`${taskName}/secrets`);
     const isOpen = !owner && (await directory.dir.stat(directory.path)).mode === imageModes.secrets;
     const options = {
       mode: isOpen ? 0o644 : 0o600,
       ...(owner ? { owner: { uid: owner.uid, gid: owner.gid } } : {}),
     };
     const inside = posix.normalize(`${taskName}/${path}`);
-    const folder = this.#secretsFolder(taskName);
-    if (folder !== undefined && inside.startsWith(`${taskName}/secrets/`))
-      await new SafeDir(folder).writeFile(posix.relative(`${taskName}/secrets`, inside), data, options);
+    const memoryDir = this.#sharedMemoryDir(taskName);
+    if (memoryDir !== undefined && inside.startsWith(`${taskName}/secrets/`))
+      await new SafeDir(memoryDir).writeFile(posix.relative(`${taskName}/secrets`, inside), data, options);
     else await this.#all.writeFile(`${this.#options.allocId}/${taskName}/${path}`, data, options);
   }
 

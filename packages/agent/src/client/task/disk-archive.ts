@@ -19,7 +19,7 @@ import {
  */
 export const maxDiskEntries = 1_000_000;
 /** Size in bytes of the chunks in which a file is read. */
-const pieceBytes = 64 * 1024;
+const chunkBytes = 64 * 1024;
 
 /**
  * Returns the paths of an ephemeral disk relative to the allocation directory: the shared data and each task's `local`.
@@ -65,12 +65,12 @@ async function* packFile(
   const { size } = await file.stat();
   yield tarHeader({ ...entry, sizeBytes: size });
   for (let left = size; left > 0; ) {
-    const piece = Buffer.allocUnsafe(Math.min(pieceBytes, left));
-    const { bytesRead } = await file.read(piece, 0, piece.length, null);
+    const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, left));
+    const { bytesRead } = await file.read(chunk, 0, chunk.length, null);
     // If the file shrank meanwhile, pad it to the size in the header.
-    const told = bytesRead > 0 ? bytesRead : piece.fill(0).length;
-    yield piece.subarray(0, told);
-    left -= told;
+    const length = bytesRead > 0 ? bytesRead : chunk.fill(0).length;
+    yield chunk.subarray(0, length);
+    left -= length;
   }
   yield tarPadding(size);
 }
@@ -123,7 +123,7 @@ interface Attributes {
 
 async function unpackFile(dir: SafeDir, item: TarItem, attributes: Attributes): Promise<number> {
   await using file = await dir.openWrite(item.path, { how: 'exclusive', ...attributes });
-  for await (const piece of item.content) await file.writeFile(piece);
+  for await (const chunk of item.content) await file.writeFile(chunk);
   const seconds = item.modifiedMs / 1000;
   await file.utimes(seconds, seconds);
   return item.sizeBytes;

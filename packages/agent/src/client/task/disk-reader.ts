@@ -8,7 +8,7 @@ import { isClientTerminal } from '#model';
 import { payloads, type RpcCaller } from '#rpc';
 
 /** Sends a request to another agent's HTTP API and streams the response. @throws AppError for a failure status */
-export type AskNode = (
+export type NodeHttpRequest = (
   request: {
     /** `host:port` */
     readonly address: string;
@@ -19,19 +19,19 @@ export type AskNode = (
   signal: AbortSignal,
 ) => Promise<AsyncIterable<Uint8Array>>;
 
-interface Own {
+interface Credentials {
   readonly region: string;
   readonly secretId: () => string;
 }
-interface Ways {
+interface Transports {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   /** If omitted, disks cannot be migrated from Nomad clients. */
-  readonly askNode?: AskNode;
+  readonly askNode?: NodeHttpRequest;
 }
 
 /** Interval in milliseconds at which the previous allocation is polled until its tasks have ended. */
-const lookMs = 1_000;
+const pollMs = 1_000;
 
 /** Streams another allocation's ephemeral disk as a tar archive. */
 export type ReadDisk = (
@@ -42,16 +42,16 @@ export type ReadDisk = (
 ) => AsyncIterable<Uint8Array>;
 
 /** Creates the function that reads ephemeral disks from other nodes. */
-export function diskReader(own: Own, ways: Ways): ReadDisk {
+export function diskReader(own: Credentials, transports: Transports): ReadDisk {
   return (allocId, signal, token) =>
-    token === undefined || !ways.askNode
-      ? overServers(own, ways, { allocId, signal })
-      : fromNode(own, { ...ways, askNode: ways.askNode }, { allocId, signal, token });
+    token === undefined || !transports.askNode
+      ? overServers(own, transports, { allocId, signal })
+      : fromNode(own, { ...transports, askNode: transports.askNode }, { allocId, signal, token });
 }
 
 async function* overServers(
-  own: Own,
-  { rpc }: Ways,
+  own: Credentials,
+  { rpc }: Transports,
   { allocId, signal }: { readonly allocId: string; readonly signal: AbortSignal },
 ): AsyncGenerator<Uint8Array> {
   const args = { AllocID: allocId, Ended: true, Region: own.region, AuthToken: own.secretId() };
@@ -67,8 +67,8 @@ async function* overServers(
 }
 
 async function* fromNode(
-  own: Own,
-  { rpc, clock, askNode }: Required<Ways>,
+  own: Credentials,
+  { rpc, clock, askNode }: Required<Transports>,
   of: { readonly allocId: string; readonly signal: AbortSignal; readonly token: string },
 ): AsyncGenerator<Uint8Array> {
   const { allocId, signal, token } = of;
@@ -78,7 +78,7 @@ async function* fromNode(
     const { Alloc: alloc } = await rpc.call(Alloc_GetAlloc, asked, { signal });
     if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(allocId)}`);
     if (!isClientTerminal(alloc)) {
-      await clock.sleep(lookMs, signal);
+      await clock.sleep(pollMs, signal);
       continue;
     }
     const args = make(Node_GetNode.request, { ...common, NodeID: alloc.NodeID });

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { placeInAlloc } from './place-in-alloc.ts';
+import { resolveAllocPath } from './place-in-alloc.ts';
 
 const inRoot = { allocDir: '/alloc', taskDir: '/local', secretsDir: '/secrets' };
 const onNode = { allocDir: '/a/id/alloc', taskDir: '/a/id/web/local', secretsDir: '/a/id/web/secrets' };
-const place = (path: string, visible = inRoot): string => placeInAlloc(path, { taskName: 'web', visible });
+const place = (path: string, visible = inRoot): string => resolveAllocPath(path, { taskName: 'web', visible });
 
 test('paths are taken as the task sees its directories', () => {
   const cases: readonly [string, string][] = [

@@ -10,7 +10,7 @@ import type { VisiblePaths } from './env-builder.ts';
  * and `/alloc`, `/local` and `/secrets` are those that the task sees. @throws AppError `invalid` if it is outside the
  * task's and the shared directory
  */
-export function placeInAlloc(
+export function resolveAllocPath(
   path: string,
   { taskName, visible }: { readonly taskName: string; readonly visible: VisiblePaths },
 ): string {

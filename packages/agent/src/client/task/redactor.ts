@@ -3,7 +3,7 @@
 // image name or a path, and an error message quotes the result.
 
 import type { LogFields, Logger } from '#base';
-import type { TaskHappening } from './task-events.ts';
+import type { TaskEventDraft } from './task-events.ts';
 
 /** Maximum length in characters of a task event's message or a log field. The rest is cut off. */
 export const maxTaskMessage = 8_192;
@@ -49,7 +49,7 @@ export class Redactor {
     return (hidden ? result : text.slice(0, shown)) + (shown < text.length ? '…' : '');
   }
 
-  event({ type, fields }: TaskHappening): TaskHappening {
+  event({ type, fields }: TaskEventDraft): TaskEventDraft {
     const details = Object.entries(fields.Details ?? {}).map(([key, value]) => [
       key,
       fixedDetails.includes(key) ? value : this.text(value),

@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, systemRandom } from '#base';
 import { AllocDir } from './alloc-dir.ts';
-import { SecretsFolders } from './secrets-folders.ts';
+import { SharedMemorySecrets } from './secrets-folders.ts';
 import { SecretsMounts } from './secrets-mounts.ts';
 
 const log = nullLogger;
@@ -34,9 +34,9 @@ function scene(t: TestContext, shared = mkdtempSync('/dev/shm/serai-test-')) {
   const mounter = { canMount: false, mountPoints: async () => new Map() } as never;
   /** Another agent has another one. */
   const agent = () => {
-    const folders = new SecretsFolders({ allocDir: allocRoot, shared }, { log });
-    const secrets = new SecretsMounts(mounter, { log, folders });
-    return { folders, dir: new AllocDir({ allocRoot, stateRoot: join(root, 'state'), allocId, secrets }) };
+    const sharedMemory = new SharedMemorySecrets({ allocDir: allocRoot, shared }, { log });
+    const secrets = new SecretsMounts(mounter, { log, sharedMemory });
+    return { sharedMemory, dir: new AllocDir({ allocRoot, stateRoot: join(root, 'state'), allocId, secrets }) };
   };
   return { shared, allocRoot, allocId, agent };
 }
@@ -62,7 +62,7 @@ test('without mounts secrets are in the memory of the machine, for the user of t
   await next.dir.build(['web']);
   assert.equal(readFileSync(seen, 'utf8'), 'canary');
   await next.dir.mountSecrets('web', seesMachine);
-  const { dir: place, path } = next.dir.place('web/secrets/token');
+  const { dir: place, path } = next.dir.resolve('web/secrets/token');
   assert.equal((await place.readFile(path)).toString(), 'canary');
   await next.dir.dropSecrets(['web']);
   assert.equal(readdirSync(shared, { recursive: true }).length, 1, 'nothing of it is left');
@@ -75,9 +75,9 @@ test('what a killed agent left in memory goes at the next start', async (t) => {
   const { dir } = agent();
   await dir.build(['web']);
   await dir.mountSecrets('web', seesMachine);
-  await agent().folders.sweep(() => true);
+  await agent().sharedMemory.sweep(() => true);
   assert.equal(readdirSync(shared, { recursive: true }).length, 3);
-  await agent().folders.sweep(() => false);
+  await agent().sharedMemory.sweep(() => false);
   assert.equal(readdirSync(shared, { recursive: true }).length, 1);
 });
 
@@ -91,7 +91,7 @@ test('containers, a disk at /dev/shm and a folder of somebody else leave secrets
   assert.ok(await onDisk(scene(t), false), 'a container has another /dev/shm');
   assert.ok(await onDisk(scene(t, join(tmpdir(), 'nowhere'))));
   const open = scene(t);
-  const root = open.agent().folders.pathOf('', '');
+  const root = open.agent().sharedMemory.pathOf('', '');
   mkdirSync(root);
   chmodSync(root, 0o777);
   assert.ok(await onDisk(open), 'others may write there');

@@ -13,7 +13,7 @@ const tmpfs = 0x01021994;
 const othersMayWrite = 0o022;
 
 /** The location of the secrets directories in shared memory. */
-export interface SecretsFoldersOptions {
+export interface SharedMemorySecretsOptions {
   /** Distinguishes the agents on one machine. */
   readonly allocDir: string;
   /** A tmpfs that is writable without mounting. Defaults to `/dev/shm`. */
@@ -21,14 +21,14 @@ export interface SecretsFoldersOptions {
 }
 
 /** Manages the tasks' secrets directories in shared memory. */
-export class SecretsFolders {
+export class SharedMemorySecrets {
   readonly #shared: string;
   readonly #root: string;
   readonly #log: Logger;
   #isOurs = false;
   #isRefused = false;
 
-  constructor({ allocDir, shared = '/dev/shm' }: SecretsFoldersOptions, { log }: { readonly log: Logger }) {
+  constructor({ allocDir, shared = '/dev/shm' }: SharedMemorySecretsOptions, { log }: { readonly log: Logger }) {
     this.#shared = shared;
     this.#root = join(shared, `serai-${createHash('sha256').update(allocDir).digest('hex').slice(0, 16)}`);
     this.#log = log;

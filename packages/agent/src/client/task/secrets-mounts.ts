@@ -8,7 +8,7 @@ import { lstat, open } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { AppError, type Logger } from '#base';
 import type { Mounter } from '../host/mounter.ts';
-import { SecretsFolders } from './secrets-folders.ts';
+import { SharedMemorySecrets } from './secrets-folders.ts';
 
 /** Default size in MiB of a task's secrets directory. */
 export const defaultSecretsMb = 1;
@@ -20,17 +20,17 @@ export class SecretsMounts {
   readonly #mounter: Pick<Mounter, 'mount' | 'unmount' | 'mountPoints' | 'canMount'>;
   readonly #log: Logger;
   /** The fallback if mounting is not possible. Without it, secrets are stored on disk. */
-  readonly folders: SecretsFolders | undefined;
+  readonly sharedMemory: SharedMemorySecrets | undefined;
   /** Set after the first failed mount, so that it is not attempted for every task. */
   #failed = false;
 
   constructor(
     mounter: Pick<Mounter, 'mount' | 'unmount' | 'mountPoints' | 'canMount'>,
-    dependencies: { readonly log: Logger; readonly folders?: SecretsFolders },
+    dependencies: { readonly log: Logger; readonly sharedMemory?: SharedMemorySecrets },
   ) {
     this.#mounter = mounter;
     this.#log = dependencies.log;
-    this.folders = dependencies.folders;
+    this.sharedMemory = dependencies.sharedMemory;
   }
 
   /** False if secrets are stored in the fallback directories or on disk. */
@@ -95,7 +95,7 @@ export class SecretsMounts {
 
   /** Removes the mounts that a killed agent left behind. */
   async sweep(allocRoot: string, isAlive: (allocId: string) => boolean): Promise<void> {
-    await this.folders?.sweep(isAlive);
+    await this.sharedMemory?.sweep(isAlive);
     if (!this.#mounter.canMount) return;
     for (const path of (await this.#mounter.mountPoints()).keys()) {
       const [allocId = '', , name, ...more] = relative(allocRoot, path).split('/');
@@ -114,6 +114,6 @@ export function openSecrets(
   // Without a supervisor, tasks are not processes on this machine.
   return new SecretsMounts(mounter, {
     log,
-    ...(supervisor ? { folders: new SecretsFolders({ allocDir }, { log }) } : {}),
+    ...(supervisor ? { sharedMemory: new SharedMemorySecrets({ allocDir }, { log }) } : {}),
   });
 }

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, TaskState } from '@serai/api';
-import { appendEvent, maxTaskEvents, restartReasons, type TaskHappening, taskEvents } from './task-events.ts';
+import { appendEvent, maxTaskEvents, restartReasons, type TaskEventDraft, taskEvents } from './task-events.ts';
 
-const shown = (event: TaskHappening): string => `${event.type}: ${event.fields.DisplayMessage}`;
+const shown = (event: TaskEventDraft): string => `${event.type}: ${event.fields.DisplayMessage}`;
 
 test("texts are Nomad's", () => {
   const exit = { exitCode: 130, signal: 2, oomKilled: false, message: '' };
-  const table: [TaskHappening, string][] = [
+  const table: [TaskEventDraft, string][] = [
     [taskEvents.received(), 'Received: Task received by client'],
     [taskEvents.buildingTaskDir(), 'Task Setup: Building Task Directory'],
     [taskEvents.started(), 'Started: Task started by client'],

@@ -10,27 +10,27 @@ export const maxTaskEvents = 10;
 type Fields = Partial<Omit<TaskEvent, 'Type' | 'Time'>>;
 
 /** A task event before it is timestamped. */
-export interface TaskHappening {
+export interface TaskEventDraft {
   readonly type: string;
   readonly fields: Fields;
 }
 
-function happening(type: string, display: string, fields: Fields = {}): TaskHappening {
+function draft(type: string, display: string, fields: Fields = {}): TaskEventDraft {
   return { type, fields: { ...fields, DisplayMessage: display, Details: fields.Details ?? {} } };
 }
 
 /** Constructors for all task events. */
 export const taskEvents = {
-  received: () => happening('Received', 'Task received by client'),
+  received: () => draft('Received', 'Task received by client'),
   buildingTaskDir: () =>
-    happening('Task Setup', 'Building Task Directory', {
+    draft('Task Setup', 'Building Task Directory', {
       Message: 'Building Task Directory',
       Details: { message: 'Building Task Directory' },
     }),
   downloading: (text: string) =>
-    happening('Downloading Artifacts', text, { Message: text, Details: { message: text } }),
+    draft('Downloading Artifacts', text, { Message: text, Details: { message: text } }),
   downloadFailed: (error: string) =>
-    happening('Failed Artifact Download', error, {
+    draft('Failed Artifact Download', error, {
       DownloadError: error,
       Details: { download_error: error },
     }),
@@ -38,35 +38,35 @@ export const taskEvents = {
     const message =
       `DNS resolution is unavailable: ${servers.join(', ')} only listen${servers.length > 1 ? '' : 's'} on the loopback of the node. ` +
       'Set other servers in network { dns { servers } }';
-    return happening('Task Setup', message, { Message: message, Details: { message } });
+    return draft('Task Setup', message, { Message: message, Details: { message } });
   },
   setupFailure: (error: string) =>
-    happening('Setup Failure', error, {
+    draft('Setup Failure', error, {
       SetupError: error,
       FailsTask: true,
       Details: { setup_error: error, fails_task: 'true' },
     }),
   failedValidation: (error: string) =>
-    happening('Failed Validation', error, {
+    draft('Failed Validation', error, {
       ValidationError: error,
       FailsTask: true,
       Details: { validation_error: error, fails_task: 'true' },
     }),
   driverFailure: (error: string) =>
-    happening('Driver Failure', error, { DriverError: error, Details: { driver_error: error } }),
+    draft('Driver Failure', error, { DriverError: error, Details: { driver_error: error } }),
   driver: (message: string, details: Readonly<Record<string, string>> = {}) =>
-    happening('Driver', message, {
+    draft('Driver', message, {
       DriverMessage: message,
       Details: { ...details, driver_message: message },
     }),
-  started: () => happening('Started', 'Task started by client'),
-  reconnected: () => happening('Reconnected', 'Client reconnected'),
+  started: () => draft('Started', 'Task started by client'),
+  reconnected: () => draft('Reconnected', 'Client reconnected'),
   terminated: (exit: { exitCode: number; signal: number; oomKilled: boolean; message: string }) => {
     const parts = [`Exit Code: ${exit.exitCode}`];
     if (exit.signal !== 0) parts.push(`Signal: ${exit.signal}`);
     const message = exit.message !== '' ? exit.message : exit.oomKilled ? 'OOM Killed' : '';
     if (message !== '') parts.push(`Exit Message: ${JSON.stringify(message)}`);
-    return happening('Terminated', parts.join(', '), {
+    return draft('Terminated', parts.join(', '), {
       ExitCode: exit.exitCode,
       Signal: exit.signal,
       Message: message,
@@ -82,25 +82,25 @@ export const taskEvents = {
     const delayNs = Math.round(delayMs * 1_000_000);
     const text = `Task restarting in ${formatDuration(delayNs)}`;
     const shown = reason !== '' && reason !== restartReasons.withinPolicy ? `${reason} - ${text}` : text;
-    return happening('Restarting', shown, {
+    return draft('Restarting', shown, {
       StartDelay: delayNs,
       RestartReason: reason,
       Details: { start_delay: String(delayNs), restart_reason: reason },
     });
   },
   notRestarting: (reason: string, fails: boolean) =>
-    happening('Not Restarting', reason !== '' ? reason : 'Task exceeded restart policy', {
+    draft('Not Restarting', reason !== '' ? reason : 'Task exceeded restart policy', {
       RestartReason: reason,
       FailsTask: fails,
       Details: { restart_reason: reason, ...(fails ? { fails_task: 'true' } : {}) },
     }),
   restartSignaled: (reason: string) =>
-    happening('Restart Signaled', reason !== '' ? reason : 'Task signaled to restart', {
+    draft('Restart Signaled', reason !== '' ? reason : 'Task signaled to restart', {
       RestartReason: reason,
       Details: { restart_reason: reason },
     }),
   signaling: (signal: string, reason = '') =>
-    happening(
+    draft(
       'Signaling',
       reason === '' ? `Task being sent signal ${signal}` : `Task being sent signal ${signal}: ${reason}`,
       {
@@ -112,7 +112,7 @@ export const taskEvents = {
   killing: (timeoutMs: number, reason = '') => {
     const timeoutNs = Math.round(timeoutMs * 1_000_000);
     const text = `Sent interrupt. Waiting ${formatDuration(timeoutNs)} before force killing`;
-    return happening('Killing', reason !== '' ? reason : text, {
+    return draft('Killing', reason !== '' ? reason : text, {
       KillTimeout: timeoutNs,
       KillReason: reason,
       Details: {
@@ -122,51 +122,51 @@ export const taskEvents = {
     });
   },
   killed: (error = '') =>
-    happening('Killed', error !== '' ? error : 'Task successfully killed', {
+    draft('Killed', error !== '' ? error : 'Task successfully killed', {
       KillError: error,
       Details: error === '' ? {} : { kill_error: error },
     }),
   siblingFailed: (sibling: string) =>
-    happening('Sibling Task Failed', `Task's sibling "${sibling}" failed`, {
+    draft('Sibling Task Failed', `Task's sibling "${sibling}" failed`, {
       FailedSibling: sibling,
       Details: { failed_sibling: sibling },
     }),
-  leaderDead: () => happening('Leader Task Dead', 'Leader Task in Group dead'),
-  mainDead: () => happening('Main Tasks Dead', 'Main tasks in the group died'),
+  leaderDead: () => draft('Leader Task Dead', 'Leader Task in Group dead'),
+  mainDead: () => draft('Main Tasks Dead', 'Main tasks in the group died'),
   /** A message about templates, such as the data that they are waiting for. */
-  template: (message: string) => happening('Template', message, { Message: message }),
+  template: (message: string) => draft('Template', message, { Message: message }),
   /** @param reason why a hook failed the task, such as a template or CSI plugin error */
   givenUp: (reason: string) =>
-    happening('Killing', reason, {
+    draft('Killing', reason, {
       KillReason: reason,
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
   diskExceeded: (reason: string) =>
-    happening('Disk Resources Exceeded', reason, {
+    draft('Disk Resources Exceeded', reason, {
       KillReason: reason,
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
   hookMessage: (message: string) =>
-    happening('Task hook message', message, { Message: message, Details: { message } }),
+    draft('Task hook message', message, { Message: message, Details: { message } }),
   hookFailed: (hook: string, error: string) =>
-    happening('Task hook failed', `${hook}: ${error}`, { Details: { [hook]: error } }),
+    draft('Task hook failed', `${hook}: ${error}`, { Details: { [hook]: error } }),
   failedRestoring: (error: string) =>
-    happening('Failed Restoring Task', `failed to restore task; will start it again: ${error}`, {
+    draft('Failed Restoring Task', `failed to restore task; will start it again: ${error}`, {
       Message: error,
     }),
   waitingShutdownDelay: (delayMs: number) =>
-    happening(
+    draft(
       'Waiting for shutdown delay',
       `Waiting for shutdown_delay of ${formatDuration(Math.round(delayMs * 1_000_000))} before killing the task.`,
     ),
   skippingShutdownDelay: (delayMs: number) =>
-    happening(
+    draft(
       'Skipping shutdown delay',
       `Skipping shutdown_delay of ${formatDuration(Math.round(delayMs * 1_000_000))} before killing the task.`,
     ),
-  deploymentUnhealthy: (reason: string) => happening('Alloc Unhealthy', reason, { Message: reason }),
+  deploymentUnhealthy: (reason: string) => draft('Alloc Unhealthy', reason, { Message: reason }),
 } as const;
 
 /** The reasons shown in "Restarting" and "Not Restarting" task events. */
@@ -181,7 +181,7 @@ export const restartReasons = {
 } as const;
 
 /** Returns a task state with an event appended, dropping the oldest beyond `maxTaskEvents`. */
-export function appendEvent(state: TaskState, event: TaskHappening, nowNs: number): TaskState {
+export function appendEvent(state: TaskState, event: TaskEventDraft, nowNs: number): TaskState {
   const made = make(TaskEventSchema, { ...event.fields, Type: event.type, Time: nowNs });
   return { ...state, Events: [...(state.Events ?? []), made].slice(-maxTaskEvents) };
 }

@@ -22,15 +22,15 @@ type Changed = Pick<Template, 'ChangeMode' | 'ChangeSignal' | 'ChangeScript' | '
 
 /** Combines the change modes of the changed templates into one plan. */
 export function planChange(templates: readonly Changed[]): ChangePlan {
-  const telling = templates.filter(({ ChangeMode }) => ChangeMode !== 'noop');
-  const restart = telling.some(({ ChangeMode }) => ChangeMode === 'restart');
-  const signals = telling.filter(({ ChangeMode }) => ChangeMode === 'signal');
+  const notifying = templates.filter(({ ChangeMode }) => ChangeMode !== 'noop');
+  const restart = notifying.some(({ ChangeMode }) => ChangeMode === 'restart');
+  const signals = notifying.filter(({ ChangeMode }) => ChangeMode === 'signal');
   return {
     restart,
     signals: restart ? [] : [...new Set(signals.map(({ ChangeSignal }) => ChangeSignal.toUpperCase()))],
     scripts: restart
       ? []
-      : telling.flatMap(({ ChangeMode, ChangeScript }) => (ChangeMode === 'script' && ChangeScript) || []),
-    splayMs: Math.max(0, ...telling.map(({ Splay }) => Splay / nsPerMs)),
+      : notifying.flatMap(({ ChangeMode, ChangeScript }) => (ChangeMode === 'script' && ChangeScript) || []),
+    splayMs: Math.max(0, ...notifying.map(({ Splay }) => Splay / nsPerMs)),
   };
 }

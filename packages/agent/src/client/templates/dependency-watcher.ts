@@ -26,7 +26,7 @@ const maxBackoffGrowth = 1_048_576;
 const localRetry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 2_000 };
 
 /** The dependencies and callbacks of `DependencyWatcher`. */
-export interface DependencyWatcherParts {
+export interface DependencyWatcherDependencies {
   readonly sources: Readonly<Partial<Record<SourceName, TemplateSource>>>;
   readonly retry: Readonly<Partial<Record<SourceName, RetrySettings>>>;
   readonly budget: TaskBudget;
@@ -57,12 +57,12 @@ export interface WatchFailure {
 
 /** Keeps the latest value of each dependency of a task's templates. */
 export class DependencyWatcher {
-  readonly #parts: DependencyWatcherParts;
+  readonly #deps: DependencyWatcherDependencies;
   readonly #watched = new Map<string, Watched>();
   #failure: WatchFailure | undefined;
 
-  constructor(parts: DependencyWatcherParts) {
-    this.#parts = parts;
+  constructor(deps: DependencyWatcherDependencies) {
+    this.#deps = deps;
   }
 
   get failure(): WatchFailure | undefined {
@@ -87,7 +87,7 @@ export class DependencyWatcher {
     for (const [key, watched] of this.#watched) {
       if (wanted.has(key)) continue;
       watched.abort.abort();
-      this.#parts.budget.hold(watched, 0);
+      this.#deps.budget.hold(watched, 0);
       this.#watched.delete(key);
     }
     try {
@@ -96,7 +96,7 @@ export class DependencyWatcher {
           'invalid',
           `the task's templates have ${wanted.size} dependencies, and the limit is ${maxTemplateDependencies}; read fewer variables, services, secrets and files`,
         );
-      this.#parts.budget.hold(this, wanted.size * watchBytes);
+      this.#deps.budget.hold(this, wanted.size * watchBytes);
     } catch (error) {
       this.#failure = { error: AppError.from(error), exhausted: false };
       return;
@@ -111,7 +111,7 @@ export class DependencyWatcher {
 
   #begin(key: string, dependency: Dependency): void {
     const abort = new AbortController();
-    const signal = AbortSignal.any([abort.signal, this.#parts.stopping]);
+    const signal = AbortSignal.any([abort.signal, this.#deps.stopping]);
     const watched: Watched = {
       abort,
       signal,
@@ -122,7 +122,7 @@ export class DependencyWatcher {
     };
     this.#watched.set(key, watched);
     void this.#follow({ key, dependency, watched }).catch((error: unknown) => {
-      if (!signal.aborted) this.#parts.log.error('template dependency is no longer watched', { error });
+      if (!signal.aborted) this.#deps.log.error('template dependency is no longer watched', { error });
     });
   }
 
@@ -134,7 +134,7 @@ export class DependencyWatcher {
     const { key, dependency, watched } = of;
     const { signal } = watched;
     const name = dependencySource(dependency);
-    const source = this.#parts.sources[name];
+    const source = this.#deps.sources[name];
     if (!source) return this.#fail(key, watched, { error: noSource(name), exhausted: false });
     while (!signal.aborted) {
       watched.index = 0;
@@ -145,7 +145,7 @@ export class DependencyWatcher {
           if (isCurrent) this.#store(watched, { index, value });
           watched.failures = 0;
           watched.error = undefined;
-          if (isCurrent) this.#parts.onChange(key);
+          if (isCurrent) this.#deps.onChange(key);
         }
       } catch (error) {
         if (signal.aborted) return;
@@ -159,7 +159,7 @@ export class DependencyWatcher {
   #store(watched: Watched, { index, value }: SourceReading): void {
     const exists = value !== null && value !== undefined;
     const bytes = exists ? serialize(value) : watched.known?.bytes;
-    this.#parts.budget.hold(watched, bytes?.length ?? 0);
+    this.#deps.budget.hold(watched, bytes?.length ?? 0);
     watched.index = index;
     watched.known = { bytes, exists };
   }
@@ -173,27 +173,27 @@ export class DependencyWatcher {
     watched.failures += 1;
     const isNew = watched.error?.message !== error.message;
     watched.error = error;
-    const { attempts } = this.#parts.retry[name] ?? localRetry;
+    const { attempts } = this.#deps.retry[name] ?? localRetry;
     const exhausted = attempts > 0 && watched.failures >= attempts;
     if (error.code === 'invalid' || exhausted) {
       this.#fail(key, watched, { error, exhausted });
       return false;
     }
     if (isNew)
-      this.#parts.log.warn('a template is waiting for its data source', { source: name, reason: error.message });
-    if (isNew) this.#parts.onChange(key);
+      this.#deps.log.warn('a template is waiting for its data source', { source: name, reason: error.message });
+    if (isNew) this.#deps.onChange(key);
     return true;
   }
 
   #fail(key: string, watched: Watched, failure: WatchFailure): void {
     watched.error = failure.error;
     this.#failure = failure;
-    this.#parts.onChange(key);
+    this.#deps.onChange(key);
   }
 
   async #backOff(name: SourceName, { failures, error, signal }: Watched): Promise<void> {
-    const { clock, random } = this.#parts;
-    const { backoffMs, maxBackoffMs } = this.#parts.retry[name] ?? localRetry;
+    const { clock, random } = this.#deps;
+    const { backoffMs, maxBackoffMs } = this.#deps.retry[name] ?? localRetry;
     const maxMs = Math.min(
       backoffMs * maxBackoffGrowth,
       maxBackoffMs > 0 ? maxBackoffMs : Number.POSITIVE_INFINITY,

@@ -24,21 +24,21 @@ export function clusterSources(
 
 /** Each task's queries use its own workload identity, even if that is not exposed to the task. */
 const nomadSource =
-  (parts: {
+  (deps: {
     readonly rpc: RpcCaller;
     readonly identities: IdentitySigner;
     readonly blockQueryWaitMs: number;
   }): SourceFactory =>
   ({ alloc, task }) => {
-    const { rpc, identities, blockQueryWaitMs } = parts;
+    const { rpc, identities, blockQueryWaitMs } = deps;
     const names = [defaultIdentityName];
     let token: Promise<string> | undefined;
     return new NomadSource(
       { namespace: alloc.Namespace, job: alloc.JobID, blockQueryWaitMs },
       {
         rpc,
-        token: (signal, anew) => {
-          if (anew) token = undefined;
+        token: (signal, refresh) => {
+          if (refresh) token = undefined;
           token ??= identities
             .sign({ alloc, taskName: task.Name, names }, signal)
             .then(([signed]) => signed?.token ?? '');

@@ -25,7 +25,7 @@ test('a variable is asked for with the token of the task, which is signed anew w
   });
   const source = new NomadSource(
     { namespace: 'prod', job: 'app', blockQueryWaitMs: 1_000 },
-    { rpc, token: async (_, anew) => (anew ? 'new' : asked.length === 0 ? 'old' : 'new') },
+    { rpc, token: async (_, refresh) => (refresh ? 'new' : asked.length === 0 ? 'old' : 'new') },
   );
   const readings: unknown[] = [];
   for await (const { index, value } of source.watch(dependency, new AbortController().signal)) {

@@ -39,10 +39,10 @@ export interface NomadSourceOptions {
 export interface NomadSourceDependencies {
   readonly rpc: RpcCaller;
   /** Returns the task's token. `refresh` is true if the previous one was rejected. */
-  readonly token: (signal: AbortSignal, anew: boolean) => Promise<string>;
+  readonly token: (signal: AbortSignal, refresh: boolean) => Promise<string>;
 }
 
-interface Question {
+interface Query {
   readonly Region: string;
   readonly Namespace: string;
   readonly AuthToken: string;
@@ -73,7 +73,7 @@ export class NomadSource implements TemplateSource {
         if (reading.index < known) return;
         if (reading.index > known || known === 0) yield reading;
         known = Math.max(1, reading.index);
-        index = (await this.#isTold(dependency, reading, signal)) ? 0 : known;
+        index = (await this.#waitForListedChange(dependency, reading, signal)) ? 0 : known;
       }
     } finally {
       this.#own.delete(key);
@@ -82,8 +82,8 @@ export class NomadSource implements TemplateSource {
 
   /** Retries with a new token if access is denied, since its key may be gone or the allocation was not yet known. */
   async #allowed(dependency: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
-    const ask = async (anew: boolean): Promise<SourceReading> => {
-      const token = await this.#deps.token(signal, anew);
+    const ask = async (refresh: boolean): Promise<SourceReading> => {
+      const token = await this.#deps.token(signal, refresh);
       const work = (): Promise<SourceReading> => this.#ask(dependency, { index, token }, signal);
       // Blocking queries stay open, so they do not take a slot.
       return index === 0 ? await this.#slots.run(signal, work) : await work();
@@ -102,7 +102,7 @@ export class NomadSource implements TemplateSource {
   }
 
   /** Returns true once a prefix listing has shown a change, or false if the variable needs its own blocking query. */
-  async #isTold(of: Dependency, { value, index }: SourceReading, signal: AbortSignal): Promise<boolean> {
+  async #waitForListedChange(of: Dependency, { value, index }: SourceReading, signal: AbortSignal): Promise<boolean> {
     if (of.kind !== 'nomad.var' || value === null) return false;
     const key = dependencyKey(of);
     if (this.#own.has(key) || this.#own.size < maxOpenVariables) {
@@ -111,14 +111,14 @@ export class NomadSource implements TemplateSource {
     }
     const { namespace, region } = of;
     const prefix = of.path.split('/').slice(0, -1).slice(0, listDepth).join('/');
-    const place = `${region} ${namespace} ${prefix}`;
-    const known = this.#lists.get(place);
+    const listKey = `${region} ${namespace} ${prefix}`;
+    const known = this.#lists.get(listKey);
     const list =
       known ??
       new VariableList((since, until) =>
         this.#allowed({ kind: 'nomad.vars', prefix, namespace, region }, since, until),
       );
-    this.#lists.set(place, list);
+    this.#lists.set(listKey, list);
     return await list.change(of.path, index, signal);
   }
 
@@ -136,7 +136,7 @@ export class NomadSource implements TemplateSource {
     const { rpc } = this.#deps;
     const { blockQueryWaitMs, namespace } = this.#options;
     const options = { signal, timeoutMs: blockQueryWaitMs + callMarginMs };
-    const question: Question = {
+    const query: Query = {
       Region: 'region' in of ? of.region : '',
       Namespace: 'namespace' in of ? of.namespace : namespace,
       AuthToken: token,
@@ -145,23 +145,23 @@ export class NomadSource implements TemplateSource {
     };
     switch (of.kind) {
       case 'nomad.var': {
-        const args = make(Variables_Read.request, { ...question, Path: of.path });
+        const args = make(Variables_Read.request, { ...query, Path: of.path });
         const reply = await rpc.call(Variables_Read, args, options);
         return { index: reply.Index, value: reply.Data };
       }
       case 'nomad.vars': {
-        const args = make(Variables_List.request, { ...question, Prefix: of.prefix });
+        const args = make(Variables_List.request, { ...query, Prefix: of.prefix });
         const reply = await rpc.call(Variables_List, args, options);
         return { index: reply.Index, value: reply.Data ?? [] };
       }
       case 'nomad.service': {
         const named = { ServiceName: of.name, Choose: of.choose };
-        const args = make(ServiceRegistration_GetService.request, { ...question, ...named });
+        const args = make(ServiceRegistration_GetService.request, { ...query, ...named });
         const reply = await rpc.call(ServiceRegistration_GetService, args, options);
         return { index: reply.Index, value: reply.Services ?? [] };
       }
       case 'nomad.services': {
-        const args = make(ServiceRegistration_List.request, question);
+        const args = make(ServiceRegistration_List.request, query);
         const reply = await rpc.call(ServiceRegistration_List, args, options);
         return {
           index: reply.Index,

@@ -58,7 +58,7 @@ export class TaskRenderer {
 
   constructor(
     templates: readonly Rendering[],
-    parts: {
+    deps: {
       readonly budget: TaskBudget;
       readonly clock: Clock;
       readonly watcher: (onChange: (key: string) => void) => DependencyWatcher;
@@ -75,9 +75,9 @@ export class TaskRenderer {
       hasFailed: false,
       incomplete: 0,
     }));
-    this.#budget = parts.budget;
-    this.#clock = parts.clock;
-    this.#watcher = parts.watcher((key) => this.#noteChange(key));
+    this.#budget = deps.budget;
+    this.#clock = deps.clock;
+    this.#watcher = deps.watcher((key) => this.#noteChange(key));
   }
 
   /** Resolves at the next change of any dependency. */

@@ -22,7 +22,7 @@ import { RenderTimes } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
 import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
-import { ToldDigests } from './told-digests.ts';
+import { NotifiedDigests } from './notified-digests.ts';
 
 /** Delay and minimum interval in milliseconds for task events about missing template data. */
 const missingEventMs = 3_000;
@@ -30,7 +30,7 @@ const missingEventMs = 3_000;
 const retryMs = 30_000;
 
 /** The dependencies of the templates hook. */
-export interface TemplateNeeds {
+export interface TemplateDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly templates: TemplateSettings;
@@ -41,7 +41,7 @@ export interface TemplateNeeds {
 }
 
 /** What the templates of all tasks on a client share. */
-export interface SharedTemplateNeeds extends TemplateNeeds {
+export interface SharedTemplateDependencies extends TemplateDependencies {
   readonly budgets: NamespaceBudgets;
   readonly fileReads: Semaphore;
 }
@@ -56,47 +56,47 @@ interface TaskFile {
 
 /** The templates of one task. */
 export class TaskTemplates {
-  readonly #needs: TemplateNeeds;
+  readonly #deps: TemplateDependencies;
   readonly #files: TaskFiles;
   readonly #all: readonly TaskFile[];
   readonly #renderer: TaskRenderer;
   readonly #times: RenderTimes;
-  readonly #told: ToldDigests;
+  readonly #notified: NotifiedDigests;
   #env: TaskSetup['env'];
   /** The last failure that a task event has reported. */
   #reported = '';
 
   private constructor(parts: {
-    readonly needs: TemplateNeeds;
+    readonly deps: TemplateDependencies;
     readonly files: TaskFiles;
     readonly all: readonly TaskFile[];
     readonly budget: TaskBudget;
-    readonly told: ToldDigests;
+    readonly notified: NotifiedDigests;
     readonly context: TaskContext;
     readonly setup: TaskSetup;
   }) {
-    const { needs, all, budget, told, context, setup } = parts;
-    this.#needs = needs;
+    const { deps, all, budget, notified, context, setup } = parts;
+    this.#deps = deps;
     this.#files = parts.files;
     this.#all = all;
-    this.#told = told;
+    this.#notified = notified;
     this.#env = setup.env;
     this.#times = new RenderTimes(
-      new Map(all.map(({ name, of }) => [name, waitOf(of.Wait, needs.templates)])),
+      new Map(all.map(({ name, of }) => [name, waitOf(of.Wait, deps.templates)])),
     );
     const templates = all.map((file) => this.#rendering(file, context));
     this.#renderer = new TaskRenderer(templates, {
       budget,
-      clock: needs.clock,
+      clock: deps.clock,
       watcher: (onChange) =>
         new DependencyWatcher({
-          sources: sourcesOf(needs.sources, { context, setup, files: parts.files }),
+          sources: sourcesOf(deps.sources, { context, setup, files: parts.files }),
           budget,
-          retry: needs.templates.retry,
-          clock: needs.clock,
-          random: needs.random,
+          retry: deps.templates.retry,
+          clock: deps.clock,
+          random: deps.random,
           log: context.log,
-          stopping: needs.stopping,
+          stopping: deps.stopping,
           onChange,
         }),
     });
@@ -106,10 +106,10 @@ export class TaskTemplates {
   static async open(
     context: TaskContext,
     setup: TaskSetup,
-    needs: SharedTemplateNeeds,
+    deps: SharedTemplateDependencies,
   ): Promise<TaskTemplates> {
-    const files = new TaskFiles(context, { ...needs, sandbox: needs.templates.sandbox });
-    const budget = new TaskBudget(needs.budgets, context.alloc.Namespace);
+    const files = new TaskFiles(context, { ...deps, sandbox: deps.templates.sandbox });
+    const budget = new TaskBudget(deps.budgets, context.alloc.Namespace);
     // Only paths are interpolated: `${…}` in the text was handled when the job file was parsed.
     const { replace } = taskEnv(setup.env, context);
     try {
@@ -124,8 +124,8 @@ export class TaskTemplates {
         forTemplate(name, () => budget.hold(source, source.length));
         all.push({ of, name, source, target: targetOf(of, { context, setup, files }) });
       }
-      const told = await ToldDigests.load(context.paths.stateDir, needs.random);
-      return new TaskTemplates({ needs, files, all, budget, told, context, setup });
+      const notified = await NotifiedDigests.load(context.paths.stateDir, deps.random);
+      return new TaskTemplates({ deps, files, all, budget, notified, context, setup });
     } catch (error) {
       budget.close();
       throw error;
@@ -133,7 +133,7 @@ export class TaskTemplates {
   }
 
   #rendering({ of, name, source }: TaskFile, context: TaskContext): Rendering {
-    const { evaluator, templates, clock } = this.#needs;
+    const { evaluator, templates, clock } = this.#deps;
     const { Namespace: namespace, JobID: job } = context.alloc;
     const { LeftDelim: left, RightDelim: right, ErrMissingKey: strict } = of;
     // Plain text needs no evaluator process.
@@ -147,7 +147,7 @@ export class TaskTemplates {
         region: context.region,
         env: { ...nodeVariables(context), ...this.#env },
         nowMs: clock.nowMs(),
-        seed: this.#told.seed,
+        seed: this.#notified.seed,
         data,
         isEnv: of.Envvars,
       };
@@ -177,9 +177,9 @@ export class TaskTemplates {
           `template: ${file.name}: the task's templates with env = true exceed the limit of ${maxTemplateEnvBytes} bytes; write large values to files`,
         );
       if (file.of.Envvars) Object.assign(env, parseEnvText(textOfBytes(bytes), file.name));
-      digests[file.name] = this.#told.digest(bytes);
+      digests[file.name] = this.#notified.digest(bytes);
     }
-    await this.#told.tell(digests);
+    await this.#notified.record(digests);
     return env;
   }
 
@@ -215,7 +215,7 @@ export class TaskTemplates {
   /** Waits once or renders once. */
   async #round(context: TaskContext, run: TaskRun): Promise<void> {
     const { signal } = context;
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     if (this.#failExhausted(run)) {
       await this.#renderer.changed(signal);
       return;
@@ -242,7 +242,7 @@ export class TaskTemplates {
       await this.#renderer.render(context.signal, isDue);
     } catch (error) {
       this.#keepFiles(context, error);
-      if (isTransient(error)) await this.#needs.clock.sleep(retryMs, context.signal);
+      if (isTransient(error)) await this.#deps.clock.sleep(retryMs, context.signal);
     }
   }
 
@@ -263,7 +263,7 @@ export class TaskTemplates {
     const done = new AbortController();
     const either = AbortSignal.any([signal, done.signal]);
     try {
-      await Promise.race([this.#renderer.changed(either), this.#needs.clock.sleep(waitMs, either)]);
+      await Promise.race([this.#renderer.changed(either), this.#deps.clock.sleep(waitMs, either)]);
     } finally {
       done.abort();
     }
@@ -271,9 +271,9 @@ export class TaskTemplates {
 
   /** Renders until every template has output, and reports missing data in task events. */
   async #complete(context: TaskContext): Promise<void> {
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     const { signal } = context;
-    let told = '';
+    let reported = '';
     let nextEventMs = clock.monotonicMs() + missingEventMs;
     for (;;) {
       signal.throwIfAborted();
@@ -289,8 +289,8 @@ export class TaskTemplates {
       const nowMs = clock.monotonicMs();
       if (nowMs >= nextEventMs) {
         const missing = this.#renderer.missingText();
-        if (missing !== told) context.emit(taskEvents.template(`Missing: ${missing}`));
-        told = missing;
+        if (missing !== reported) context.emit(taskEvents.template(`Missing: ${missing}`));
+        reported = missing;
         nextEventMs = nowMs + missingEventMs;
       }
       await this.#changedWithin(nextEventMs - nowMs, signal);
@@ -304,21 +304,21 @@ export class TaskTemplates {
     for (const file of files) {
       const bytes = this.#bytes(file);
       if (file.target) await this.#files.write(file.target, bytes);
-      const digest = this.#told.digest(bytes);
-      if (this.#told.of(file.name) === digest) continue;
+      const digest = this.#notified.digest(bytes);
+      if (this.#notified.of(file.name) === digest) continue;
       digests[file.name] = digest;
       changed.push(file.of);
     }
     if (changed.length === 0) return;
     const { restart, signals, scripts, splayMs } = planChange(changed);
-    const { clock, random } = this.#needs;
+    const { clock, random } = this.#deps;
     if (splayMs > 0) await clock.sleep(splayMs * random.float(), context.signal);
     context.signal.throwIfAborted();
     if (restart) run.process.restart('Template with change_mode restart re-rendered');
     for (const signal of signals) await this.#signal(signal, context, run);
     await runChangeScripts(scripts, context, run, clock);
     // A restart records its own digests in `prepare`.
-    if (!restart) await this.#told.tell(digests);
+    if (!restart) await this.#notified.record(digests);
   }
 
   async #signal(signal: string, { log }: TaskContext, run: TaskRun): Promise<void> {
@@ -335,7 +335,7 @@ export class TaskTemplates {
   }
 }
 
-interface Parts {
+interface TaskInputs {
   readonly context: TaskContext;
   readonly setup: TaskSetup;
   readonly files: TaskFiles;
@@ -343,13 +343,13 @@ interface Parts {
 
 function sourcesOf(
   factories: TaskSources,
-  { context, setup, files }: Parts,
+  { context, setup, files }: TaskInputs,
 ): Readonly<Record<string, TemplateSource>> {
   const made = Object.entries(factories).map(([name, make]) => [name, make(context, setup)] as const);
   return { ...Object.fromEntries(made), local: files };
 }
 
-function targetOf(of: Template, { context, setup, files }: Parts): FileTarget | undefined {
+function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarget | undefined {
   if (of.DestPath === '') return undefined;
   const path = files.destination(of.DestPath);
   const mode = Number.parseInt(of.Perms, 8);
@@ -363,5 +363,5 @@ function targetOf(of: Template, { context, setup, files }: Parts): FileTarget | 
       ? { uid: setup.user.uid, gid: setup.user.gid }
       : undefined;
   const inTask = posix.relative(context.task.Name, path);
-  return { path, mode, owner, isOwnerAsked: isOwned, inPlace: isMountedAlone(context.task.Config, inTask) };
+  return { path, mode, owner, isOwnerRequired: isOwned, inPlace: isMountedAlone(context.task.Config, inTask) };
 }

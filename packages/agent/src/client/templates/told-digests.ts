@@ -14,28 +14,28 @@ const keyBytes = 32;
 const StoredDigests = struct('digests', { key: str, told: map(str) });
 
 /** The digests of the template output that a task's process has been notified of. */
-export class ToldDigests {
+export class NotifiedDigests {
   readonly #path: string;
   readonly #key: Buffer;
-  #told: Readonly<Record<string, string>>;
+  #digests: Readonly<Record<string, string>>;
 
-  private constructor(path: string, key: Buffer, told: Readonly<Record<string, string>>) {
+  private constructor(path: string, key: Buffer, digests: Readonly<Record<string, string>>) {
     this.#path = path;
     this.#key = key;
-    this.#told = told;
+    this.#digests = digests;
   }
 
   /** Loads the digests. A missing or damaged file counts as empty. */
-  static async load(stateDir: string, random: Random): Promise<ToldDigests> {
+  static async load(stateDir: string, random: Random): Promise<NotifiedDigests> {
     const path = join(stateDir, fileName);
     try {
       const stored = decode(StoredDigests, JSON.parse(await readFile(path, 'utf8')));
       const key = Buffer.from(stored.key, 'base64');
-      if (key.length === keyBytes) return new ToldDigests(path, key, stored.told ?? {});
+      if (key.length === keyBytes) return new NotifiedDigests(path, key, stored.told ?? {});
     } catch {
       // There is no file before the first start.
     }
-    return new ToldDigests(path, Buffer.from(random.bytes(keyBytes)), {});
+    return new NotifiedDigests(path, Buffer.from(random.bytes(keyBytes)), {});
   }
 
   digest(data: Uint8Array): string {
@@ -44,12 +44,12 @@ export class ToldDigests {
 
   /** Returns the recorded digest of a template, if any. */
   of(name: string): string | undefined {
-    return Object.hasOwn(this.#told, name) ? this.#told[name] : undefined;
+    return Object.hasOwn(this.#digests, name) ? this.#digests[name] : undefined;
   }
 
-  async tell(digests: Readonly<Record<string, string>>): Promise<void> {
-    this.#told = { ...this.#told, ...digests };
-    const text = JSON.stringify({ key: this.#key.toString('base64'), told: this.#told });
+  async record(digests: Readonly<Record<string, string>>): Promise<void> {
+    this.#digests = { ...this.#digests, ...digests };
+    const text = JSON.stringify({ key: this.#key.toString('base64'), told: this.#digests });
     await writeFileAtomic(this.#path, text);
   }
 

@@ -94,19 +94,19 @@ export class TaskVault {
   }
 
   /** While the task runs, passes each new token to `write` and applies the change mode. */
-  async beside(context: TaskContext, run: TaskRun, write: (token: Secret) => Promise<void>): Promise<void> {
+  async whileRunning(context: TaskContext, run: TaskRun, write: (token: Secret) => Promise<void>): Promise<void> {
     this.#context = context;
     this.#current ??= await this.#deps.records.load(context.paths.stateDir);
-    const tell = async (): Promise<void> => {
+    const notifyTask = async (): Promise<void> => {
       await write(this.token);
       if (context.signal.aborted) return;
       const { ChangeMode: mode, ChangeSignal: signal } = this.#vault;
       if (mode === 'restart') run.process.restart('Vault: new Vault token acquired');
       else if (mode === 'signal') await run.process.signal(signal || 'SIGHUP');
     };
-    this.#onNew = tell;
+    this.#onNew = notifyTask;
     context.signal.addEventListener('abort', () => {
-      if (this.#onNew === tell) this.#onNew = undefined;
+      if (this.#onNew === notifyTask) this.#onNew = undefined;
     });
     this.#keep();
   }

@@ -51,7 +51,7 @@ interface Scene {
   /** begins a life of the agent; its end is returned */
   agent(): { readonly hook: TaskHook; readonly stop: () => void };
   start(hook: TaskHook, signal?: AbortSignal): Promise<TaskSetup['env']>;
-  beside(hook: TaskHook, recovered?: boolean): AbortController;
+  whileRunning(hook: TaskHook, recovered?: boolean): AbortController;
   context(signal: AbortSignal): TaskContext;
 }
 
@@ -101,16 +101,16 @@ function scene(t: TestContext, block: Partial<Vault> = {}): Scene {
     },
     start: async (hook, signal = new AbortController().signal) =>
       (await hook.prestart?.(context(signal), emptyTaskSetup))?.env ?? {},
-    beside: (hook, recovered = false) => {
+    whileRunning: (hook, recovered = false) => {
       const ended = new AbortController();
       const process = {
         restart: (reason: string) => told.push(reason),
         signal: async (signal: string) => void told.push(signal),
       };
       const run = { setup: emptyTaskSetup, recovered, process } as unknown as Parameters<
-        NonNullable<TaskHook['beside']>
+        NonNullable<TaskHook['whileRunning']>
       >[1];
-      void hook.beside?.(context(ended.signal), run);
+      void hook.whileRunning?.(context(ended.signal), run);
       return ended;
     },
   };
@@ -148,12 +148,12 @@ const countOf = (vault: FakeVault, path: string): number =>
   vault.calls.filter((each) => each.path === path).length;
 
 test('a task has its token in a file of its own and in a variable; renewing tells it nothing', async (t) => {
-  const { clock, vault, file, told, agent, start, beside, context } = scene(t);
+  const { clock, vault, file, told, agent, start, whileRunning, context } = scene(t);
   const { hook } = agent();
   const env = await start(hook);
   const token = env['VAULT_TOKEN'] ?? '';
   assert.deepEqual([file(), vault.tokens.has(token)], [token, true]);
-  const ended = beside(hook);
+  const ended = whileRunning(hook);
   for (let passed = 0; passed < 10; passed++) await clock.advance(hour);
   assert.deepEqual([told, vault.tokens.has(token)], [[], true]);
   const renewed = countOf(vault, 'auth/token/renew-self');
@@ -165,10 +165,10 @@ test('a task has its token in a file of its own and in a variable; renewing tell
 });
 
 test('a vault that is sealed for hours changes nothing until there is a new token', async (t) => {
-  const { clock, vault, file, told, agent, start, beside } = scene(t);
+  const { clock, vault, file, told, agent, start, whileRunning } = scene(t);
   const { hook } = agent();
   const before = (await start(hook))['VAULT_TOKEN'];
-  beside(hook);
+  whileRunning(hook);
   vault.failure = away();
   const calls = vault.calls.length;
   for (let passed = 0; passed < 5; passed++) await clock.advance(hour);
@@ -209,17 +209,17 @@ test('a task that starts while its vault is away waits and says so', async (t) =
 });
 
 test('the next agent goes on with the token of the task', async (t) => {
-  const { clock, vault, told, agent, start, beside } = scene(t, {
+  const { clock, vault, told, agent, start, whileRunning } = scene(t, {
     ChangeMode: 'signal',
     ChangeSignal: 'SIGUSR1',
   });
   const first = agent();
   const token = (await start(first.hook))['VAULT_TOKEN'] ?? '';
-  beside(first.hook);
+  whileRunning(first.hook);
   first.stop();
   await clock.advance(50 * minute);
   const second = agent();
-  beside(second.hook, true);
+  whileRunning(second.hook, true);
   await clock.advance(3 * hour);
   assert.deepEqual([told, vault.tokens.has(token), countOf(vault, 'auth/jwt-nomad/login')], [[], true, 1]);
   vault.revoke(token);
@@ -232,7 +232,7 @@ test('a token that can not be renewed is replaced in time, or runs out where the
   one.vault.renewable = false;
   const { hook } = one.agent();
   await one.start(hook);
-  one.beside(hook);
+  one.whileRunning(hook);
   await one.clock.advance(hour);
   assert.deepEqual([one.told.length, countOf(one.vault, 'auth/token/renew-self')], [1, 0]);
   const other = scene(t, { AllowTokenExpiration: true, Env: false, DisableFile: true });
@@ -240,7 +240,7 @@ test('a token that can not be renewed is replaced in time, or runs out where the
   const { hook: short } = other.agent();
   assert.deepEqual(await other.start(short), {});
   assert.equal(other.file(), undefined);
-  other.beside(short);
+  other.whileRunning(short);
   await other.clock.advance(5 * hour);
   assert.deepEqual([other.told, other.vault.calls.length], [[], 1]);
 });

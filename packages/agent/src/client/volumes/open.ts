@@ -25,11 +25,11 @@ export function openHostVolumes(
     Pick<ClientDependencies, 'supervisor'>,
 ): HostVolumes {
   const { clock, log, host, supervisor } = deps;
-  const beside = dirname(options.allocDir);
+  const whileRunning = dirname(options.allocDir);
   const plugins = new HostVolumePlugins(
     {
-      volumesDir: options.hostVolumesDir || join(beside, 'host_volumes'),
-      pluginDir: options.hostVolumePluginDir || join(beside, 'host_volume_plugins'),
+      volumesDir: options.hostVolumesDir || join(whileRunning, 'host_volumes'),
+      pluginDir: options.hostVolumePluginDir || join(whileRunning, 'host_volume_plugins'),
     },
     { supervisor, clock },
   );

@@ -7,17 +7,17 @@ import { taskEvents } from '../../task/task-events.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
-export interface CsiHookNeeds {
+export interface CsiHookDependencies {
   readonly csi: Pick<CsiVolumes, 'mounts'>;
 }
 
 /** Allocation hook that mounts and releases the group's CSI volumes. */
-export const csiVolumesHook = ({ csi }: CsiHookNeeds): AllocHook => ({
+export const csiVolumesHook = ({ csi }: CsiHookDependencies): AllocHook => ({
   name: 'csi_volumes',
   async prerun({ alloc, group, signal, emit }) {
     const report = (text: string): void => emit(taskEvents.hookMessage(text));
-    for (const wish of csiRequests(group, alloc.Name))
-      await csi.mounts.mount({ ...wish, allocId: alloc.ID, namespace: alloc.Namespace, signal, report });
+    for (const request of csiRequests(group, alloc.Name))
+      await csi.mounts.mount({ ...request, allocId: alloc.ID, namespace: alloc.Namespace, signal, report });
     return {};
   },
   async postrun({ alloc, signal }) {

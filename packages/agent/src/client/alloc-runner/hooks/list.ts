@@ -3,21 +3,21 @@
 
 import type { AllocHook } from '../alloc-hook.ts';
 import { allocDirHook } from './alloc-dir.ts';
-import { type CsiHookNeeds, csiVolumesHook } from './csi-volumes.ts';
+import { type CsiHookDependencies, csiVolumesHook } from './csi-volumes.ts';
 import { healthHook } from './health.ts';
-import { type NetworkHookNeeds, networkHook } from './network.ts';
+import { type NetworkHookDependencies, networkHook } from './network.ts';
 import { previousAllocHook } from './previous-alloc.ts';
 import { shutdownDelayHook } from './shutdown-delay.ts';
 
 /** The dependencies of all allocation hooks. Each hook uses a subset. */
-export interface AllocHookNeeds extends NetworkHookNeeds, CsiHookNeeds {}
+export interface AllocHookDependencies extends NetworkHookDependencies, CsiHookDependencies {}
 
 /** Returns all allocation hooks in execution order. */
-export const allocHooks = (needs: AllocHookNeeds): readonly AllocHook[] => [
-  allocDirHook(needs),
+export const allocHooks = (deps: AllocHookDependencies): readonly AllocHook[] => [
+  allocDirHook(deps),
   previousAllocHook,
-  csiVolumesHook(needs),
-  networkHook(needs),
+  csiVolumesHook(deps),
+  networkHook(deps),
   healthHook,
   shutdownDelayHook,
 ];

@@ -8,7 +8,7 @@ import { networkRequest } from '../../networks/group-network.ts';
 import type { TaskDrivers } from '../../options.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
-export interface NetworkHookNeeds {
+export interface NetworkHookDependencies {
   readonly region: string;
   readonly node: () => Node;
   readonly drivers: TaskDrivers;
@@ -17,7 +17,7 @@ export interface NetworkHookNeeds {
 }
 
 /** Allocation hook that sets up and tears down the group's network. */
-export const networkHook = ({ region, node, drivers, networks }: NetworkHookNeeds): AllocHook => ({
+export const networkHook = ({ region, node, drivers, networks }: NetworkHookDependencies): AllocHook => ({
   name: 'network',
   async prerun({ alloc, job, group }) {
     const request = networkRequest({ alloc, job, group, region, node: node(), drivers });

@@ -17,21 +17,21 @@ const retryMs = 2_000;
 export const previousAllocHook: AllocHook = {
   name: 'await_previous_allocations',
   async prerun(context) {
-    await takePlace(context);
+    await replacePrevious(context);
     return {};
   },
 };
 
-async function takePlace(context: AllocHookContext): Promise<void> {
-  const { alloc, group, restored, neighbours, signal, dir } = context;
+async function replacePrevious(context: AllocHookContext): Promise<void> {
+  const { alloc, group, restored, localAllocs, signal, dir } = context;
   if (restored) return;
-  for (const id of alloc.PreemptedAllocations ?? []) await neighbours.untilTerminal(id, signal);
+  for (const id of alloc.PreemptedAllocations ?? []) await localAllocs.untilTerminal(id, signal);
   const previous = alloc.PreviousAllocation;
   if (previous === '') return;
-  await neighbours.untilTerminal(previous, signal);
+  await localAllocs.untilTerminal(previous, signal);
   const disk = group.EphemeralDisk;
-  if (!disk || !movesFrom(disk, neighbours.isLocal(previous))) return;
-  if (neighbours.isLocal(previous)) await dir.takeOver(previous, taskNames(context));
+  if (!disk || !movesFrom(disk, localAllocs.isLocal(previous))) return;
+  if (localAllocs.isLocal(previous)) await dir.takeOver(previous, taskNames(context));
   else await fetchDisk(context, previous);
 }
 
@@ -45,11 +45,11 @@ function taskNames({ group }: AllocHookContext): string[] {
 
 /** Copies the disk from another node. If that fails, the allocation starts with an empty one, since the node may be gone. */
 async function fetchDisk(context: AllocHookContext, previous: string): Promise<void> {
-  const { dir, neighbours, signal, clock, log } = context;
+  const { dir, localAllocs, signal, clock, log } = context;
   const names = taskNames(context);
   for (let tried = 1; ; tried++) {
     try {
-      const bytes = await dir.unpackDisk(neighbours.readDisk(previous, signal), names);
+      const bytes = await dir.unpackDisk(localAllocs.readDisk(previous, signal), names);
       log.info('migrated ephemeral disk', { previous_alloc_id: previous, bytes });
       return;
     } catch (error) {

@@ -5,7 +5,7 @@
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** Interval in milliseconds between fingerprints. */
-const consulLookMs = 15_000;
+const consulPollMs = 15_000;
 
 interface Self {
   readonly Config?: {
@@ -27,7 +27,7 @@ export function consulFingerprinter(consul: Agent): Fingerprinter {
   let found: Readonly<Record<string, string>> = {};
   return {
     name: 'consul',
-    periodMs: consulLookMs,
+    periodMs: consulPollMs,
     detect: async () => {
       try {
         found = attributesOf((await consul.call('GET', 'agent/self')) as Self);

@@ -3,7 +3,7 @@
 // agent may not mount.
 
 import { mountOf, parseMountInfo } from '#base';
-import { mayMount } from '../../host/mounter.ts';
+import { hasMountCapability } from '../../host/mounter.ts';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 const mib = 1024 * 1024;
@@ -20,7 +20,7 @@ export const storageFingerprinter: Fingerprinter = {
     const mounts = parseMountInfo((await host.readText('/proc/self/mountinfo')) ?? '');
     return {
       attributes: {
-        'nomad.secrets.storage': mayMount((await host.readText('/proc/self/status')) ?? '')
+        'nomad.secrets.storage': hasMountCapability((await host.readText('/proc/self/status')) ?? '')
           ? 'memory'
           : `${mountOf(mounts, '/dev/shm')?.type === 'tmpfs' ? 'shared memory, for containers disk' : 'disk'}: the agent may not mount here`,
         'unique.storage.volume': mountOf(mounts, options.allocDir)?.source ?? '',

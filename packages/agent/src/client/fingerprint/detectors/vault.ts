@@ -17,7 +17,7 @@ const restMs = { least: 60_000, most: 180_000 } as const;
  */
 const vaultLookTimeoutMs = 3_000;
 
-export interface VaultDetectorNeeds {
+export interface VaultDetectorDependencies {
   readonly vaults: Pick<ClientVaultConfig, 'list'>;
   /** Returns a client that does not retry. */
   readonly connect: (vault: ClientVaultOptions['server']) => VaultCaller;
@@ -26,7 +26,7 @@ export interface VaultDetectorNeeds {
 }
 
 /** Returns the fingerprinter for the configured Vault clusters. */
-export function vaultFingerprinter({ vaults, connect, clock, random }: VaultDetectorNeeds): Fingerprinter {
+export function vaultFingerprinter({ vaults, connect, clock, random }: VaultDetectorDependencies): Fingerprinter {
   let known: readonly ClientVaultOptions[] = [];
   let callers: readonly { readonly name: string; readonly vault: VaultCaller }[] = [];
   const found = new Map<string, Readonly<Record<string, string>>>();

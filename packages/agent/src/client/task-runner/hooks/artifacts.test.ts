@@ -20,7 +20,7 @@ import { emptyTaskSetup } from '#drivers';
 import { FakeDriver, mockTask, VirtualClock } from '#testing';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
-import type { TaskHappening } from '../../task/task-events.ts';
+import type { TaskEventDraft } from '../../task/task-events.ts';
 import type { TaskContext } from '../task-hook.ts';
 import { artifactsHook } from './artifacts.ts';
 
@@ -47,7 +47,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
   mkdirSync(join(root, 'alloc'));
   await allocDir.build(['web', 'other']);
   const sources: string[] = [];
-  const events: TaskHappening[] = [];
+  const events: TaskEventDraft[] = [];
   const clock = new VirtualClock();
   const downloader: TaskDownloads['downloader'] = {
     get: async (order, place) => {
@@ -65,7 +65,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
       signal: new AbortController().signal,
-      emit: (event: TaskHappening) => events.push(event),
+      emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({
         Name: 'web',
         Artifacts: artifacts.map((artifact) => decode(TaskArtifact, { ...defaults, ...artifact })),

@@ -9,11 +9,11 @@ import type { TaskArtifact } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, SafeDir, Semaphore, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
-import { adopt } from '../../artifacts/adopt.ts';
+import { installArtifact } from '../../artifacts/adopt.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { taskEnv } from '../../task/env-builder.ts';
-import { placeInAlloc } from '../../task/place-in-alloc.ts';
+import { resolveAllocPath } from '../../task/place-in-alloc.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
@@ -21,38 +21,38 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 /** Maximum number of concurrent artifact downloads on a client, each a process of about 50 MB. Further ones wait. */
 export const maxDownloadsAtOnce = 16;
 /** Prefix of the directories in the allocation directory that hold incomplete downloads. It is not a valid task name. */
-const waitingRoom = '.artifact';
+const stagingPrefix = '.artifact';
 /** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */
 const workName = 'work';
 
 /** The dependencies of the artifacts hook. */
-export interface ArtifactNeeds {
+export interface ArtifactHookDependencies {
   readonly clock: Clock;
   /** Undefined if this client cannot download artifacts. */
   readonly artifacts: TaskDownloads | undefined;
 }
 
-interface Wanted {
+interface PlannedDownload {
   readonly artifact: TaskArtifact;
   /** Identifies the artifact among those of the task. */
   readonly key: string;
   /** Relative to the allocation directory, like `to`. */
-  readonly room: string;
+  readonly stagingDir: string;
   readonly to: string;
   readonly fileName: string;
 }
 
 /** Creates the task hook that downloads artifacts. */
-export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => {
+export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): TaskHook => {
   const slots = new Semaphore(maxDownloadsAtOnce);
-  const download = async (wanted: Wanted, context: TaskContext, owner: TaskSetup['user']): Promise<void> => {
+  const download = async (planned: PlannedDownload, context: TaskContext, owner: TaskSetup['user']): Promise<void> => {
     if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
-    const { artifact, room } = wanted;
+    const { artifact, stagingDir } = planned;
     const { GetterSource: source, GetterMode: mode } = artifact;
-    const directory = join(context.allocDir.path, room, workName);
+    const directory = join(context.allocDir.path, stagingDir, workName);
     const dir = new SafeDir(context.allocDir.path);
-    await dir.remove(room, { recursive: true });
-    await dir.mkdir(`${room}/${workName}`, { recursive: true, mode: 0o700 });
+    await dir.remove(stagingDir, { recursive: true });
+    await dir.mkdir(`${stagingDir}/${workName}`, { recursive: true, mode: 0o700 });
     const report = (text: string): void => context.emit(taskEvents.downloading(text));
     await slots.run(context.signal, async () => {
       const progress = followProgress(redactedSource(source), { clock, report });
@@ -63,7 +63,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
             options: artifact.GetterOptions ?? {},
             headers: artifact.GetterHeaders ?? {},
             mode: mode === 'file' || mode === 'dir' ? mode : 'any',
-            fileName: wanted.fileName,
+            fileName: planned.fileName,
             insecure: artifact.GetterInsecure ?? false,
           },
           {
@@ -79,13 +79,13 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
   return {
     name: 'artifacts',
     prestart: async (context, setup) => {
-      const asked = context.task.Artifacts ?? [];
-      if (asked.length === 0) return {};
-      const noted = join(context.paths.stateDir, 'artifacts.json');
-      const done = new Set(await readDone(noted));
-      const wanted = asked.map((artifact, index) => wantedOf(artifact, { index, context, setup }));
+      const requested = context.task.Artifacts ?? [];
+      if (requested.length === 0) return {};
+      const recordPath = join(context.paths.stateDir, 'artifacts.json');
+      const done = new Set(await readDone(recordPath));
+      const planned = requested.map((artifact, index) => planDownload(artifact, { index, context, setup }));
       await forgetLostSecrets(done, context);
-      const missing = wanted.filter(({ key }) => !done.has(key));
+      const missing = planned.filter(({ key }) => !done.has(key));
       if (missing.length === 0) return {};
       context.emit(taskEvents.downloading('Client is downloading artifacts'));
       const dir = new SafeDir(context.allocDir.path);
@@ -97,13 +97,13 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
       );
       try {
         // Install in job order, so that the later of two files with the same name wins.
-        for (const [index, { artifact, key, room, to }] of missing.entries()) {
+        for (const [index, { artifact, key, stagingDir, to }] of missing.entries()) {
           const result = results[index];
           if (result?.status === 'rejected') throw failed(artifact, result.reason);
           const owner = ownerOf(artifact) ?? undefined;
           const inspect = artifacts?.inspect ?? true;
-          const secret = await adopt(dir, {
-            from: `${room}/${workName}/${fetchResultName}`,
+          const secret = await installArtifact(dir, {
+            from: `${stagingDir}/${workName}/${fetchResultName}`,
             to,
             secrets,
             owner,
@@ -118,32 +118,32 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactNeeds): TaskHook => 
         context.emit(taskEvents.downloadFailed(AppError.from(error).message));
         throw error;
       } finally {
-        await writeFileAtomic(noted, JSON.stringify([...done]));
-        for (const { room } of missing) await dir.remove(room, { recursive: true });
+        await writeFileAtomic(recordPath, JSON.stringify([...done]));
+        for (const { stagingDir } of missing) await dir.remove(stagingDir, { recursive: true });
       }
       return {};
     },
   };
 };
 
-function wantedOf(
+function planDownload(
   given: TaskArtifact,
   of: { readonly index: number; readonly context: TaskContext; readonly setup: TaskSetup },
-): Wanted {
+): PlannedDownload {
   const { context, setup, index } = of;
   const { task, driver, paths } = context;
   const artifact = taskEnv(setup.env, context).replace(given);
   const visible = visiblePaths(paths, driver.capabilities.fsIsolation);
-  const place = placeInAlloc(artifact.RelativeDest, { taskName: task.Name, visible });
+  const location = resolveAllocPath(artifact.RelativeDest, { taskName: task.Name, visible });
   // In mode "file", the last path element is the file name, unless it ends with a slash.
-  const isFile = artifact.GetterMode === 'file' && !place.endsWith('/');
+  const isFile = artifact.GetterMode === 'file' && !location.endsWith('/');
   return {
     artifact,
     key: createHash('sha256').update(JSON.stringify(artifact)).digest('hex'),
     // Hashed, because the path ends up in options of git and ssh.
-    room: `${waitingRoom}-${createHash('sha256').update(task.Name).digest('hex').slice(0, 16)}-${index}`,
-    to: isFile ? posix.dirname(place) : place,
-    fileName: isFile ? posix.basename(place) : '',
+    stagingDir: `${stagingPrefix}-${createHash('sha256').update(task.Name).digest('hex').slice(0, 16)}-${index}`,
+    to: isFile ? posix.dirname(location) : location,
+    fileName: isFile ? posix.basename(location) : '',
   };
 }
 
@@ -153,9 +153,9 @@ function wantedOf(
  */
 async function forgetLostSecrets(done: Set<string>, { allocDir, task }: TaskContext): Promise<void> {
   for (const entry of done) {
-    const [, key, place] = /^(\w+) (.+)$/s.exec(entry) ?? [];
-    if (key === undefined || place === undefined) continue;
-    const path = join(allocDir.secretsDir(task.Name), posix.relative(`${task.Name}/secrets`, place));
+    const [, key, location] = /^(\w+) (.+)$/s.exec(entry) ?? [];
+    if (key === undefined || location === undefined) continue;
+    const path = join(allocDir.secretsDir(task.Name), posix.relative(`${task.Name}/secrets`, location));
     if (await lstat(path).catch(() => undefined)) continue;
     done.delete(key);
     done.delete(entry);

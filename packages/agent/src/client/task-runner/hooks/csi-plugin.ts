@@ -45,7 +45,7 @@ export const csiPluginHook = ({ csi }: { readonly csi: CsiVolumes }): TaskHook =
       await mounter.share(mountDir);
       return { env, mounts: mountsOf(config, { socketDir, mountDir }, context) };
     },
-    beside: async (context, run) => {
+    whileRunning: async (context, run) => {
       const config = context.task.CSIPluginConfig;
       if (!config) return;
       const { socketDir, mountBase } = places(context, config);

@@ -7,16 +7,16 @@ import type { AllocNetworks } from '#network';
 import type { HostReader } from '../../host/host-reader.ts';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import type { TaskApi } from '../../identity/task-api.ts';
-import type { TemplateNeeds } from '../../templates/task-templates.ts';
+import type { TemplateDependencies } from '../../templates/task-templates.ts';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
-import { type ArtifactNeeds, artifactsHook } from './artifacts.ts';
+import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { csiPluginHook } from './csi-plugin.ts';
 import { devicesHook } from './devices.ts';
 import { dispatchPayloadHook } from './dispatch-payload.ts';
 import { identityHook } from './identity.ts';
-import { missingPartsHook } from './missing-parts.ts';
+import { unsupportedBlocksHook } from './missing-parts.ts';
 import { networkHook } from './network.ts';
 import { taskApiHook } from './task-api.ts';
 import { taskDirHook } from './task-dir.ts';
@@ -27,7 +27,7 @@ import { vaultHook } from './vault.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
 
 /** The dependencies of all task hooks. Each hook uses a subset. */
-export interface HookNeeds extends ArtifactNeeds, TemplateNeeds {
+export interface TaskHookDependencies extends ArtifactHookDependencies, TemplateDependencies {
   readonly random: Random;
   /** The client's `options` map. */
   readonly options: Readonly<Record<string, string>>;
@@ -44,21 +44,21 @@ export interface HookNeeds extends ArtifactNeeds, TemplateNeeds {
 }
 
 /** Creates the task hooks in the order in which they run before each start. They are stopped in reverse order. */
-export const taskHooks = (needs: HookNeeds): readonly TaskHook[] => [
-  validateHook(needs),
-  missingPartsHook,
-  networkHook(needs),
-  volumeMountsHook(needs),
-  csiPluginHook(needs),
-  devicesHook(needs),
+export const taskHooks = (deps: TaskHookDependencies): readonly TaskHook[] => [
+  validateHook(deps),
+  unsupportedBlocksHook,
+  networkHook(deps),
+  volumeMountsHook(deps),
+  csiPluginHook(deps),
+  devicesHook(deps),
   taskDirHook,
   taskUserHook,
-  identityHook(needs),
-  vaultHook(needs),
-  taskApiHook(needs),
+  identityHook(deps),
+  vaultHook(deps),
+  taskApiHook(deps),
   dispatchPayloadHook,
-  artifactsHook(needs),
-  templatesHook(needs),
+  artifactsHook(deps),
+  templatesHook(deps),
   // Again, because the variables that select a container's devices must win over those of an env template.
-  devicesHook(needs),
+  devicesHook(deps),
 ];

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, Task, TaskGroup } from '@serai/api';
-import { missingParts } from './missing-parts.ts';
+import { unsupportedBlocks } from './missing-parts.ts';
 
 const parts = (task: unknown, group: unknown = {}): string[] =>
-  missingParts(decode(Task, task), decode(TaskGroup, group));
+  unsupportedBlocks(decode(Task, task), decode(TaskGroup, group));
 
 test('a plain task lacks nothing, nor does one with identities', () => {
   assert.deepEqual(parts({ Name: 't', Driver: 'raw_exec' }), []);

@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import type { TaskHook } from '../task-hook.ts';
 
 /** Returns the names of the unsupported job file blocks that a task uses. */
-export function missingParts(task: Task, group: TaskGroup): string[] {
+export function unsupportedBlocks(task: Task, group: TaskGroup): string[] {
   const asked: readonly (readonly [string, boolean])[] = [
     ['secret', (task.Secrets?.length ?? 0) > 0],
     ['connect', (group.Services ?? []).some((service) => service.Connect !== null)],
@@ -16,10 +16,10 @@ export function missingParts(task: Task, group: TaskGroup): string[] {
 }
 
 /** Fails a task that uses an unsupported block. */
-export const missingPartsHook: TaskHook = {
+export const unsupportedBlocksHook: TaskHook = {
   name: 'missing_parts',
   prestart: async ({ task, group }) => {
-    const parts = missingParts(task, group);
+    const parts = unsupportedBlocks(task, group);
     if (parts.length === 0) return {};
     throw new AppError(
       'unsupported',

@@ -20,7 +20,7 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
     return { network: namespace };
   },
   /** Restarts a recovered task whose network namespace was lost and has been recreated. */
-  beside: async ({ alloc }, { recovered, setup, process }) => {
+  whileRunning: async ({ alloc }, { recovered, setup, process }) => {
     const path = networks?.find(alloc.ID)?.namespace?.path;
     if (recovered && path !== undefined && setup.network?.path !== path)
       process.restart('The network of the allocation was lost and has been recreated');

@@ -17,7 +17,7 @@ export const taskApiHook = ({ taskApi }: { readonly taskApi: TaskApi | undefined
     return { env: { NOMAD_UNIX_ADDR: `unix://${join(secretsDir, 'api.sock')}` } };
   },
   // The socket closed when the previous agent exited.
-  beside: async (context, { recovered, setup }) => {
+  whileRunning: async (context, { recovered, setup }) => {
     if (recovered) await taskApi?.open(context, setup.user);
   },
   stop: async (context) => taskApi?.close(context),

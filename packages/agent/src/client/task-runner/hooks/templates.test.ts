@@ -163,10 +163,10 @@ async function scene(t: TestContext, options: Options) {
     path,
     read: (name: string): Promise<string> => readFile(path(name), 'utf8'),
     prestart: async () => (await first.prestart?.(context, setup))?.env ?? {},
-    run: () => void first.beside?.(context, { setup, recovered: false, process }).catch(() => {}),
+    run: () => void first.whileRunning?.(context, { setup, recovered: false, process }).catch(() => {}),
     recover: () =>
       void hook()
-        .beside?.(context, { setup, recovered: true, process })
+        .whileRunning?.(context, { setup, recovered: true, process })
         .catch(() => {}),
     until: (condition: () => boolean) => advanceUntil(clock, condition),
     /** Long enough for everything that might still come. */

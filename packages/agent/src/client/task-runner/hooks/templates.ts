@@ -5,15 +5,15 @@ import { AppError, Semaphore } from '#base';
 import type { TaskSetup } from '#drivers';
 import { taskEvents } from '../../task/task-events.ts';
 import { NamespaceBudgets } from '../../templates/memory-budget.ts';
-import { TaskTemplates, type TemplateNeeds } from '../../templates/task-templates.ts';
+import { TaskTemplates, type TemplateDependencies } from '../../templates/task-templates.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Maximum number of files that a client reads concurrently for templates, one per task. Further reads wait. */
 export const maxTemplateFileReads = 2;
 
 /** Creates the task hook that renders files and variables before each start and updates them while the task runs. */
-export const templatesHook = (given: TemplateNeeds): TaskHook => {
-  const needs = { ...given, budgets: new NamespaceBudgets(), fileReads: new Semaphore(maxTemplateFileReads) };
+export const templatesHook = (given: TemplateDependencies): TaskHook => {
+  const deps = { ...given, budgets: new NamespaceBudgets(), fileReads: new Semaphore(maxTemplateFileReads) };
   /** Kept from a task's first start until it is dead, so that restarts do not fetch the data again. */
   const open = new Map<string, TaskTemplates>();
   const keyOf = ({ alloc, task }: Pick<TaskContext, 'alloc' | 'task'>): string => `${alloc.ID}/${task.Name}`;
@@ -24,7 +24,7 @@ export const templatesHook = (given: TemplateNeeds): TaskHook => {
   const templatesOf = async (context: TaskContext, setup: TaskSetup): Promise<TaskTemplates> => {
     const known = open.get(keyOf(context));
     if (known) return known;
-    const templates = await TaskTemplates.open(context, setup, needs);
+    const templates = await TaskTemplates.open(context, setup, deps);
     // The task may have ended meanwhile, and then nothing else would release their memory.
     if (context.signal.aborted) templates.close();
     context.signal.throwIfAborted();
@@ -44,7 +44,7 @@ export const templatesHook = (given: TemplateNeeds): TaskHook => {
         throw error;
       }
     },
-    beside: async (context, run) => {
+    whileRunning: async (context, run) => {
       if (!context.task.Templates?.length) return;
       const templates = await templatesOf(context, run.setup).catch((error: unknown) => {
         const reason = `templates are not updated until the task restarts: ${AppError.from(error).message}`;

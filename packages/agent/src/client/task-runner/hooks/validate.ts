@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { optionDenyingUser, userPolicy } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskHook } from '../task-hook.ts';
-import { userOf } from './task-user.ts';
+import { resolveTaskUser } from './task-user.ts';
 
 /** Creates the task hook that resolves the task's user and checks it against the client's user policy. */
 export const validateHook = ({
@@ -20,7 +20,7 @@ export const validateHook = ({
     const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
     const policy = userPolicy(options, { driver: task.Driver, isSandboxed });
     const name = taskEnv(env, context).replace(task.User);
-    const user = await userOf(context, env);
+    const user = await resolveTaskUser(context, env);
     const option = optionDenyingUser(policy, name, user ?? undefined);
     if (option !== undefined)
       throw new AppError(

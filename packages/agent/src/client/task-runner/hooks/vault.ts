@@ -21,13 +21,13 @@ export const vaultHook = ({ vaults }: { readonly vaults: TaskVaults }): TaskHook
       env: { VAULT_TOKEN: token.reveal(), ...(namespace === '' ? {} : { VAULT_NAMESPACE: namespace }) },
     };
   },
-  beside: async (context, run) => {
+  whileRunning: async (context, run) => {
     const { Vault: vault } = context.task;
     const { user } = run.setup;
     if (vault)
       await vaults
         .of(context, vault)
-        .beside(context, run, (token) => writeToken(context, vault, { token, user }));
+        .whileRunning(context, run, (token) => writeToken(context, vault, { token, user }));
   },
   stop: async (context) => vaults.close(context),
 });

@@ -68,7 +68,7 @@ export function catalogSource(
   return { consul: () => source };
 }
 
-type Question = Pick<QueryOptions, 'Region' | 'AuthToken' | 'MinQueryIndex' | 'MaxQueryTime'>;
+type Query = Pick<QueryOptions, 'Region' | 'AuthToken' | 'MinQueryIndex' | 'MaxQueryTime'>;
 
 /** Watches catalog services, nodes and keys for templates. */
 export class CatalogSource implements TemplateSource {
@@ -82,8 +82,8 @@ export class CatalogSource implements TemplateSource {
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     for (let known = 0; !signal.aborted; ) {
-      const { value, ...answer } = await this.#ask(dependency, known, signal);
-      const index = Math.max(1, answer.index);
+      const { value, ...result } = await this.#ask(dependency, known, signal);
+      const index = Math.max(1, result.index);
       // The servers reverted to an earlier state, so the caller must restart the watch.
       if (index < known) return;
       if (index > known) yield { index, value };
@@ -95,7 +95,7 @@ export class CatalogSource implements TemplateSource {
   async #ask(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     if (!('query' in of)) throw new AppError('invalid', `the catalog source does not support "${of.kind}"`);
     try {
-      return await this.#answer(of.kind, of.query, { index, signal });
+      return await this.#result(of.kind, of.query, { index, signal });
     } catch (error) {
       const cause = AppError.from(error);
       if (cause.code !== 'denied') throw error;
@@ -104,14 +104,14 @@ export class CatalogSource implements TemplateSource {
     }
   }
 
-  async #answer(
+  async #result(
     kind: string,
     query: string,
     { index, signal }: { readonly index: number; readonly signal: AbortSignal },
   ): Promise<SourceReading> {
     const { rpc } = this.#deps;
     const options = { signal, timeoutMs: this.#options.blockQueryWaitMs + callMarginMs };
-    const about = (datacenter: string): Question => this.#question(datacenter, index);
+    const about = (datacenter: string): Query => this.#queryOptions(datacenter, index);
     switch (kind) {
       case 'consul.service':
       case 'consul.connect': {
@@ -158,7 +158,7 @@ export class CatalogSource implements TemplateSource {
     }
   }
 
-  #question(datacenter: string, index: number): Question {
+  #queryOptions(datacenter: string, index: number): Query {
     const { region, datacenter: own, blockQueryWaitMs } = this.#options;
     return {
       Region: datacenter === '' || datacenter === own ? region : datacenter,

@@ -23,16 +23,16 @@ const known: ReadonlySet<string> = new Set(['any', 'passing', 'warning', 'critic
 export function readServiceQuery(text: string): ServiceQuery {
   const [, tag = '', name = '', datacenter = '', , states = 'passing'] = grammar.exec(text) ?? [];
   const wanted = states.split(',').filter((state) => state !== '');
-  const strange = wanted.find((state) => !known.has(state));
+  const unknownState = wanted.find((state) => !known.has(state));
   if (name === '')
     throw new AppError(
       'invalid',
       `service ${JSON.stringify(text)}: write "name", "tag.name" or "name@datacenter"`,
     );
-  if (strange !== undefined)
+  if (unknownState !== undefined)
     throw new AppError(
       'invalid',
-      `service ${JSON.stringify(text)}: ${strange} is not one of ${[...known].join(', ')}`,
+      `service ${JSON.stringify(text)}: ${unknownState} is not one of ${[...known].join(', ')}`,
     );
   return { name, tag, datacenter, states: new Set(wanted) };
 }

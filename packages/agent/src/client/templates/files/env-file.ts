@@ -47,14 +47,14 @@ interface Parsed {
   readonly problem?: string;
 }
 
-const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|(#[\s\S]*)|([^'"#]+)|(['"])[\s\S]*/gy;
+const chunk = /'([^']*)'|"((?:[^"\\]|\\.)*)"|(#[\s\S]*)|([^'"#]+)|(['"])[\s\S]*/gy;
 
 function parseValue(value: string): Parsed {
   if (/[\x00-\x1f]/.test(value)) return { text: '', problem: 'has a control character' };
   let text = '';
   // Unquoted whitespace before a comment is dropped.
   let significant = 0;
-  for (const [, single, double, comment, plain, open] of value.matchAll(piece)) {
+  for (const [, single, double, comment, plain, open] of value.matchAll(chunk)) {
     if (open !== undefined) return { text: '', problem: `has a ${open} without a closing quote` };
     if (comment !== undefined) return { text: text.slice(0, significant) };
     const part = double === undefined ? (single ?? plain ?? '') : unescaped(double);

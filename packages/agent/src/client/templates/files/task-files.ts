@@ -13,7 +13,7 @@ import type { TaskContext } from '../../task-runner/task-hook.ts';
 /** Maximum size in bytes of a file that a template reads. Larger files are an error. */
 export const maxTemplateFileBytes = 16 * 1024 * 1024;
 /** Polling interval in milliseconds for a file that a template reads. */
-const lookMs = 2_000;
+const pollMs = 2_000;
 
 /** The permission bits that a template may set. Setuid and setgid would give a rendered program the agent's privileges. */
 const modeBits = 0o777;
@@ -25,18 +25,18 @@ export interface FileTarget {
   readonly mode: number;
   readonly owner: SafeOwner | undefined;
   /** True if the template sets `uid` or `gid`. Otherwise, setting the owner is best effort. */
-  readonly isOwnerAsked: boolean;
+  readonly isOwnerRequired: boolean;
   /** True if a container bind-mounts this file, and so would not see a replacement. */
   readonly inPlace: boolean;
 }
 
-interface Place {
+interface ResolvedPath {
   readonly dir: SafeDir;
   readonly path: string;
 }
 
 /** Any file of the host, for agents that have disabled the sandbox. */
-async function hostPlace(path: string): Promise<Place> {
+async function resolveHostPath(path: string): Promise<ResolvedPath> {
   return { dir: new SafeDir('/'), path: (await realpath(path)).slice(1) };
 }
 
@@ -77,8 +77,8 @@ export class TaskFiles implements TemplateSource {
     return await this.#inTurn(signal, async () => {
       const inside = this.#inside(path);
       if (inside === undefined) this.#checkOutside(path);
-      const place = inside === undefined ? await hostPlace(path) : this.#place(inside);
-      return await place.dir.readFile(place.path, { maxBytes: maxTemplateFileBytes });
+      const resolved = inside === undefined ? await resolveHostPath(path) : this.#resolve(inside);
+      return await resolved.dir.readFile(resolved.path, { maxBytes: maxTemplateFileBytes });
     });
   }
 
@@ -88,11 +88,11 @@ export class TaskFiles implements TemplateSource {
   }
 
   /** Resolves a path of the allocation. Symbolic links that the task planted can't lead into a sibling task's directory. */
-  #place(inside: string): Place {
+  #resolve(inside: string): ResolvedPath {
     const { allocDir, task } = this.#context;
-    const place = allocDir.place(inside);
-    if (place.dir.root !== allocDir.path) return place;
-    return { ...place, dir: new SafeDir(allocDir.path, { links: 'inside', only: [task.Name, 'alloc'] }) };
+    const resolved = allocDir.resolve(inside);
+    if (resolved.dir.root !== allocDir.path) return resolved;
+    return { ...resolved, dir: new SafeDir(allocDir.path, { links: 'inside', only: [task.Name, 'alloc'] }) };
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
@@ -105,22 +105,22 @@ export class TaskFiles implements TemplateSource {
         known = mark;
         index += 1;
       }
-      await this.#clock.sleep(lookMs, signal);
+      await this.#clock.sleep(pollMs, signal);
     }
   }
 
   /** Writes a file unless its content, owner and mode already match. Returns true if it was written. */
   async write(target: FileTarget, data: Uint8Array): Promise<boolean> {
     if (await this.#isWritten(target, data)) return false;
-    const { path, owner, isOwnerAsked } = target;
-    const above = this.#place(posix.dirname(path));
+    const { path, owner, isOwnerRequired } = target;
+    const above = this.#resolve(posix.dirname(path));
     await above.dir.mkdir(above.path, { recursive: true, mode: 0o755 });
     try {
       await this.#put(target, data);
     } catch (error) {
       const { cause } = AppError.from(error) as { readonly cause?: NodeJS.ErrnoException };
       if (!owner || !cause?.syscall?.endsWith('chown')) throw error;
-      if (isOwnerAsked)
+      if (isOwnerRequired)
         throw new AppError(
           'denied',
           `${JSON.stringify(path)} can't be given to user ${owner.uid} and group ${owner.gid}, because the agent lacks permission or the file system does not support owners: remove uid and gid from the template, or run the agent as root`,
@@ -132,7 +132,7 @@ export class TaskFiles implements TemplateSource {
   }
 
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
-    const { dir, path } = this.#place(seen);
+    const { dir, path } = this.#resolve(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };
     if (inPlace && (await dir.exists(path))) {
       await using file = await dir.openWrite(path);
@@ -142,7 +142,7 @@ export class TaskFiles implements TemplateSource {
   }
 
   async #isWritten({ path: seen, mode, owner }: FileTarget, data: Uint8Array): Promise<boolean> {
-    const { dir, path } = this.#place(seen);
+    const { dir, path } = this.#resolve(seen);
     try {
       const known = await dir.stat(path);
       const isSame =
@@ -182,8 +182,8 @@ export class TaskFiles implements TemplateSource {
       const { size, mtimeMs, ino } = await stat(path);
       return `${size} ${mtimeMs} ${ino}`;
     }
-    const place = this.#place(inside);
-    const { sizeBytes, modifiedMs, inode } = await place.dir.stat(place.path);
+    const resolved = this.#resolve(inside);
+    const { sizeBytes, modifiedMs, inode } = await resolved.dir.stat(resolved.path);
     return `${sizeBytes} ${modifiedMs} ${inode}`;
   }
 }

@@ -6,7 +6,14 @@ import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ArtifactDownloader } from '#artifact';
 import { type Clock, type Logger, nullLogger, type Random, systemRandom } from '#base';
-import { type ClientDependencies, clientDefaults, coreMhzOf, nodeIdOf, OrphanReaper, parseCpuInfo } from '#client';
+import {
+  type ClientDependencies,
+  clientDefaults,
+  coreMhzOf,
+  nodeIdOf,
+  OrphanReaper,
+  parseCpuInfo,
+} from '#client';
 import { DeviceDetector, DriverRegistry } from '#drivers';
 import { AllocNetworks, networkHost } from '#network';
 import { Supervisor } from '#supervisor';

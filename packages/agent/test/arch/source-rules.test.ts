@@ -115,7 +115,7 @@ const renamers: Readonly<Record<string, string>> = {
   'audit/sinks/file-sink.ts': 'log rotation',
   'client/store/alloc-store.ts': 'moves a corrupt record aside',
   'artifact/fetch/fetch.ts': 'moves a download within its staging directory',
-  'client/artifacts/adopt.ts': 'moves a download into the task directory',
+  'client/artifacts/install.ts': 'moves a download into the task directory',
   'client/task/alloc-dir.ts': "moves the previous allocation's data",
 };
 

@@ -17,7 +17,7 @@ import { AllocTasks } from './alloc-tasks.ts';
 import type { ClientStatus } from './client-status.ts';
 import { deploymentStatusAfterUpdate, withHealth } from './deployment-status.ts';
 import { prerun, runHooks } from './hook-runs.ts';
-import { RecordWriter } from './record-keeper.ts';
+import { RecordWriter } from './record-writer.ts';
 
 /** Runs one allocation: its hooks, tasks and services, and the persistence of its state. */
 export class AllocRunner {
@@ -45,7 +45,7 @@ export class AllocRunner {
   #copies = 0;
   #watch = new AbortController();
   /** Aborted when the allocation must stop, which cancels any setup in progress. */
-  readonly #stopping = new AbortController();
+  readonly #cancelHooks = new AbortController();
 
   constructor(options: AllocRunnerOptions, dependencies: AllocRunnerDependencies) {
     this.id = options.alloc.ID;
@@ -122,7 +122,7 @@ export class AllocRunner {
     this.#alloc = alloc;
     this.#deploymentStatus = deploymentStatusAfterUpdate(this.#deploymentStatus, { before, now: alloc });
     for (const task of this.#tasks.all) task.update(alloc);
-    if (isServerTerminal(alloc)) this.#stopping.abort();
+    if (isServerTerminal(alloc)) this.#cancelHooks.abort();
     this.#keeper.saveSoon();
     if (this.#ready) this.#services.update();
     if (this.#ready && alloc.DeploymentID !== before.DeploymentID && !isServerTerminal(alloc))
@@ -138,7 +138,7 @@ export class AllocRunner {
   /** Stops all tasks, regardless of the desired status. */
   stop(): void {
     this.#stopRequested = true;
-    this.#stopping.abort();
+    this.#cancelHooks.abort();
     this.#advance();
   }
 
@@ -153,7 +153,7 @@ export class AllocRunner {
 
   /** Kills all tasks, including poststop ones, and removes the allocation's directories and state. */
   async destroy(): Promise<void> {
-    this.#stopping.abort();
+    this.#cancelHooks.abort();
     this.#stopRequested = true;
     for (const task of this.#tasks.all) task.kill(undefined, { skipShutdownDelay: true });
     this.#advance();
@@ -225,12 +225,12 @@ export class AllocRunner {
     if (this.isOver) return;
     try {
       this.#keeper.saveSoon();
-      const context = this.#context(AbortSignal.any([signal, this.#stopping.signal]));
+      const context = this.#context(AbortSignal.any([signal, this.#cancelHooks.signal]));
       this.#setup = await prerun(this.#deps.allocHooks, context, this.#setup);
       this.#services.prepare();
     } catch (error) {
       if (this.#detached || signal.aborted) return;
-      if (!this.#stopping.signal.aborted) {
+      if (!this.#cancelHooks.signal.aborted) {
         this.#failSetup(error);
         await this.untilFinished(signal);
         await this.#cleanUp(signal);
@@ -296,7 +296,7 @@ export class AllocRunner {
       if (!hook.watch || this.isOver) continue;
       const watch = hook.watch;
       this.#work.run(`watch ${hook.name}`, (end) =>
-        watch(this.#context(AbortSignal.any([signal, end, this.#stopping.signal]))),
+        watch(this.#context(AbortSignal.any([signal, end, this.#cancelHooks.signal]))),
       );
     }
   }

@@ -4,7 +4,13 @@
 import { CheckQueryResult, make } from '@serai/api';
 import type { Clock, Semaphore } from '#base';
 import { type CheckOutcome, failureOutcome, nomadConventions } from '#checks';
-import { evaluateCheckRestart, type CheckState, initialCheckState, isAwaited, nextCheckState } from './check-state.ts';
+import {
+  type CheckState,
+  evaluateCheckRestart,
+  initialCheckState,
+  isAwaited,
+  nextCheckState,
+} from './check-state.ts';
 import type { PlannedCheck } from './planned-check.ts';
 import { probe, type ScriptRunner } from './probe.ts';
 

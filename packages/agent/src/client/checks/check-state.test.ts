@@ -5,7 +5,13 @@ import type { CheckRestart, ServiceCheck } from '@serai/api';
 import fc from 'fast-check';
 import type { CheckStatus } from '#checks';
 import { mockCheck } from '#testing';
-import { evaluateCheckRestart, type CheckState, initialCheckState, isAwaited, nextCheckState } from './check-state.ts';
+import {
+  type CheckState,
+  evaluateCheckRestart,
+  initialCheckState,
+  isAwaited,
+  nextCheckState,
+} from './check-state.ts';
 
 const letters: Readonly<Record<string, CheckStatus>> = { p: 'passing', w: 'warning', c: 'critical' };
 
@@ -14,7 +20,11 @@ function states(results: string, overrides: Partial<ServiceCheck> = {}): CheckSt
   const check = mockCheck(overrides);
   let state = initialCheckState(check, 0);
   return [...results].map((letter, i) => {
-    state = nextCheckState(state, { status: letters[letter] ?? 'critical' }, { check, nowMs: (i + 1) * 1000 });
+    state = nextCheckState(
+      state,
+      { status: letters[letter] ?? 'critical' },
+      { check, nowMs: (i + 1) * 1000 },
+    );
     return state;
   });
 }

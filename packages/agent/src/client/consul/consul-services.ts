@@ -8,7 +8,12 @@ import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ConsulRegistry } from '../services/alloc-services.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 import type { ConsulAgent } from './consul-agent.ts';
-import { type ConsulRegistration, checkIdOf, consulRegistration, consulServicePrefix } from './registration.ts';
+import {
+  type ConsulRegistration,
+  checkIdOf,
+  consulRegistration,
+  consulServicePrefix,
+} from './registration.ts';
 
 /** Interval in milliseconds between full reconciliations with Consul. */
 const compareMs = 30_000;

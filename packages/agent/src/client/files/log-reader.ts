@@ -2,7 +2,7 @@
 // Reads a task's log across its rotated files, and follows it into new ones.
 
 import { AppError, type Clock, SafeDir } from '#base';
-import { FileFollower, type FileChunk } from './file-follower.ts';
+import { type FileChunk, FileFollower } from './file-follower.ts';
 import { findPosition, type LogFile, logFilesOf } from './log-files.ts';
 
 export interface LogReaderOptions {

@@ -7,7 +7,7 @@ import { AppError, type Clock, type Logger, type Random } from '#base';
 import { workloadIdentityName } from '#secrets';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
-import { requestedIdentities, issueIdentities } from './task-identities.ts';
+import { issueIdentities, requestedIdentities } from './task-identities.ts';
 
 export interface IdentityDependencies {
   /** Obtains signed workload identities from the servers. */

@@ -5,7 +5,7 @@ import type { NodeEvent } from '@serai/api';
 import { make, Node_EmitEvents, NodeEvent as NodeEventSchema } from '@serai/api';
 import { type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { retryMs, jitteredMs } from './retry.ts';
+import { jitteredMs, retryMs } from './retry.ts';
 
 /** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */
 export const maxPendingEvents = 10;

@@ -7,7 +7,14 @@ import type { Node, NodeUpdateResponse } from '@serai/api';
 import { instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { devRetryMs, firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, retryMs, jitteredMs } from './retry.ts';
+import {
+  devRetryMs,
+  firstHeartbeatMs,
+  heartbeatRetryMs,
+  jitteredMs,
+  retryBackoffMs,
+  retryMs,
+} from './retry.ts';
 
 const nsPerMs = 1_000_000;
 /** Timeout in milliseconds for a node registration call. After it, the call is retried. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstHeartbeatMs, heartbeatRetryMs, retryBackoffMs, jitteredMs } from './retry.ts';
+import { firstHeartbeatMs, heartbeatRetryMs, jitteredMs, retryBackoffMs } from './retry.ts';
 
 const low = { float: () => 0 };
 const high = { float: () => 0.999 };

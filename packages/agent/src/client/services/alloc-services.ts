@@ -120,7 +120,10 @@ export class AllocServices {
       this.#planned = this.#plan();
       for (const { task, obstacle, registration } of this.#planned)
         if (obstacle && !before.has(obstacle))
-          this.#served.emitEvent(task, `Service "${registration.ServiceName}" is not registered: ${obstacle}`);
+          this.#served.emitEvent(
+            task,
+            `Service "${registration.ServiceName}" is not registered: ${obstacle}`,
+          );
     } catch (error) {
       this.#deps.log.error('failed to update services', { error: AppError.from(error).message });
     }

@@ -10,7 +10,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
-import { reportTimeoutMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
+import { jitteredMs, reportTimeoutMs, retryBackoffMs, retryMs } from '../node/retry.ts';
 
 /** Maximum number of service registrations in one RPC. The rest is sent in the next. */
 export const maxRegistrationsPerCall = 100;

@@ -20,7 +20,8 @@ function view(name: string, overrides: Partial<TaskView> = {}): TaskView {
 }
 const none = new Set<string>();
 const group = (...tasks: TaskView[]) => isServiceReady({ tasks, task: undefined, stopping: none });
-const own = (task: TaskView, stopping = none) => isServiceReady({ tasks: [task, view('b')], task: 'a', stopping });
+const own = (task: TaskView, stopping = none) =>
+  isServiceReady({ tasks: [task, view('b')], task: 'a', stopping });
 
 test('a group is ready once every task that lasts has run', () => {
   assert.equal(group(view('a'), view('b')), true);
@@ -40,7 +41,10 @@ test('a group is ready while one of its main tasks runs, so not while its only o
   const side = view('s', { phase: 'prestart', sidecar: true });
   assert.equal(group(view('a', { state: 'pending' })), false);
   assert.equal(group(view('a', { state: 'pending' }), side), false);
-  assert.equal(isServiceReady({ tasks: [view('a'), side], task: undefined, stopping: new Set(['a']) }), false);
+  assert.equal(
+    isServiceReady({ tasks: [view('a'), side], task: undefined, stopping: new Set(['a']) }),
+    false,
+  );
   assert.equal(group(view('a', { state: 'pending' }), view('b')), true);
   assert.equal(group(view('a', { state: 'dead' }), view('b')), true);
   assert.equal(group(view('a', { state: 'dead' }), view('b', { state: 'dead' })), false);

@@ -6,7 +6,7 @@ import type { Allocation } from '@serai/api';
 import { make, Node_UpdateAlloc } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import type { RpcCaller } from '#rpc';
-import { reportTimeoutMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
+import { jitteredMs, reportTimeoutMs, retryBackoffMs, retryMs } from '../node/retry.ts';
 
 /** Time in milliseconds for which non-urgent allocation changes, such as events, are batched. */
 export const syncTickMs = 200;

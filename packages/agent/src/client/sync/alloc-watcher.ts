@@ -6,7 +6,7 @@ import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';
 import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
 import { type AllocDiff, diffAllocs, hasOlderAllocs } from '../alloc-diff.ts';
-import { devRetryMs, retryBackoffMs, retryMs, jitteredMs } from '../node/retry.ts';
+import { devRetryMs, jitteredMs, retryBackoffMs, retryMs } from '../node/retry.ts';
 
 /**
  * Maximum time in nanoseconds that a server may hold a client's blocking query for allocations. The client then repeats

@@ -11,9 +11,9 @@ import { addedValues, HookRunner, setupFromJob } from './hook-runner.ts';
 import { startRequest } from './start-request.ts';
 import type { TaskContext, TaskRun } from './task-hook.ts';
 import type { TaskProcess } from './task-process.ts';
-import { taskDefinition, findDriver, type TaskRunnerDependencies } from './task-runner-options.ts';
+import type { TaskRequests } from './task-requests.ts';
+import { findDriver, type TaskRunnerDependencies, taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
-import type { TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskLaunch`. */
 export interface TaskLaunchDependencies

@@ -19,10 +19,10 @@ import { isRecoverable } from './hook-runner.ts';
 import type { TaskRun } from './task-hook.ts';
 import type { TaskLaunch } from './task-launch.ts';
 import type { TaskProcess } from './task-process.ts';
+import type { TaskRequests } from './task-requests.ts';
 import { taskDefinition, taskMetricLabels } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 import type { TaskStop } from './task-stop.ts';
-import type { TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskLoop`. */
 export interface TaskLoopDependencies {
@@ -163,7 +163,9 @@ export class TaskLoop {
     launch.processEnded();
     await stop.settle();
     if (exit.logError !== undefined)
-      machine.publish(taskEvents.driver(`Some output of the task is missing from its logs: ${exit.logError}`));
+      machine.publish(
+        taskEvents.driver(`Some output of the task is missing from its logs: ${exit.logError}`),
+      );
     machine.publish(taskEvents.terminated({ ...exit, message: exit.error ?? '' }));
     if (exit.oomKilled) metrics.incr('nomad.client.allocs.oom_killed', 1, this.#labels);
     await process.clear();
@@ -174,7 +176,9 @@ export class TaskLoop {
     const restart = requests.restart;
     if (restart) {
       requests.restart = undefined;
-      return await this.#afterEnd(restart.failure ? { kind: 'exited', success: false } : { kind: 'requested' });
+      return await this.#afterEnd(
+        restart.failure ? { kind: 'exited', success: false } : { kind: 'requested' },
+      );
     }
     const success = exit.exitCode === 0 && exit.signal === 0 && exit.error === undefined && !exit.oomKilled;
     return await this.#afterEnd({ kind: 'exited', success });

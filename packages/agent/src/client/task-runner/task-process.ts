@@ -125,7 +125,7 @@ export class TaskProcess {
       throw new AppError('unsupported', `driver "${driver.name}" can't run commands in a task`);
     // Never fall back to the agent's user.
     if (!this.setup)
-      throw new AppError('unavailable', 'the task's user and environment are unknown; restart it first');
+      throw new AppError('unavailable', 'the user and environment of the task are unknown; restart it first');
     return await driver.exec(id, { ...this.setup, ...options, paths });
   }
 

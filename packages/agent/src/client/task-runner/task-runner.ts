@@ -10,11 +10,15 @@ import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import { phaseOf, type TaskView } from '../task/task-view.ts';
 import { TaskLaunch } from './task-launch.ts';
 import { TaskLoop } from './task-loop.ts';
-import { noNetworksReason, type ExecCommand, TaskProcess } from './task-process.ts';
-import { taskDefinition, type TaskRunnerDependencies, type TaskRunnerOptions } from './task-runner-options.ts';
+import { type ExecCommand, noNetworksReason, TaskProcess } from './task-process.ts';
+import { TaskRequests } from './task-requests.ts';
+import {
+  type TaskRunnerDependencies,
+  type TaskRunnerOptions,
+  taskDefinition,
+} from './task-runner-options.ts';
 import { TaskStateMachine } from './task-state.ts';
 import { TaskStop } from './task-stop.ts';
-import { TaskRequests } from './task-wishes.ts';
 
 /** The parts of the job that messages about a task quote. Whoever can read its events can read these. */
 function publicTextOf(alloc: Allocation, taskName: string): string {

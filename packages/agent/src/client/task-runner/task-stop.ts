@@ -6,9 +6,9 @@ import { AppError, type Clock, type Logger } from '#base';
 import { taskEvents } from '../task/task-events.ts';
 import { shutdownDelayMs, stopParameters } from './kill-options.ts';
 import type { TaskProcess } from './task-process.ts';
+import type { KillRequest, TaskRequests } from './task-requests.ts';
 import { taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
-import type { KillRequest, TaskRequests } from './task-wishes.ts';
 
 /** The dependencies of `TaskStop`. */
 export interface TaskStopDependencies {

@@ -65,10 +65,7 @@ test('only tasks that see the host as another user need a traversable allocation
     return needsTraversal(driver);
   };
   assert.deepEqual([deps('none'), deps('none', { defaultUser: 'nobody' })], [true, true]);
-  assert.deepEqual(
-    [deps('chroot'), deps('image'), deps('none', { defaultUser: '' })],
-    [false, false, false],
-  );
+  assert.deepEqual([deps('chroot'), deps('image'), deps('none', { defaultUser: '' })], [false, false, false]);
 });
 
 test('what a task removed is made again before its next start', async (t) => {

@@ -110,7 +110,9 @@ export class AllocDir {
 
   #sharedMemoryDir(taskName: string): string | undefined {
     const { secrets, allocId } = this.#options;
-    return secrets?.sharedMemory?.has(allocId, taskName) ? secrets.sharedMemory.pathOf(allocId, taskName) : undefined;
+    return secrets?.sharedMemory?.has(allocId, taskName)
+      ? secrets.sharedMemory.pathOf(allocId, taskName)
+      : undefined;
   }
 
   /** Creates any missing directories of the allocation and its tasks. */

@@ -138,5 +138,8 @@ function staysBelow(top: string, { path, target }: TarItem): boolean {
 function checkCount(count: { entries: number }): void {
   count.entries += 1;
   if (count.entries > maxDiskEntries)
-    throw new AppError('limit', `an ephemeral disk of more than ${maxDiskEntries} entries cannot be migrated`);
+    throw new AppError(
+      'limit',
+      `an ephemeral disk of more than ${maxDiskEntries} entries cannot be migrated`,
+    );
 }

@@ -8,7 +8,7 @@ import { lstat, open } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { AppError, type Logger } from '#base';
 import type { Mounter } from '../host/mounter.ts';
-import { SharedMemorySecrets } from './secrets-folders.ts';
+import { SharedMemorySecrets } from './shared-memory-secrets.ts';
 
 /** Default size in MiB of a task's secrets directory. */
 export const defaultSecretsMb = 1;

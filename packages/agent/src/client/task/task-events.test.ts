@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, TaskState } from '@serai/api';
-import { appendEvent, maxTaskEvents, restartReasons, type TaskEventDraft, taskEvents } from './task-events.ts';
+import {
+  appendEvent,
+  maxTaskEvents,
+  restartReasons,
+  type TaskEventDraft,
+  taskEvents,
+} from './task-events.ts';
 
 const shown = (event: TaskEventDraft): string => `${event.type}: ${event.fields.DisplayMessage}`;
 

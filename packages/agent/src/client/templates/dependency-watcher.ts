@@ -180,7 +180,10 @@ export class DependencyWatcher {
       return false;
     }
     if (isNew)
-      this.#deps.log.warn('a template is waiting for its data source', { source: name, reason: error.message });
+      this.#deps.log.warn('a template is waiting for its data source', {
+        source: name,
+        reason: error.message,
+      });
     if (isNew) this.#deps.onChange(key);
     return true;
   }

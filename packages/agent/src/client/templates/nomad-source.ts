@@ -102,7 +102,11 @@ export class NomadSource implements TemplateSource {
   }
 
   /** Returns true once a prefix listing has shown a change, or false if the variable needs its own blocking query. */
-  async #waitForListedChange(of: Dependency, { value, index }: SourceReading, signal: AbortSignal): Promise<boolean> {
+  async #waitForListedChange(
+    of: Dependency,
+    { value, index }: SourceReading,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     if (of.kind !== 'nomad.var' || value === null) return false;
     const key = dependencyKey(of);
     if (this.#own.has(key) || this.#own.size < maxOpenVariables) {

@@ -18,11 +18,11 @@ import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
 import { isMountedAlone } from './files/mounted-file.ts';
 import { type FileTarget, TaskFiles } from './files/task-files.ts';
 import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
+import { NotifiedDigests } from './notified-digests.ts';
 import { RenderTimes } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
 import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
-import { NotifiedDigests } from './notified-digests.ts';
 
 /** Delay and minimum interval in milliseconds for task events about missing template data. */
 const missingEventMs = 3_000;
@@ -326,7 +326,9 @@ export class TaskTemplates {
       await run.process.signal(signal);
     } catch (error) {
       // The process has just exited, and the next one reads the new file.
-      log.warn('the task could not be signaled after a template change', { reason: AppError.from(error).message });
+      log.warn('the task could not be signaled after a template change', {
+        reason: AppError.from(error).message,
+      });
     }
   }
 
@@ -363,5 +365,11 @@ function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarg
       ? { uid: setup.user.uid, gid: setup.user.gid }
       : undefined;
   const inTask = posix.relative(context.task.Name, path);
-  return { path, mode, owner, isOwnerRequired: isOwned, inPlace: isMountedAlone(context.task.Config, inTask) };
+  return {
+    path,
+    mode,
+    owner,
+    isOwnerRequired: isOwned,
+    inPlace: isMountedAlone(context.task.Config, inTask),
+  };
 }

@@ -94,7 +94,11 @@ export class TaskVault {
   }
 
   /** While the task runs, passes each new token to `write` and applies the change mode. */
-  async whileRunning(context: TaskContext, run: TaskRun, write: (token: Secret) => Promise<void>): Promise<void> {
+  async whileRunning(
+    context: TaskContext,
+    run: TaskRun,
+    write: (token: Secret) => Promise<void>,
+  ): Promise<void> {
     this.#context = context;
     this.#current ??= await this.#deps.records.load(context.paths.stateDir);
     const notifyTask = async (): Promise<void> => {

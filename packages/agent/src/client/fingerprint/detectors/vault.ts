@@ -26,7 +26,12 @@ export interface VaultDetectorDependencies {
 }
 
 /** Returns the fingerprinter for the configured Vault clusters. */
-export function vaultFingerprinter({ vaults, connect, clock, random }: VaultDetectorDependencies): Fingerprinter {
+export function vaultFingerprinter({
+  vaults,
+  connect,
+  clock,
+  random,
+}: VaultDetectorDependencies): Fingerprinter {
   let known: readonly ClientVaultOptions[] = [];
   let callers: readonly { readonly name: string; readonly vault: VaultCaller }[] = [];
   const found = new Map<string, Readonly<Record<string, string>>>();

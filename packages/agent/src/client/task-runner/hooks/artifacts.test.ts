@@ -141,8 +141,12 @@ test('no destination and no link leads out', async (t) => {
   const { start, allocDir } = await scene(t);
   const at = (RelativeDest: string, GetterSource = 'https://x.test/a') =>
     start({ RelativeDest, GetterSource });
-  await assert.rejects(at('local/$' + '{meta.up}/x'), /leads out/, 'after variables are filled in');
-  await assert.rejects(at('../other/local'), /leads out/);
+  await assert.rejects(
+    at('local/$' + '{meta.up}/x'),
+    /is outside the task directory/,
+    'after variables are filled in',
+  );
+  await assert.rejects(at('../other/local'), /is outside the task directory/);
   symlinkSync('/tmp', join(allocDir.path, 'web/local/door'));
   await assert.rejects(at('local/door'), AppError);
   for (const link of ['/etc/passwd', '../../../x'])

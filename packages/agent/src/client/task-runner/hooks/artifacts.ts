@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Task hook that downloads artifacts before the first start. Restarts do not download them again.
 
-import { decode,list,str } from '@serai/api';
 import { createHash } from 'node:crypto';
 import { lstat, readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
+import { decode, list, str } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, SafeDir, Semaphore, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
-import { installArtifact } from '../../artifacts/adopt.ts';
+import { installArtifact } from '../../artifacts/install.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
+import { resolveAllocPath } from '../../task/alloc-path.ts';
 import { taskEnv } from '../../task/env-builder.ts';
-import { resolveAllocPath } from '../../task/place-in-alloc.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
@@ -45,7 +45,11 @@ interface PlannedDownload {
 /** Creates the task hook that downloads artifacts. */
 export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): TaskHook => {
   const slots = new Semaphore(maxDownloadsAtOnce);
-  const download = async (planned: PlannedDownload, context: TaskContext, owner: TaskSetup['user']): Promise<void> => {
+  const download = async (
+    planned: PlannedDownload,
+    context: TaskContext,
+    owner: TaskSetup['user'],
+  ): Promise<void> => {
     if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
     const { artifact, stagingDir } = planned;
     const { GetterSource: source, GetterMode: mode } = artifact;

@@ -83,7 +83,7 @@ test('the payload may go where the tasks of the group share files', async (t) =>
   const { local, start } = await scene(t);
   await start('../../alloc/data/talk.txt', base64('hello'));
   assert.equal(await readFile(join(local, '../../alloc/data/talk.txt'), 'utf8'), 'hello');
-  await assert.rejects(start('../../../x', base64('hello')), /leads out of/);
+  await assert.rejects(start('../../../x', base64('hello')), /is outside the task directory/);
 });
 
 test('nothing is written outside of the task, neither by a path nor through a link', async (t) => {

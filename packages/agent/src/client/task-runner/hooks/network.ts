@@ -16,7 +16,7 @@ export const networkHook = ({ networks }: { readonly networks: AllocNetworks | u
     if (files.lostServers.length > 0) emit(taskEvents.noResolver(files.lostServers));
     if (driver.capabilities.mounts) return { network: namespace, mounts: mountsOf(files) };
     // This driver's tasks see the host's files.
-    log.debug('task uses the host's hosts file and resolvers', { driver: driver.name });
+    log.debug('task uses the hosts file and resolvers of the node', { driver: driver.name });
     return { network: namespace };
   },
   /** Restarts a recovered task whose network namespace was lost and has been recreated. */

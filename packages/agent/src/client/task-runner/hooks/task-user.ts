@@ -11,7 +11,10 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
  * Resolves the host user that a task runs as. Returns null to use the agent's. @throws AppError if the user does not
  * exist on this machine
  */
-export async function resolveTaskUser(context: TaskContext, env: TaskSetup['env']): Promise<TaskSetup['user']> {
+export async function resolveTaskUser(
+  context: TaskContext,
+  env: TaskSetup['env'],
+): Promise<TaskSetup['user']> {
   if (context.driver.capabilities.fsIsolation === 'image') return null;
   const name = taskEnv(env, context).replace(context.task.User) || (context.driver.defaultUser ?? '');
   return name === '' ? null : await lookUpIdentity(name);

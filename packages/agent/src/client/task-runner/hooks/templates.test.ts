@@ -386,7 +386,7 @@ test('files are read and written in the directories of task and group alone', as
     );
   };
   const outside = /disable_file_sandbox/;
-  assert.match(await refused({ EmbeddedTmpl: 'x', DestPath: '../../x' }), /leads out of the task's/);
+  assert.match(await refused({ EmbeddedTmpl: 'x', DestPath: '../../x' }), /is outside the task directory/);
   assert.notEqual(await refused({ EmbeddedTmpl: 'x', DestPath: 'local/door/x' }), 'nothing');
   assert.match(await refused({ SourcePath: '/etc/hostname', DestPath: 'local/x' }), outside);
   assert.match(await refused({ EmbeddedTmpl: '{{ file "/etc/hostname" }}', DestPath: 'local/x' }), outside);

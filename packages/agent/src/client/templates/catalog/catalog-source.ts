@@ -99,7 +99,8 @@ export class CatalogSource implements TemplateSource {
     } catch (error) {
       const cause = AppError.from(error);
       if (cause.code !== 'denied') throw error;
-      const hint = 'give this agent a token with read access: `serai consul acl set-agent-token default <SecretID>`';
+      const hint =
+        'give this agent a token with read access: `serai consul acl set-agent-token default <SecretID>`';
       throw new AppError('denied', `the catalog denied access: ${hint}`, { cause });
     }
   }

@@ -2,10 +2,10 @@
 // Persists digests of the rendered output that a task has been notified of, out of its reach. After an agent restart,
 // the task is notified only of real changes. The digests are keyed, so that short secrets can't be guessed from them.
 
-import { decode,map,str,struct } from '@serai/api';
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decode, map, str, struct } from '@serai/api';
 import { type Random, writeFileAtomic } from '#base';
 
 const fileName = 'templates.json';

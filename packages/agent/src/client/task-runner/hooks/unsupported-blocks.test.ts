@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, Task, TaskGroup } from '@serai/api';
-import { unsupportedBlocks } from './missing-parts.ts';
+import { unsupportedBlocks } from './unsupported-blocks.ts';
 
 const parts = (task: unknown, group: unknown = {}): string[] =>
   unsupportedBlocks(decode(Task, task), decode(TaskGroup, group));

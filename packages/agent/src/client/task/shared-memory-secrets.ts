@@ -28,7 +28,10 @@ export class SharedMemorySecrets {
   #isOurs = false;
   #isRefused = false;
 
-  constructor({ allocDir, shared = '/dev/shm' }: SharedMemorySecretsOptions, { log }: { readonly log: Logger }) {
+  constructor(
+    { allocDir, shared = '/dev/shm' }: SharedMemorySecretsOptions,
+    { log }: { readonly log: Logger },
+  ) {
     this.#shared = shared;
     this.#root = join(shared, `serai-${createHash('sha256').update(allocDir).digest('hex').slice(0, 16)}`);
     this.#log = log;

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { resolveAllocPath } from './place-in-alloc.ts';
+import { resolveAllocPath } from './alloc-path.ts';
 
 const inRoot = { allocDir: '/alloc', taskDir: '/local', secretsDir: '/secrets' };
 const onNode = { allocDir: '/a/id/alloc', taskDir: '/a/id/web/local', secretsDir: '/a/id/web/secrets' };
-const place = (path: string, visible = inRoot): string => resolveAllocPath(path, { taskName: 'web', visible });
+const place = (path: string, visible = inRoot): string =>
+  resolveAllocPath(path, { taskName: 'web', visible });
 
 test('paths are taken as the task sees its directories', () => {
   const cases: readonly [string, string][] = [
@@ -25,7 +26,7 @@ test('paths are taken as the task sees its directories', () => {
 
 test('nothing leads to another task or out of the allocation', () => {
   for (const path of ['..', '../other/local', '/local/../../other', '../../x', 'x/../../..', 'a\0b'])
-    assert.throws(() => place(path), /leads out/, path);
+    assert.throws(() => place(path), /is outside the task directory/, path);
   const part = fc.constantFrom('..', '.', '', 'web', 'alloc', 'local', '/alloc', '/local', 'x', '\0');
   fc.assert(
     fc.property(fc.array(part), (parts) => {

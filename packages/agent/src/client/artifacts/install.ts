@@ -34,7 +34,10 @@ export async function installArtifact(dir: SafeDir, adoption: ArtifactInstall): 
 }
 
 /** Does not trust the fetcher, which has run parsers on untrusted input. */
-async function inspect(dir: SafeDir, { from, to, secrets, inspect: checksLinks }: ArtifactInstall): Promise<void> {
+async function inspect(
+  dir: SafeDir,
+  { from, to, secrets, inspect: checksLinks }: ArtifactInstall,
+): Promise<void> {
   for await (const { path, relative, stats } of walkTree(join(dir.root, from))) {
     const place = posix.join(to, relative);
     const refuse = (problem: string): never => {

@@ -16,8 +16,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { nullLogger, systemRandom } from '#base';
 import { AllocDir } from './alloc-dir.ts';
-import { SharedMemorySecrets } from './secrets-folders.ts';
 import { SecretsMounts } from './secrets-mounts.ts';
+import { SharedMemorySecrets } from './shared-memory-secrets.ts';
 
 const log = nullLogger;
 const user = { uid: 12_345, gid: 23_456 };
@@ -36,7 +36,10 @@ function scene(t: TestContext, shared = mkdtempSync('/dev/shm/serai-test-')) {
   const agent = () => {
     const sharedMemory = new SharedMemorySecrets({ allocDir: allocRoot, shared }, { log });
     const secrets = new SecretsMounts(mounter, { log, sharedMemory });
-    return { sharedMemory, dir: new AllocDir({ allocRoot, stateRoot: join(root, 'state'), allocId, secrets }) };
+    return {
+      sharedMemory,
+      dir: new AllocDir({ allocRoot, stateRoot: join(root, 'state'), allocId, secrets }),
+    };
   };
   return { shared, allocRoot, allocId, agent };
 }

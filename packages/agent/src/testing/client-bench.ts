@@ -48,12 +48,12 @@ export class ClientBench {
   driver: FakeDriver;
   client: Client;
   readonly #options: Partial<ClientOptions>;
-  readonly #networkMachine: NetworkHost | undefined;
+  readonly #networkHost: NetworkHost | undefined;
   #life = 0;
 
-  private constructor(dir: string, options: Partial<ClientOptions>, networkMachine?: NetworkHost) {
+  private constructor(dir: string, options: Partial<ClientOptions>, networkHost?: NetworkHost) {
     this.dir = dir;
-    this.#networkMachine = networkMachine;
+    this.#networkHost = networkHost;
     this.#options = options;
     this.driver = new FakeDriver('fake', this.tasks);
     this.client = this.#make();
@@ -63,10 +63,10 @@ export class ClientBench {
   static async create(
     t: TestContext,
     options: Partial<ClientOptions> = {},
-    networkMachine?: NetworkHost,
+    networkHost?: NetworkHost,
   ): Promise<ClientBench> {
     const dir = await mkdtemp(join(tmpdir(), 'serai-bench-'));
-    const bench = new ClientBench(dir, options, networkMachine);
+    const bench = new ClientBench(dir, options, networkHost);
     t.after(async () => {
       await bench.client.stop();
       // a state file may still be on its way to the disk
@@ -143,7 +143,7 @@ export class ClientBench {
           get: async ({ id }) => this.devices.find((each) => each.id === id),
         },
         templateEvaluator: inlineEvaluator,
-        ...(this.#networkMachine && { networkMachine: this.#networkMachine }),
+        ...(this.#networkHost && { networkHost: this.#networkHost }),
       },
     );
     this.router = new Router();

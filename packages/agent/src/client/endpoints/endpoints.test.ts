@@ -128,7 +128,7 @@ test('only ended allocations can be collected', async (t) => {
   const { bench, alloc, call } = await setUp(t);
   await assert.rejects(
     call(Allocations_GarbageCollect, { AllocID: alloc.ID }),
-    hasCode('invalid', /still runs/),
+    hasCode('invalid', /is still running/),
   );
   await call(Allocations_GarbageCollectAll, {});
   assert.equal(bench.client.allocationCount, 1);

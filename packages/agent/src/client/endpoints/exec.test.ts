@@ -203,7 +203,7 @@ test('only so many programs run at a time; an ended one makes room', async (t) =
   const first = await started();
   for (let count = 1; count < maxExecSessions; count++) await exec();
   await bench.until(() => bench.tasks.of('web').execs.length === maxExecSessions);
-  assert.match(String((await framesOf(await exec()))[0]), /^429: this client already runs 128 programs/);
+  assert.match(String((await framesOf(await exec()))[0]), /^429: this client already runs 128 exec sessions/);
   first.program.exit(0);
   await framesOf(first.stream);
   await bench.pass(10);

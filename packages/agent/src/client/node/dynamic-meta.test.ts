@@ -44,7 +44,7 @@ test('a file with something else is named', async (t) => {
     await writeFile(path, text);
     await assert.rejects(new DynamicMeta({ path, fixed: {} }).load(), {
       code: 'invalid',
-      message: /node-meta\.json holds no/,
+      message: /node-meta\.json does not contain valid/,
     });
   }
 });

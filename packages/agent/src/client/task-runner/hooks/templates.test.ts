@@ -367,7 +367,7 @@ test('an agent without the right to give files away says so where that was asked
     'it would be the user of the task',
   );
   const [refused, left] = await write({ Uid: 7, Gid: 8 });
-  assert.match(refused, /"web\/local\/x" can't be given to user 7 and group 8, .*: leave out uid and gid/);
+  assert.match(refused, /"web\/local\/x" can't be given to user 7 and group 8, .*: remove uid and gid/);
   assert.deepEqual(left, []);
 });
 

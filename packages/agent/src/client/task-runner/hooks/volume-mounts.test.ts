@@ -87,5 +87,5 @@ test('what can not be mounted fails the start and says what is wrong', async () 
   await assert.rejects(mounted({ mount: { Volume: '$' + '{meta.where}' } }), /no volume "\$\{meta.where\}"/);
   await assert.rejects(mounted({ mount: { PropagationMode: 'shared' } }), /"shared" must be private/);
   for (const Destination of ['/', 'a/..', '/x\0'])
-    await assert.rejects(mounted({ mount: { Destination } }), /no place for a volume/);
+    await assert.rejects(mounted({ mount: { Destination } }), /is not a valid destination/);
 });

@@ -108,5 +108,5 @@ test('a refusal and a question that nobody understands say what to do', async ()
   await assert.rejects(first('consul.key', 'x'), { code: 'denied', message: /set-agent-token default/ });
   await assert.rejects(first('consul.service', 'a b'), { code: 'invalid', message: /write "name"/ });
   await assert.rejects(first('consul.ca-leaf', 'web'), { code: 'unsupported' });
-  assert.throws(() => readServiceQuery('web|good'), /good is none of any, passing/);
+  assert.throws(() => readServiceQuery('web|good'), /good is not one of any, passing/);
 });

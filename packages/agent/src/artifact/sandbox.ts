@@ -28,7 +28,7 @@ export interface FetcherSandboxOptions {
 
 /** The fetcher also trusts the host's CA certificates. */
 const nodeFlags = ['--use-system-ca', '--disable-warning=ExperimentalWarning'];
-export const fetcherSearchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const fetcherSearchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Returns the command that runs an artifact fetcher in its sandbox. */
 export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {

@@ -5,12 +5,12 @@ import { spawn } from 'node:child_process';
 import { AppError } from '#base';
 
 /** Timeout in milliseconds for a networking command or CNI plugin. After it, the process is killed. */
-export const commandTimeoutMs = 60_000;
+const commandTimeoutMs = 60_000;
 /**
  * Maximum number of bytes kept of each output stream of a networking command. The rest is dropped. A large machine's
  * firewall rules take a few megabytes.
  */
-export const maxCommandOutputBytes = 32 * 1024 * 1024;
+const maxCommandOutputBytes = 32 * 1024 * 1024;
 
 /** A host command with its arguments, environment and input. */
 export interface HostCommand {

@@ -18,7 +18,7 @@ export interface SessionExit {
 }
 
 /** The error of a session whose helper died before it reported an exit status. */
-export const sessionLostMessage = 'the helper of the session was killed; exit status unknown';
+const sessionLostMessage = 'the helper of the session was killed; exit status unknown';
 
 /** A supervised process whose input and output the agent is attached to. It dies with the agent. */
 export class SupervisorSession {

@@ -82,13 +82,13 @@ export const maxSpecBytes = 4 * 1024 * 1024;
  * Maximum size in bytes of `LogFiles.name`, which must remain a valid file name with the stream and index appended.
  * Longer names are rejected.
  */
-export const maxLogNameBytes = 200;
+const maxLogNameBytes = 200;
 
 /**
  * Maximum number of rows and of columns of a terminal, which the kernel stores in 16 bits each. Higher values are
  * clamped.
  */
-export const maxTerminalSide = 65_535;
+const maxTerminalSide = 65_535;
 
 /** Encodes a task specification for a supervisor. @throws AppError `invalid` for NUL bytes, relative paths or excessive size */
 export function encodeSpec(

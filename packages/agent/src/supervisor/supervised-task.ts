@@ -22,7 +22,7 @@ const endingLooks = 50;
 const endingPauseMs = 20;
 
 /** The error of a task whose supervisor died before it recorded an exit status. */
-export const supervisorKilledMessage = 'supervisor was killed; exit status unknown';
+const supervisorKilledMessage = 'supervisor was killed; exit status unknown';
 
 /** How a supervised task exited. */
 export interface TaskExit {

@@ -16,7 +16,7 @@ const kind = (
 ): ArchiveKind => ({ container, compression });
 
 /** Archive formats by file extension, longest first. */
-export const archiveKinds: Readonly<Record<string, ArchiveKind>> = {
+const archiveKinds: Readonly<Record<string, ArchiveKind>> = {
   'tar.gz': kind('tar', 'gz'),
   'tar.bz2': kind('tar', 'bz2'),
   'tar.xz': kind('tar', 'xz'),

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 
-export const hashNames = ['md5', 'sha1', 'sha256', 'sha512'] as const;
+const hashNames = ['md5', 'sha1', 'sha256', 'sha512'] as const;
 export type HashName = (typeof hashNames)[number];
 
 /** A hash algorithm with an expected digest. */

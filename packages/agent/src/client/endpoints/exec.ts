@@ -14,7 +14,7 @@ import type { Timed } from './timed.ts';
  */
 export const maxExecSessions = 128;
 /** Maximum number of arguments of an exec command, including the command itself. Commands with more are rejected. */
-export const maxExecArguments = 4_096;
+const maxExecArguments = 4_096;
 /** The terminal size until the caller sends its own. */
 const firstSize = { rows: 24, columns: 80 };
 

@@ -25,7 +25,7 @@ export const heartbeatMs = 1_000;
  * Maximum number of concurrent file streams on a client, each holding a file and up to 64 KiB. Further ones are
  * rejected.
  */
-export const maxFileStreams = 256;
+const maxFileStreams = 256;
 
 export interface FileSystemDependencies {
   readonly clock: Clock;

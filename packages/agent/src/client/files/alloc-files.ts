@@ -9,7 +9,7 @@ import { sniffBytes, sniffContentType } from './content-type.ts';
 import { formatFileMode } from './file-mode.ts';
 
 /** Maximum number of entries in one listing of an allocation's directory. More are an error. */
-export const maxFilesListed = 10_000;
+const maxFilesListed = 10_000;
 
 /** The task directory whose files can be listed but not read. */
 const secretsName = 'secrets';

@@ -26,7 +26,7 @@ const nsPerMs = 1e6;
 /**
  * Returns the delay in milliseconds until a task's workload identities must be renewed, or undefined if none expires.
  */
-export function renewAfterMs(identities: readonly WorkloadIdentity[], random: number): number | undefined {
+function renewAfterMs(identities: readonly WorkloadIdentity[], random: number): number | undefined {
   const lives = identities.flatMap(({ TTL }) => (TTL ? [TTL / nsPerMs] : []));
   if (lives.length === 0) return undefined;
   return Math.max(leastPauseMs, Math.min(...lives) * (renewAt + random * renewSpread));

@@ -10,7 +10,7 @@ import { AppError, type Logger, SafeDir, type SafeOwner } from '#base';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
 /** Maximum number of concurrent connections to one task's Task API socket. Further ones are closed. */
-export const maxTaskConnections = 32;
+const maxTaskConnections = 32;
 
 const socketName = 'api.sock';
 const othersMayWrite = 0o002;

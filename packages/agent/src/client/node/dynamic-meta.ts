@@ -8,7 +8,7 @@ import { AppError, writeFileAtomic } from '#base';
 /** Maximum number of dynamic node metadata keys. Updates that exceed it are rejected. */
 export const maxDynamicKeys = 256;
 /** Maximum length in characters of a dynamic node metadata key or value. Longer ones are rejected. */
-export const maxDynamicLength = 1_024;
+const maxDynamicLength = 1_024;
 
 /** A node's metadata. */
 export type Meta = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import { AppError } from '#base';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 
 /** Name of the file in which provisioning tools put a client's introduction token, the same as in Nomad. */
-export const introductionFile = 'intro_token.jwt';
+const introductionFile = 'intro_token.jwt';
 
 /**
  * Returns the node's introduction token, or '' if there is none. The file is reread each time, since it may appear

@@ -22,7 +22,7 @@ import { isServiceReady } from './service-readiness.ts';
  * Timeout in milliseconds for the servers to confirm that a stopping task's services are deregistered. After it, the
  * task stops anyway.
  */
-export const maxWithdrawMs = 1_000;
+const maxWithdrawMs = 1_000;
 
 /** The service registration dependencies that all allocations on a node share. */
 export interface ServiceRegistry {

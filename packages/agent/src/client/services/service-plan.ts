@@ -178,7 +178,7 @@ function tagsOf(service: Service, alloc: Allocation): readonly string[] {
 }
 
 /** Returns a node's primary IP address, or ''. */
-export function addressOfNode(node: Node): string {
+function addressOfNode(node: Node): string {
   return node.Attributes?.['unique.network.ip-address'] ?? '';
 }
 

@@ -19,7 +19,7 @@ export function nodeLabels(node: Node, status: string, eligibility: string): Lab
 }
 
 /** Sums the CPU (MHz), memory and disk (MB) allocated to unfinished allocations. */
-export function allocatedResources(runners: readonly AllocRunner[]): {
+function allocatedResources(runners: readonly AllocRunner[]): {
   cpu: number;
   memory: number;
   maxMemory: number;

@@ -13,7 +13,7 @@ export const syncTickMs = 200;
 /**
  * Time in milliseconds for which urgent allocation changes are batched, so that simultaneous ones are sent together.
  */
-export const urgentTickMs = 1;
+const urgentTickMs = 1;
 /** Maximum number of allocation updates in one RPC. The rest is sent in the next. */
 export const maxUpdatesPerCall = 128;
 

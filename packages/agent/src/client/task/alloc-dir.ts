@@ -15,7 +15,7 @@ import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
 
 /** Names that a task cannot have, because they are used in the allocation directory. */
-export const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local', 'private'];
+const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local', 'private'];
 
 /** Only the agent can enter an allocation directory. Sandboxed tasks and containers reach their part of it by mounts. */
 const baseMode = 0o700;

@@ -17,7 +17,7 @@ import {
  * Maximum number of files, directories and links in an ephemeral disk that is migrated. A disk with more is not
  * migrated.
  */
-export const maxDiskEntries = 1_000_000;
+const maxDiskEntries = 1_000_000;
 /** Size in bytes of the chunks in which a file is read. */
 const chunkBytes = 64 * 1024;
 

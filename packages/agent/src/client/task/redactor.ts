@@ -8,11 +8,11 @@ import type { TaskEventDraft } from './task-events.ts';
 /** Maximum length in characters of a task event's message or a log field. The rest is cut off. */
 export const maxTaskMessage = 8_192;
 /** Maximum number of characters of secrets remembered per task for redaction. The oldest are forgotten first. */
-export const maxRememberedSecrets = 512 * 1024;
+const maxRememberedSecrets = 512 * 1024;
 /**
  * Maximum number of distinct secrets redacted individually in one message. A message with more is redacted entirely.
  */
-export const maxSecretsInMessage = 64;
+const maxSecretsInMessage = 64;
 /** What remembering one value counts for, in addition to its length. */
 const entryOverhead = 64;
 /** Shorter values would match unrelated text. */

@@ -11,7 +11,7 @@ import type { Mounter } from '../host/mounter.ts';
 import { SharedMemorySecrets } from './shared-memory-secrets.ts';
 
 /** Default size in MiB of a task's secrets directory. */
-export const defaultSecretsMb = 1;
+const defaultSecretsMb = 1;
 
 const options = 'mode=0700,nosuid,nodev,noexec';
 

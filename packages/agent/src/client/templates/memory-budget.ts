@@ -7,12 +7,12 @@ import { AppError } from '#base';
 /**
  * Maximum number of bytes of sources, data and output that the agent holds for one task's templates. More is an error.
  */
-export const maxTaskTemplateBytes = 64 * 1024 * 1024;
+const maxTaskTemplateBytes = 64 * 1024 * 1024;
 /**
  * Maximum number of bytes that a client holds for the templates of one namespace, or a quarter of the agent's heap
  * limit if that is less. More is an error.
  */
-export const maxNamespaceTemplateBytes = 512 * 1024 * 1024;
+const maxNamespaceTemplateBytes = 512 * 1024 * 1024;
 
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
 

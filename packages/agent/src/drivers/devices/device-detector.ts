@@ -99,7 +99,7 @@ async function namedNodes({ list }: DeviceHost, pattern: string): Promise<Device
 }
 
 /** The real host, for device detection. */
-export const deviceHost: DeviceHost = {
+const deviceHost: DeviceHost = {
   readText: (path) => readFile(path, 'utf8').catch(() => undefined),
   list: (path) => readdir(path).catch(() => []),
   nvidiaSmi: async (args) => {

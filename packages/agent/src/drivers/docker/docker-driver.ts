@@ -59,7 +59,7 @@ export const reloadableDockerKeys: readonly string[] = [
 ];
 
 /** The task driver for Docker and Podman containers. */
-export class DockerDriver implements TaskDriver {
+class DockerDriver implements TaskDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities = {
     sendSignals: true,

@@ -25,7 +25,7 @@ const kvmDevice = '/dev/kvm';
 const usualMemory = 128;
 
 /** The task driver that runs QEMU virtual machines. */
-export class QemuDriver extends SupervisedDriver {
+class QemuDriver extends SupervisedDriver {
   readonly name = name;
   readonly capabilities: DriverCapabilities;
   readonly #plugin: QemuPlugin;

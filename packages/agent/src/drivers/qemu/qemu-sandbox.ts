@@ -11,7 +11,7 @@ import { type HostMounts, hostMounts } from '../isolated/root-mounts.ts';
  * Maximum memory in MB that QEMU may use in addition to the guest's, for up to 1 GB of translated code and its own
  * data. It is added to the task's memory limit.
  */
-export const maxQemuOverheadMb = 1280;
+const maxQemuOverheadMb = 1280;
 
 /** Binaries, libraries, firmware, and what the resolver of QEMU's user-mode network reads. */
 const hostPaths =

@@ -153,7 +153,7 @@ function capabilityRequests(driver: string, config: Config): Request[] {
  * Returns the name of the node attribute that lists the Linux capabilities allowed for a driver's tasks
  * (`chown,kill,…`). Nomad's clients do not set it.
  */
-export const capabilitiesAttribute = (driver: string): string => `driver.${driver}.caps`;
+const capabilitiesAttribute = (driver: string): string => `driver.${driver}.caps`;
 
 function publishesCapabilities(driver: string, attributes: Attributes): boolean {
   return attributes[capabilitiesAttribute(driver)] !== undefined;

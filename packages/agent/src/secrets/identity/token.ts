@@ -7,7 +7,7 @@ import type { PublicSigningKey, SigningKey } from '../root-key.ts';
 import type { WorkloadClaims } from './claims.ts';
 
 /** Maximum length in characters of a workload identity token. Longer strings are not treated as one. */
-export const maxTokenLength = 16_384;
+const maxTokenLength = 16_384;
 /** Tolerated clock skew in seconds. */
 const leewaySeconds = 30;
 

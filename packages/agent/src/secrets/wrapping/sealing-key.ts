@@ -15,7 +15,7 @@ const maxSealingKeys = 16;
 const idDigits = 16;
 
 /** Returns a key wrapper for a sealing key that is held in memory. */
-export function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWrapper {
+function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWrapper {
   const id = createHash('sha256').update('serai sealing key\0').update(key).digest('hex').slice(0, idDigits);
   return {
     id,
@@ -33,7 +33,7 @@ export function localKey(key: Uint8Array, random: Pick<Random, 'bytes'>): KeyWra
 }
 
 /** Parses sealing keys, one base64 key per line. `where` names the source in errors. */
-export function readSealingKeys(text: string, where: string): Uint8Array[] {
+function readSealingKeys(text: string, where: string): Uint8Array[] {
   const keys = text
     .split('\n')
     .map((line) => line.trim())

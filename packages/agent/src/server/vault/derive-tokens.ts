@@ -22,7 +22,7 @@ type Request = RequestOf<typeof Node_DeriveVaultToken>;
 type Reply = ReplyOf<typeof Node_DeriveVaultToken>;
 
 /** Maximum number of tasks in one request for Vault tokens. Larger requests are rejected. */
-export const maxDerivedTokens = 1_000;
+const maxDerivedTokens = 1_000;
 /** TTL in seconds of the wrapping token that a client receives. */
 const wrapSeconds = 60;
 
@@ -58,7 +58,7 @@ interface Wanted {
 const refused = (text: string): AppError => new AppError('invalid', text);
 
 /** Validates a node's request for Vault tokens and returns the tasks. @throws AppError with Nomad's messages */
-export function validateTokenRequest(state: StateReader, args: Request): readonly Wanted[] {
+function validateTokenRequest(state: StateReader, args: Request): readonly Wanted[] {
   const { NodeID: nodeId, SecretID: secret, AllocID: allocId } = args;
   const names = args.Tasks ?? [];
   if (nodeId === '') throw refused('missing node ID');

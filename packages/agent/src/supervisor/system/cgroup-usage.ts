@@ -39,7 +39,7 @@ export interface CgroupFileContents {
 }
 
 /** Parses the `key number` lines of a cgroup file. */
-export function parseCounters(text: string): ReadonlyMap<string, number> {
+function parseCounters(text: string): ReadonlyMap<string, number> {
   return new Map([...text.matchAll(/^(\S+) (\d+)$/gm)].map(([, key = '', value]) => [key, Number(value)]));
 }
 

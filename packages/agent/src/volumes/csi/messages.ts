@@ -33,7 +33,7 @@ const typed = { type: intField(1) };
 const topology = { segments: stringMapField(1) };
 const timestamp = { seconds: intField(1), nanos: intField(2) };
 
-export const volumeCapability = {
+const volumeCapability = {
   block: messageField(1, nothing),
   mount: messageField(2, { fsType: stringField(1), mountFlags: repeatedStringField(2) }),
   accessMode: messageField(3, { mode: intField(1) }),

@@ -34,7 +34,7 @@ const retryBackoff: Backoff = { minMs: 250, maxMs: 4_000 };
 /** Maximum size in bytes of a CSI plugin's response. Larger ones fail the call. */
 const maxAnswerBytes = 4 * 1024 * 1024;
 /** Maximum size in bytes of a CSI plugin's socket path, which is the kernel's limit. Longer paths are an error. */
-export const maxSocketPathBytes = 107;
+const maxSocketPathBytes = 107;
 /** Maximum length in characters of a CSI plugin's message when it is quoted in an error. Longer ones are truncated. */
 const maxPluginMessageLength = 500;
 

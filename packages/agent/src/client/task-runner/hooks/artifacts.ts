@@ -19,7 +19,7 @@ import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Maximum number of concurrent artifact downloads on a client, each a process of about 50 MB. Further ones wait. */
-export const maxDownloadsAtOnce = 16;
+const maxDownloadsAtOnce = 16;
 /** Prefix of the directories in the allocation directory that hold incomplete downloads. It is not a valid task name. */
 const stagingPrefix = '.artifact';
 /** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */

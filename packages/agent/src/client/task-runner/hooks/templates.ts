@@ -9,7 +9,7 @@ import { TaskTemplates, type TemplateDependencies } from '../../templates/task-t
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Maximum number of files that a client reads concurrently for templates, one per task. Further reads wait. */
-export const maxTemplateFileReads = 2;
+const maxTemplateFileReads = 2;
 
 /** Creates the task hook that renders files and variables before each start and updates them while the task runs. */
 export const templatesHook = (given: TemplateDependencies): TaskHook => {

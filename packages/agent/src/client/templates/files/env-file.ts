@@ -6,7 +6,7 @@
 import { AppError } from '#base';
 
 /** Maximum number of environment variables that a template may add to a task. More are an error. */
-export const maxTemplateVariables = 10_000;
+const maxTemplateVariables = 10_000;
 
 /** Maximum total output in bytes of a task's templates with `env = true`. More is an error. */
 export const maxTemplateEnvBytes = 1024 * 1024;

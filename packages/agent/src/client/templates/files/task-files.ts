@@ -11,7 +11,7 @@ import { visiblePaths } from '../../task/visible-paths.ts';
 import type { TaskContext } from '../../task-runner/task-hook.ts';
 
 /** Maximum size in bytes of a file that a template reads. Larger files are an error. */
-export const maxTemplateFileBytes = 16 * 1024 * 1024;
+const maxTemplateFileBytes = 16 * 1024 * 1024;
 /** Polling interval in milliseconds for a file that a template reads. */
 const pollMs = 2_000;
 

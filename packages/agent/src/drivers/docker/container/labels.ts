@@ -64,7 +64,7 @@ function checkOwnLabels(own: Readonly<Record<string, string>>, task: TaskStart):
   }
 }
 
-export function ownerLabels(of: {
+function ownerLabels(of: {
   readonly nodeId: string;
   readonly stateDir: string;
   readonly taskId: string;

@@ -24,7 +24,7 @@ const maxResponseBytes = 32 * 1024 * 1024;
 /** Maximum number of concurrent Docker API requests, excluding streams. Further ones wait. */
 const maxRequests = 64;
 /** Default timeout in milliseconds for Docker API calls that need no significant work from the daemon. */
-export const defaultResponseTimeoutMs = 60_000;
+const defaultResponseTimeoutMs = 60_000;
 
 /** The version and platform of a Docker or Podman daemon. */
 export interface EngineInfo {

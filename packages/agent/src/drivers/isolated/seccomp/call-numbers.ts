@@ -101,7 +101,7 @@ vhangup:153:111:58:111 vmsplice:278:316:75:343 wait4:61:114:260:114 waitid:247:2
 writev:20:146:66:146`;
 
 /** The architectures in the system call table, in column order. */
-export const syscallArchitectures = ['x86_64', 'x86', 'arm64', 'arm'] as const;
+const syscallArchitectures = ['x86_64', 'x86', 'arm64', 'arm'] as const;
 /** An architecture with its own system call numbers. */
 export type SyscallArchitecture = (typeof syscallArchitectures)[number];
 

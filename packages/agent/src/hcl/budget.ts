@@ -11,6 +11,7 @@ import type { HclLimits } from './limits.ts';
  */
 export const maxEvaluationDepth = 600;
 
+/** Enforces the step, depth and size limits of one HCL evaluation. */
 export class Budget {
   readonly limits: HclLimits;
   #left: number;
@@ -48,7 +49,7 @@ export class Budget {
     this.#depth--;
   }
 
-  /** Checks the length of a string before or after it is made, and pays for it. */
+  /** Checks a string's length against the limit and charges for it. */
   chargeText(length: number): void {
     if (length > this.limits.stringLength) {
       throw new LimitError(
@@ -59,7 +60,7 @@ export class Budget {
     this.charge(length >> 4);
   }
 
-  /** Checks the length of a collection before it is made, and pays for it. */
+  /** Checks a collection's length against the limit and charges for it. */
   chargeElements(count: number): void {
     if (count > this.limits.collectionLength) {
       throw new LimitError(

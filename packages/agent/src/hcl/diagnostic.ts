@@ -6,15 +6,16 @@ import type { Range } from './source.ts';
 
 export type Severity = 'error' | 'warning';
 
+/** An error or warning about an HCL source. */
 export interface Diagnostic {
   readonly severity: Severity;
   /** A few words, e.g. "Unsupported argument". */
   readonly summary: string;
-  /** A sentence or two: what exactly, and what to do. */
+  /** A sentence or two that explain the problem and its fix. */
   readonly detail: string;
   /** Absent only when there is no text to point at, e.g. a value from the environment. */
   readonly subject?: Range;
-  /** A limit was reached. With higher limits, e.g. in a worker thread, the result may be another one. */
+  /** Set if a limit was reached, so higher limits (in a worker thread) might succeed. */
   readonly limit?: true;
 }
 
@@ -26,14 +27,14 @@ const maxKept = 50;
  */
 const maxLineShown = 120;
 
-/** Collects what is found while parsing, decoding and evaluating. */
+/** Collects the errors and warnings from parsing, decoding and evaluation. */
 export class Diagnostics {
   readonly #list: Diagnostic[] = [];
   #errors = 0;
   #dropped = 0;
 
   add(diagnostic: Diagnostic): void {
-    // A limit that was reached once is reached by everything that follows.
+    // Once a limit is reached, every later step reaches it too.
     if (diagnostic.limit && this.#list.some((each) => each.limit && each.summary === diagnostic.summary))
       return;
     if (diagnostic.severity === 'error') this.#errors++;
@@ -74,7 +75,7 @@ export class Diagnostics {
     return this.#errors > 0;
   }
 
-  /** Diagnostics beyond the kept ones. */
+  /** The number of diagnostics dropped over the limit. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -90,6 +91,7 @@ export class Diagnostics {
   }
 }
 
+/** Creates a diagnostic. */
 export function diagnosticOf(
   severity: Severity,
   text: { summary: string; detail: string },

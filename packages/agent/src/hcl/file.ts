@@ -13,12 +13,14 @@ import type { Dialect } from './syntax/cursor.ts';
 import { withLookalike } from './syntax/lookalike.ts';
 import { parseNative } from './syntax/parser.ts';
 
+/** The name and content of an HCL file. */
 export interface HclInput {
-  /** As it stands in messages: the path the user gave. */
+  /** The file name for messages, as the user gave it. */
   readonly name: string;
   readonly text: string | Uint8Array;
 }
 
+/** Options for `parseHcl`. */
 export interface ParseOptions {
   readonly diagnostics: Diagnostics;
   readonly limits?: HclLimits;
@@ -28,9 +30,10 @@ export interface ParseOptions {
   readonly dialect?: Dialect;
 }
 
+/** A parsed, unevaluated HCL file. */
 export interface HclFile {
   readonly source: Source;
-  /** After errors: what could be read. */
+  /** After errors, this holds whatever could be parsed. */
   readonly body: RawBody;
 }
 
@@ -97,7 +100,7 @@ export function readSource(input: HclInput, limits: HclLimits, diagnostics: Diag
     );
     return empty;
   }
-  // A byte order mark is no part of the text.
+  // A byte order mark is not part of the text.
   return text.startsWith('\u{feff}')
     ? new Source(input.name, text.slice(1), 3)
     : new Source(input.name, text);
@@ -105,7 +108,7 @@ export function readSource(input: HclInput, limits: HclLimits, diagnostics: Diag
 
 function decodeText(bytes: Uint8Array): string | Error {
   try {
-    // A mark stays for a moment: places are counted in the bytes of the file.
+    // Keep the byte order mark for now, because positions count the file's bytes.
     const marked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
     return `${marked ? '\u{feff}' : ''}${decodeTextFile(bytes)}`;
   } catch (error) {

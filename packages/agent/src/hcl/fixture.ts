@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// For the tests of this module: short ways from text to values and to what is reported.
+// Test helpers that turn HCL source into values and diagnostics.
 
 import { AppError, seededRandom } from '#base';
 import { Body, type BodyOptions } from './body/body.ts';

@@ -14,7 +14,7 @@
 //
 // Variables: const scope2 = inputScope(content.blocks, { environment, files, flags }, scope), then block.body.withScope(scope2).
 // Untrusted text on the main thread: parse with `inlineLimits`; when diagnostics.limitReached, do it again in a worker
-// thread with `defaultLimits` (runInWorker + answerParent).
+// thread with `defaultLimits` (runInWorker + serveWorkerRequest).
 
 export { closestMatch, didYouMean, editDistance } from '#base';
 export * from './body/attribute.ts';
@@ -45,5 +45,5 @@ export * from './variables/assignment.ts';
 export * from './variables/declaration.ts';
 export * from './variables/inputs.ts';
 export * from './variables/locals.ts';
-export * from './worker/answer-parent.ts';
 export * from './worker/run-in-worker.ts';
+export * from './worker/serve-request.ts';

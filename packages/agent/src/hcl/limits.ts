@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resource limits for HCL files. Exceeding one produces a diagnostic, never a hang or a crash.
 
+/** Resource limits for parsing and evaluating one HCL file. */
 export interface HclLimits {
   /** Maximum size in bytes of one HCL source file. Larger files exceed the limit and are not parsed. */
   readonly sourceBytes: number;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The text of a file and places in it. Line and column are worked out only when someone asks, so nodes stay cheap.
+// Source text and positions in it. Lines and columns are computed on demand, which keeps syntax nodes cheap.
 
+/** A position in a source file. */
 export interface Position {
   /** Offset in the UTF-8 bytes of the file, from 0. */
   readonly byte: number;
@@ -10,6 +11,7 @@ export interface Position {
   readonly column: number;
 }
 
+/** The text of an HCL file, with conversion from offsets to lines and columns. */
 export class Source {
   readonly name: string;
   readonly text: string;
@@ -17,7 +19,7 @@ export class Source {
   readonly #byteShift: number;
   readonly #hidden: { start: number; end: number }[] = [];
 
-  /** `byteShift`: bytes that stood before the text in the file (a byte order mark). */
+  /** `byteShift` is the number of bytes before the text in the file (a byte order mark). */
   constructor(name: string, text: string, byteShift = 0) {
     this.name = name;
     this.text = text;
@@ -47,7 +49,7 @@ export class Source {
     return this.#masked(start, starts[number] ?? this.text.length).replace(/\r?\n$/, '');
   }
 
-  /** Takes a stretch (a secret) out of everything that shows lines of this text. */
+  /** Redacts a range, such as a secret, from every source excerpt. */
   hide(range: { start: number; end: number }): void {
     this.#hidden.push({ start: range.start, end: range.end });
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The job as `job run -output` prints it: every key of the API's job, null where nothing was written.
+// Formats a job for `job run -output`: every key of the API's job, with null for unset fields.
 
 import { type Input, JobSpec, type Schema } from '@serai/api';
 
@@ -61,11 +61,12 @@ const apiOnly: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   ServiceCheck: { Id: '' },
 };
 
-/** Left out when nothing was written. */
+/** Fields omitted when unset. */
 const omitted: Readonly<Record<string, ReadonlySet<string>>> = {
   Task: new Set(['CSIPluginConfig']),
 };
 
+/** Converts a parsed job to the JSON that `job run -output` prints. */
 export function toApiJob(job: Input<JobSpec>): { readonly Job: Readonly<Record<string, unknown>> } {
   return { Job: expandStruct(JobSpec, job as Readonly<Record<string, unknown>>) };
 }

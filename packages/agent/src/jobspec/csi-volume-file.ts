@@ -18,7 +18,7 @@ import type { Random } from '#base';
 import { looksLikeJson } from '#hcl';
 import { type BlockSpec, blockSpec, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
-import { type DivisionInput, fromHcl, fromJson } from './division-file.ts';
+import { fromHcl, fromJson, type SpecFileInput } from './spec-file.ts';
 import { sizeOf } from './volume-file.ts';
 
 /** As it is written: `required { topology { segments { … } } }`, and sizes as texts. */
@@ -92,7 +92,7 @@ export function isCsiVolumeFile(source: string): boolean {
 }
 
 /** Parses a CSI volume specification in HCL or JSON. @throws AppError that lists each error with its position */
-export function parseCsiVolume(input: DivisionInput, random: Random): CSIVolume {
+export function parseCsiVolume(input: SpecFileInput, random: Random): CSIVolume {
   const { source, filename } = input;
   if (input.json || (looksLikeJson(source) && /^\s*\{\s*"[A-Z]/.test(source)))
     return fromJson(CSIVolume, input, (value) => {

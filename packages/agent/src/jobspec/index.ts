@@ -6,26 +6,14 @@
 
 export { toApiJob } from './api-job.ts';
 export * from './csi-volume-file.ts';
-export {
-  type DivisionInput,
-  exampleNodePoolFilename,
-  exampleNodePoolHcl,
-  exampleNodePoolJson,
-  exampleQuotaFilename,
-  exampleQuotaHcl,
-  exampleQuotaJson,
-  parseNamespace,
-  parseNodePool,
-  parseQuota,
-} from './division-file.ts';
-export { jobFormat } from './format/format.ts';
+export { formatHcl } from './format/format.ts';
 export * from './init.ts';
 export {
   type ExampleDriver,
   type ExampleTemplate,
   exampleDrivers,
+  exampleForDriver,
   exampleTemplates,
-  exampleWith,
 } from './init-templates.ts';
 export { localFiles } from './local-files.ts';
 export {
@@ -35,5 +23,17 @@ export {
   parseJob,
 } from './parse.ts';
 export { type ParseJobAsyncDependencies, parseJobAsync } from './parse-async.ts';
+export {
+  exampleNodePoolFilename,
+  exampleNodePoolHcl,
+  exampleNodePoolJson,
+  exampleQuotaFilename,
+  exampleQuotaHcl,
+  exampleQuotaJson,
+  parseNamespace,
+  parseNodePool,
+  parseQuota,
+  type SpecFileInput,
+} from './spec-file.ts';
 export * from './variable-file.ts';
 export * from './volume-file.ts';

@@ -202,6 +202,7 @@ job "countdash" {
 }
 `;
 
+/** The named example jobs of `job init`. */
 export const exampleTemplates: readonly ExampleTemplate[] = [
   { name: 'batch', description: 'Runs once, to the end', text: batch },
   { name: 'canary', description: 'A service whose new versions are tried out first', text: canary },
@@ -220,7 +221,7 @@ export type ExampleDriver = (typeof exampleDrivers)[number];
 const images: Readonly<Record<string, string>> = { '/bin/sh': 'busybox:1', python3: 'python:3-alpine' };
 
 /** Rewrites an example job to run with another driver. */
-export function exampleWith(text: string, driver: ExampleDriver): string {
+export function exampleForDriver(text: string, driver: ExampleDriver): string {
   const named = text.replaceAll('driver = "exec"', `driver = "${driver}"`);
   if (driver !== 'docker') return named;
   return named.replaceAll(

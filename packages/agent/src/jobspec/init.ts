@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// The example files of `job init`: one that explains, one that only shows.
+// The example files of `job init`, with and without comments.
 
 /** File that `job init` writes when no other name is given. */
 export const exampleFilename = 'example.nomad.hcl';
 
+/** The example job without comments. */
 export const shortExample = `job "example" {
 
   group "hello" {
@@ -28,6 +29,7 @@ export const shortExample = `job "example" {
 }
 `;
 
+/** The commented example job. */
 export const fullExample = `# A job says what shall run; the cluster finds out where. This one runs a small
 # loop in a shell. Every block that is commented out shows something you may want
 # to use later; take the "#" away and change the values.

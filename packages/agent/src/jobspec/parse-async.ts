@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Parsing for a process that must stay responsive: at once when it is certain to be quick, else in a worker thread.
+// Parses jobs without blocking the event loop: inline for small files, otherwise in a worker thread.
 
 import { type Clock, installPaths, type Random, systemRandom } from '#base';
 import { inlineLimits, runInWorker } from '#hcl';

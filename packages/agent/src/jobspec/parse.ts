@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job file to the job that is submitted. Only what was written is in it: defaults are filled in by the server.
+// Parses a job file into the job to submit. It holds only the fields that were set, and the server adds defaults.
 
 import { type Input, type JobSpec, parseExactJson } from '@serai/api';
 import { decodeTextFile, type Random, stripBom } from '#base';
@@ -25,9 +25,10 @@ import { decodeApiJob, isApiJson, jobKeyProblems } from '#model';
 import { jobSpec } from './blocks/job.ts';
 import { Decoder } from './decode/decoder.ts';
 
+/** A job file with its variable values. */
 export interface ParseJobInput {
   readonly source: string | Uint8Array;
-  /** as messages name it */
+  /** The file name for messages. */
   readonly filename: string;
   /** `-var name=value`, in the order of the command line */
   readonly variables?: readonly string[];
@@ -49,12 +50,13 @@ export interface ParseJobDependencies {
   readonly limits?: HclLimits;
 }
 
+/** The result of parsing a job file. */
 export interface ParsedJob {
   readonly job: Input<JobSpec>;
-  /** as a job submission names it */
+  /** The format name recorded in the job submission. */
   readonly format: 'hcl2' | 'hcl1' | 'json';
   readonly warnings: readonly string[];
-  /** keys of the API's JSON that nobody reads; absent when there are none */
+  /** Unknown keys in the API's JSON. Absent if there are none. */
   readonly leftOut?: readonly string[];
 }
 
@@ -87,7 +89,7 @@ export function attemptParse(input: ParseJobInput, dependencies: ParseJobDepende
   }
   const dialect = input.hcl1 ? 'hcl1' : 'hcl2';
   const file = parseHcl({ name: input.filename, text: input.source }, { diagnostics, limits, dialect });
-  // What follows would only repeat the mistake in other words.
+  // Later steps would only repeat the error.
   if (diagnostics.hasErrors()) return { parsed: undefined, diagnostics: withHint(diagnostics, input) };
   const job = readJob(file, { input, dependencies, diagnostics });
   if (!job || diagnostics.hasErrors()) return { parsed: undefined, diagnostics };
@@ -95,7 +97,7 @@ export function attemptParse(input: ParseJobInput, dependencies: ParseJobDepende
   return { parsed: { job, format: dialect, warnings }, diagnostics };
 }
 
-/** JSON is read so much quicker than HCL that it may be larger: `job inspect` writes it with many blanks. */
+/** JSON parses much faster than HCL and `job inspect` indents it heavily, so its size limit is higher. */
 const jsonAllowance = 4;
 
 /** The text and its value when it is a job in the API's JSON. */
@@ -115,7 +117,7 @@ function readApiJson(
   }
 }
 
-/** Mistakes that are none in the older grammar. */
+/** Errors that are valid syntax in HCL 1. */
 const oldGrammar = new Set(['Invalid argument name', 'Unexpected comma after argument']);
 
 function withHint(diagnostics: Diagnostics, input: ParseJobInput): Diagnostics {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Files of `var put`: HCL, or the API's JSON. Their items stand in a block, or in a map.
+// Parses the files of `var put`, in HCL or the API's JSON. Items may be a block or a map.
 
 import { ExactNumber, Variable, VariableLock } from '@serai/api';
 import type { Random } from '#base';
 import { type BlockSpec, blockSpec, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
-import { type DivisionInput, fromHcl, fromJson } from './division-file.ts';
+import { fromHcl, fromJson, type SpecFileInput } from './spec-file.ts';
 
 const lockSpec: BlockSpec = blockSpec(VariableLock, {
   attributes: { ttl: 'TTL', delay: 'LockDelay' },
@@ -17,12 +17,12 @@ const variableSpec: BlockSpec = blockSpec(Variable, {
 });
 
 /** Parses a variable specification in HCL or JSON. @throws AppError that lists each error with its position */
-export function parseVariable(input: DivisionInput, random: Random): Variable {
+export function parseVariable(input: SpecFileInput, random: Random): Variable {
   if (input.json) return fromJson(Variable, input, withTextItems);
   return fromHcl(Variable, { input, random }, (root) => new Decoder().body(root, variableSpec));
 }
 
-/** Items are texts; numbers and bools that stand without quotes become what they look like. */
+/** Converts unquoted numbers and booleans in the items to strings. */
 function withTextItems(value: unknown): unknown {
   const given = value as Readonly<Record<string, unknown>>;
   const key = Object.keys(given).find((name) => name.toLowerCase() === 'items');

@@ -7,7 +7,7 @@ import { looksLikeJson } from '#hcl';
 import { constraintSpec } from './blocks/placement.ts';
 import { type BlockSpec, blockSpec, many } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
-import { type DivisionInput, fromHcl, fromJson } from './division-file.ts';
+import { fromHcl, fromJson, type SpecFileInput } from './spec-file.ts';
 
 /** As it is written: sizes are texts such as 10GiB. */
 const VolumeFile = struct('VolumeFile', {
@@ -53,7 +53,7 @@ const volumeFileSpec: BlockSpec = blockSpec(VolumeFile, {
 });
 
 /** Parses a dynamic host volume specification. @throws AppError that lists each error with its position */
-export function parseVolume(input: DivisionInput, random: Random): HostVolume {
+export function parseVolume(input: SpecFileInput, random: Random): HostVolume {
   const { source, filename } = input;
   if (input.json || (looksLikeJson(source) && /^\s*\{\s*"[A-Z]/.test(source))) {
     const unwrapped = (value: unknown): unknown =>

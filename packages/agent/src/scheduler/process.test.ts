@@ -293,7 +293,7 @@ test('a long evaluation lets others work', async () => {
       state: harness,
       ...depsOf(harness),
       submit: async (plan) => ({ result: acceptPlan(plan), state: harness }),
-      breathe: async () => {
+      yieldToEventLoop: async () => {
         count++;
       },
     });

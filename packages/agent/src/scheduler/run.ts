@@ -12,17 +12,19 @@ import {
 } from './contract.ts';
 import { schedule } from './process.ts';
 
+/** Options for `processEvalSync`. */
 export interface SyncOptions extends SchedulerDeps {
   readonly state: StateView;
   readonly submit: (plan: Plan) => PlanResponse;
 }
 
+/** Options for `processEval`. */
 export interface AsyncOptions extends SchedulerDeps {
   readonly state: StateView;
   /** Rejects when the plan could not be handed in: the evaluation is then not processed. */
   readonly submit: (plan: Plan) => Promise<PlanResponse>;
   /** Lets others work in the middle of a long evaluation; one turn of the event loop when not given. */
-  readonly breathe?: () => Promise<void>;
+  readonly yieldToEventLoop?: () => Promise<void>;
 }
 
 const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -41,7 +43,7 @@ export async function processEval(evaluation: Evaluation, options: AsyncOptions)
   let step = steps.next();
   while (!step.done) {
     if (step.value === yieldPoint) {
-      await (options.breathe ?? oneTurn)();
+      await (options.yieldToEventLoop ?? oneTurn)();
       step = steps.next();
     } else step = steps.next(await options.submit(step.value));
   }

@@ -12,7 +12,7 @@ export const layers: Readonly<Record<string, Imports>> = {
   },
   'languages and rules': {
     model: ['base', '@serai/api'],
-    hcl: ['base'],
+    hcl: ['base', '@serai/api'],
     jobspec: ['base', 'model', 'hcl', '@serai/api'],
     acl: ['base', 'hcl', '@serai/api'],
     sentinel: ['base', 'model', '@serai/api'],

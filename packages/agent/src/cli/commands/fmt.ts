@@ -2,7 +2,7 @@
 
 import { readdir, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { jobFormat } from '#jobspec';
+import { formatHcl } from '#jobspec';
 import type { Command, CommandContext } from '../command.ts';
 import type { Flags } from '../flags.ts';
 
@@ -24,7 +24,7 @@ path, it formats the current directory. "-" reads standard input and writes to s
   usesApi: false,
   run: async (context, flags, args) => {
     if (args.length === 1 && args[0] === '-') {
-      await context.ui.write(jobFormat(await context.readInput('-'), 'stdin'));
+      await context.ui.write(formatHcl(await context.readInput('-'), 'stdin'));
       return 0;
     }
     const files: string[] = [];
@@ -72,7 +72,7 @@ async function hclFiles(
 async function formatFile(context: CommandContext, flags: Flags, path: string): Promise<boolean> {
   const full = resolve(context.cwd, path);
   const before = await context.readInput(full);
-  const after = jobFormat(before, path);
+  const after = formatHcl(before, path);
   if (after === before) return false;
   if (flags.bool('list') || flags.bool('check')) context.ui.output(path);
   if (flags.bool('write') && !flags.bool('check')) await writeFile(full, after);

@@ -3,8 +3,9 @@
 
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
+import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { AppError, readTar, writeFileAtomic } from '#base';
+import { AppError, writeFileAtomic } from '#base';
 import { UsageError } from '../command.ts';
 import { attempting } from '../failure.ts';
 import { consulCommand } from './api.ts';
@@ -88,12 +89,19 @@ async function inspectFile(path: string): Promise<SnapshotInfo> {
 
 /** Reads the metadata of a Consul snapshot: a gzipped tar with meta.json, state.bin and their checksums. */
 async function inspectConsulSnapshot(path: string): Promise<SnapshotInfo | undefined> {
-  const content = createGunzip();
-  const file = createReadStream(path).on('error', (error) => content.destroy(error));
-  for await (const item of readTar(file.pipe(content))) {
-    if (item.path !== 'meta.json') continue;
+  const { default: tar } = await import('tar-stream');
+  const entries = tar.extract();
+  // An entry that is being read doesn't receive upstream errors, so destroy it explicitly.
+  let current: { destroy(error: Error): void } | undefined;
+  pipeline(createReadStream(path), createGunzip(), entries, (error) => error && current?.destroy(error));
+  for await (const entry of entries) {
+    current = entry;
+    if (entry.header.name !== 'meta.json') {
+      entry.resume();
+      continue;
+    }
     const chunks: Uint8Array[] = [];
-    for await (const chunk of item.content) chunks.push(chunk);
+    for await (const chunk of entry) chunks.push(chunk);
     const meta = JSON.parse(Buffer.concat(chunks).toString('utf8')) as Partial<SnapshotInfo>;
     if (typeof meta.Index !== 'number') throw new AppError('invalid', 'meta.json has no index');
     const { ID = '', Size = 0, Index, Term = 0, Version = 0 } = meta;

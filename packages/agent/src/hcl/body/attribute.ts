@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `name = expression` together with the scope in which the expression means something.
+// An attribute (`name = expression`) bound to the scope it is evaluated in.
 
 import { HclError } from '../diagnostic.ts';
 import { evaluate } from '../eval/evaluate.ts';
@@ -38,7 +38,7 @@ export class Attribute {
     return this.expression.range;
   }
 
-  /** The value as it comes. Evaluated once. */
+  /** Returns the value without conversion. It is evaluated once. */
   evaluate(): Value | undefined {
     if (this.#value !== undefined || this.#failed) return this.#value;
     try {
@@ -100,7 +100,7 @@ export class Attribute {
     return this.as(mapOf(stringType)) as Readonly<Record<string, string>> | null | undefined;
   }
 
-  /** For checks of the reader: an error that points at the value. */
+  /** Reports an error at the value's position, for the caller's own validation. */
   error(summary: string, detail: string): void {
     this.scope.diagnostics.error(summary, detail, this.valueRange);
   }
@@ -109,12 +109,12 @@ export class Attribute {
     this.scope.diagnostics.warning(summary, detail, this.valueRange);
   }
 
-  /** 007 and 1.10 are the numbers 7 and 1.1, which is not what who writes a PIN or a version means. */
+  /** Warns when a literal such as 007 or 1.10 loses digits in the conversion to a string. */
   #tellChangedNumbers(expression: Expression): void {
     if (expression.kind === 'literal' && expression.written !== undefined) {
       this.scope.diagnostics.warning(
         'Number as text',
-        `${expression.written} is a number here and becomes the text "${formatNumber(expression.value as HclNumber)}". Write "${expression.written}" to keep it as it is.`,
+        `${expression.written} is a number here and becomes the string "${formatNumber(expression.value as HclNumber)}". Write "${expression.written}" to keep it as it is.`,
         expression.range,
       );
     } else if (expression.kind === 'object')

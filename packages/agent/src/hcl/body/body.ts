@@ -9,11 +9,12 @@ import { expandDynamicBlocks, withDynamicBlocks } from './dynamic.ts';
 import type { RawBlock, RawBody } from './raw-body.ts';
 import type { BodySchema } from './schema.ts';
 
+/** An HCL block whose body is bound to a scope. */
 export interface Block {
   readonly type: string;
   readonly typeRange: Range;
   readonly labels: readonly Label[];
-  /** Type and labels. */
+  /** The range of the type and labels. */
   readonly headRange: Range;
   readonly body: Body;
 }
@@ -53,11 +54,13 @@ export class Content {
   }
 }
 
+/** Options for reading an HCL body. */
 export interface BodyOptions {
   /** Expand `dynamic "type" {}` blocks. Off by default. */
   readonly dynamicBlocks?: boolean;
 }
 
+/** The body of an HCL file or block, bound to a scope. Errors go to the scope's diagnostics. */
 export class Body {
   readonly raw: RawBody;
   readonly scope: Scope;
@@ -77,28 +80,28 @@ export class Body {
     return this.raw.endRange;
   }
 
-  /** Attributes and blocks of the schema. Anything else is an error with its place and, when there is one, a near name. */
+  /** Returns the attributes and blocks in the schema. Anything else is an error, with a suggested name. */
   content(schema: BodySchema): Content {
     return this.#read(schema, false);
   }
 
-  /** The same, but what the schema doesn't name is left alone. */
+  /** Like `content`, but ignores anything outside the schema. */
   partialContent(schema: BodySchema): Content {
     return this.#read(schema, true);
   }
 
-  /** For bodies whose keys are the user's (meta, env): every attribute; a block is an error. */
+  /** Returns every attribute, for bodies with user-defined keys (meta, env). A block is an error. */
   justAttributes(): ReadonlyMap<string, Attribute> {
     return this.#bindAttributes(this.raw.justAttributes(this.scope.diagnostics));
   }
 
-  /** For bodies that somebody else understands (driver config): everything, dynamic blocks expanded. */
+  /** Returns all content with dynamic blocks expanded, for opaque bodies such as driver configuration. */
   everything(): Content {
     const raw = this.raw.everything();
     return new Content(this.#bindAttributes(raw.attributes), this.#bindBlocks(raw.blocks), this.scope);
   }
 
-  /** The same body with other names in scope. */
+  /** Returns this body bound to another scope. */
   withScope(scope: Scope): Body {
     return new Body(this.raw, scope, this.#options);
   }

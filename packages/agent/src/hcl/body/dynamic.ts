@@ -16,6 +16,7 @@ const dynamicSchema: BodySchema = {
   blocks: [{ type: 'content' }],
 };
 
+/** Returns a body schema that also allows `dynamic` blocks. */
 export function withDynamicBlocks(schema: BodySchema): BodySchema {
   return { ...schema, blocks: [...schema.blocks, ...schemaOf([], { dynamic: ['type'] }).blocks] };
 }
@@ -28,7 +29,7 @@ interface ScopedBlock {
   readonly scope: Scope;
 }
 
-/** Replaces every dynamic block by the blocks it stands for. With a schema, the type must be one of its blocks. */
+/** Expands every dynamic block. If a schema is given, it must allow the block's type. */
 export function expandDynamicBlocks(
   blocks: readonly RawBlock[],
   scope: Scope,

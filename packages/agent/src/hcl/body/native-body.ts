@@ -4,10 +4,11 @@
 import type { Diagnostics } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { AttributeNode, BlockNode, BodyNode } from '../syntax/ast.ts';
-import { expectationOf } from './expectation.ts';
 import type { RawAttribute, RawBlock, RawBody, RawContent } from './raw-body.ts';
 import type { BlockSchema, BodySchema } from './schema.ts';
+import { schemaIndexOf } from './schema-index.ts';
 
+/** An unevaluated body in HCL's native syntax. */
 export class NativeBody implements RawBody {
   readonly syntax = 'native';
   readonly #node: BodyNode;
@@ -25,7 +26,7 @@ export class NativeBody implements RawBody {
   }
 
   content(schema: BodySchema, diagnostics: Diagnostics, options: { partial?: boolean } = {}): RawContent {
-    const expectation = expectationOf(schema);
+    const expectation = schemaIndexOf(schema);
     const attributes: RawAttribute[] = [];
     const blocks: RawBlock[] = [];
     for (const attribute of this.#node.attributes) {

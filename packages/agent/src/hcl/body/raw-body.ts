@@ -6,6 +6,7 @@ import type { Range } from '../source.ts';
 import type { Expression, Label } from '../syntax/ast.ts';
 import type { BodySchema } from './schema.ts';
 
+/** An unevaluated HCL attribute. */
 export interface RawAttribute {
   readonly name: string;
   readonly nameRange: Range;
@@ -13,6 +14,7 @@ export interface RawAttribute {
   readonly expression: Expression;
 }
 
+/** An unevaluated HCL block. */
 export interface RawBlock {
   readonly type: string;
   readonly typeRange: Range;
@@ -22,17 +24,19 @@ export interface RawBlock {
   readonly body: RawBody;
 }
 
+/** The unevaluated attributes and blocks of a body. */
 export interface RawContent {
   readonly attributes: readonly RawAttribute[];
   readonly blocks: readonly RawBlock[];
 }
 
+/** An unevaluated HCL body in native or JSON syntax. */
 export interface RawBody {
   readonly syntax: 'native' | 'json';
   readonly range: Range;
   /** Where a missing item is reported. */
   readonly endRange: Range;
-  /** What the schema names. Reports what it doesn't name, unless `partial`. */
+  /** Returns the content in the schema, and reports anything else unless `partial` is set. */
   content(schema: BodySchema, diagnostics: Diagnostics, options?: { partial?: boolean }): RawContent;
   /** All attributes; a block is an error. */
   justAttributes(diagnostics: Diagnostics): readonly RawAttribute[];

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a body may contain.
 
+/** An attribute that an HCL body may contain. */
 export interface AttributeSchema {
   readonly name: string;
   readonly required?: boolean;
 }
 
+/** A block type that an HCL body may contain. */
 export interface BlockSchema {
   readonly type: string;
   /** One name per label, used in messages ("name"). Absent or empty: no labels. */
@@ -17,6 +19,7 @@ export interface BlockSchema {
   readonly anyLabels?: boolean;
 }
 
+/** The attributes and blocks that an HCL body may contain. */
 export interface BodySchema {
   readonly attributes: readonly AttributeSchema[];
   readonly blocks: readonly BlockSchema[];

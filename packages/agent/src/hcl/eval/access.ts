@@ -6,9 +6,10 @@ import { HclError } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { Step } from '../syntax/ast.ts';
 import { toText } from '../value/convert.ts';
-import { isNumber, parseNumber, toDouble, toWhole } from '../value/number.ts';
+import { isNumber, parseNumber, toBigInt, toDouble } from '../value/number.ts';
 import { type HclObject, isArray, isSet, isStructure, typeName, type Value } from '../value/value.ts';
 
+/** Applies a traversal's attribute and index steps to a value. */
 export function applySteps(value: Value, steps: readonly Step[]): Value {
   let current = value;
   for (const step of steps) {
@@ -20,6 +21,7 @@ export function applySteps(value: Value, steps: readonly Step[]): Value {
   return current;
 }
 
+/** Evaluates `value.name`. @throws HclError if there is no such attribute */
 export function attributeOf(value: Value, name: string, range: Range): Value {
   if (value === null) {
     throw new HclError(
@@ -51,6 +53,7 @@ export function attributeOf(value: Value, name: string, range: Range): Value {
   );
 }
 
+/** Evaluates `value[key]`. @throws HclError if there is no such element */
 export function elementOf(value: Value, key: Value, range: Range): Value {
   if (value === null) {
     throw new HclError(
@@ -83,7 +86,7 @@ function itemOf(value: readonly Value[], key: Value, range: Range): Value {
   }
   const number = typeof key === 'string' ? parseNumber(key) : key;
   if (!isNumber(number)) return invalidIndex('A number is required as the index of a list.', range);
-  if (toWhole(number) === undefined) {
+  if (toBigInt(number) === undefined) {
     return invalidIndex('The given index must be a whole number.', range);
   }
   const index = toDouble(number);

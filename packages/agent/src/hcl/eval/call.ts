@@ -6,10 +6,11 @@ import { HclError } from '../diagnostic.ts';
 import { ArgumentError, FunctionError, type FunctionSpec, type Parameter } from '../functions/spec.ts';
 import type { Expression, FunctionCall } from '../syntax/ast.ts';
 import { ConversionError, convert } from '../value/convert.ts';
-import { composed, isArray, isSet, type Value } from '../value/value.ts';
+import { isArray, isSet, normalizeNfc, type Value } from '../value/value.ts';
 import { type Evaluate, runtimeHint } from './operators.ts';
 import type { Scope } from './scope.ts';
 
+/** Evaluates a function call, checking and converting its arguments. */
 export function evaluateCall(node: FunctionCall, scope: Scope, evaluate: Evaluate): Value {
   const spec = findFunction(node, scope);
   if (spec.special) return callSpecial(spec, { node, scope, evaluate });
@@ -23,12 +24,12 @@ export function evaluateCall(node: FunctionCall, scope: Scope, evaluate: Evaluat
   }
 }
 
-/** A function can bring characters together that compose. */
+/** Normalizes the result, since a function can put combining characters next to each other. */
 function composedResult(value: Value): Value {
-  if (typeof value === 'string') return composed(value);
+  if (typeof value === 'string') return normalizeNfc(value);
   if (!isArray(value) || isSet(value)) return value;
-  return value.some((item) => typeof item === 'string' && composed(item) !== item)
-    ? value.map((item) => (typeof item === 'string' ? composed(item) : item))
+  return value.some((item) => typeof item === 'string' && normalizeNfc(item) !== item)
+    ? value.map((item) => (typeof item === 'string' ? normalizeNfc(item) : item))
     : value;
 }
 

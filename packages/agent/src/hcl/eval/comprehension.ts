@@ -48,6 +48,7 @@ export function requireCollection(collection: Value, range: Range): void {
   );
 }
 
+/** Evaluates a `for` expression to a tuple or an object. */
 export function evaluateFor(node: For, scope: Scope, evaluate: Evaluate): Value {
   const collection = evaluate(node.collection, scope);
   requireCollection(collection, node.collection.range);

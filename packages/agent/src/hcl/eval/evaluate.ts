@@ -13,6 +13,7 @@ import { chooseResult, evaluateBinary, evaluateUnary } from './operators.ts';
 import type { Scope } from './scope.ts';
 import { evaluateTemplate } from './template.ts';
 
+/** Evaluates an expression in a scope. @throws HclError at the first error */
 export function evaluate(expression: Expression, scope: Scope): Value {
   const { budget } = scope;
   budget.charge(1);
@@ -97,7 +98,7 @@ function evaluateIndex(node: Index, scope: Scope): Value {
   return elementOf(evaluate(node.collection, scope), key, node.key.range);
 }
 
-/** Whether the value is known to nobody before run time: a path from a name that nothing defines. */
+/** Whether an expression refers to an undefined root name, so that its value is only known at run time. */
 function isRuntime(node: Expression, scope: Scope): boolean {
   let current = node;
   for (;;) {
@@ -110,7 +111,7 @@ function isRuntime(node: Expression, scope: Scope): boolean {
   }
 }
 
-/** The expression as it was written, for whoever interpolates at run time. */
+/** Returns the expression's source text, for interpolation at run time. */
 function runtimeText(node: Expression): string {
   return `\${${node.range.text}}`;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the operators do with values.
+// Evaluates unary, binary and conditional operators.
 
 import { HclError, LimitError } from '../diagnostic.ts';
 import type { Binary, Expression, Unary } from '../syntax/ast.ts';
@@ -9,8 +9,10 @@ import { boolType, type HclType, numberType } from '../value/type.ts';
 import { equalValues, type Value } from '../value/value.ts';
 import type { Scope } from './scope.ts';
 
+/** The expression evaluator, passed as an argument to avoid import cycles. */
 export type Evaluate = (expression: Expression, scope: Scope) => Value;
 
+/** Evaluates `!` and unary `-`. */
 export function evaluateUnary(node: Unary, scope: Scope, evaluate: Evaluate): Value {
   const value = evaluate(node.operand, scope);
   const wanted = node.operator === '!' ? boolType : numberType;
@@ -18,6 +20,7 @@ export function evaluateUnary(node: Unary, scope: Scope, evaluate: Evaluate): Va
   return node.operator === '!' ? !operand : finite(calculate('-', 0, operand as HclNumber), node);
 }
 
+/** Evaluates an arithmetic, comparison or logical operator. */
 export function evaluateBinary(node: Binary, scope: Scope, evaluate: Evaluate): Value {
   const left = evaluate(node.left, scope);
   if (node.operator === '&&' || node.operator === '||') {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What names mean where an expression is evaluated.
+// The variables and functions available to an expression.
 
 import { Budget } from '../budget.ts';
 import { Diagnostics } from '../diagnostic.ts';
@@ -7,14 +7,12 @@ import type { FunctionTable } from '../functions/spec.ts';
 import { defaultLimits, type HclLimits } from '../limits.ts';
 import type { Value } from '../value/value.ts';
 
+/** Options for creating a root scope. */
 export interface ScopeOptions {
   /** Root names: `{ var: {...}, local: {...} }`. */
   readonly variables?: Readonly<Record<string, Value>>;
   readonly functions?: FunctionTable;
-  /**
-   * What a name that nothing defines becomes: `text` keeps `${name.rest}` as it stands, for whoever interpolates at
-   * run time; `error` reports it.
-   */
+  /** How to treat an undefined name: `text` keeps `${name.rest}` for run-time interpolation, `error` reports it. */
   readonly unknown?: 'text' | 'error';
   readonly diagnostics?: Diagnostics;
   readonly limits?: HclLimits;
@@ -28,6 +26,7 @@ export interface Environment {
   readonly budget: Budget;
 }
 
+/** The variables and functions available to an HCL expression. */
 export class Scope {
   readonly environment: Environment;
   readonly #variables: Readonly<Record<string, Value>>;
@@ -53,7 +52,7 @@ export class Scope {
     return new Scope(environment, options.variables ?? {}, undefined);
   }
 
-  /** The same environment with more names; they hide outer ones. */
+  /** Returns a child scope whose names shadow the outer ones. */
   child(variables: Readonly<Record<string, Value>>): Scope {
     return new Scope(this.environment, variables, this);
   }

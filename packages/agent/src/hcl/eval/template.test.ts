@@ -124,7 +124,7 @@ test('a heredoc can be an argument or an item', () => {
   same('{\n a = <<EOF\nx\nEOF\n b = 1\n}', { a: 'x\n', b: 1 });
 });
 
-test('Windows line ends work', () => {
+test('Windows line endings work', () => {
   same('<<EOF\r\none\r\nEOF\r\n', 'one\r\n');
 });
 
@@ -138,7 +138,7 @@ test('mistakes in templates point at their place', () => {
   fails('"\\u12"', /must be followed by 4 hexadecimal digits/);
   fails('"\\ud800"', /name a character/);
   fails('"\\UFFFFFFFF"', /8 hexadecimal digits/);
-  fails('<<EOF\nx\n', /Unterminated template string; No line holds the closing marker EOF/);
+  fails('<<EOF\nx\n', /Unterminated template string; No line contains only the closing marker EOF/);
   fails('<<EOF x\nEOF', /Invalid heredoc/);
   fails('<< \nEOF', /Invalid heredoc/);
 });

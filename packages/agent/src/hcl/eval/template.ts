@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
-// Templates to text.
+// Evaluates string templates.
 
 import { HclError } from '../diagnostic.ts';
 import type { Expression, Template, TemplateFor, TemplatePart } from '../syntax/ast.ts';
 import { toText } from '../value/convert.ts';
-import { composed, isStructure, typeName, type Value } from '../value/value.ts';
+import { isStructure, normalizeNfc, typeName, type Value } from '../value/value.ts';
 import { entriesOf, requireCollection } from './comprehension.ts';
 import { conditionOf, type Evaluate } from './operators.ts';
 import type { Scope } from './scope.ts';
 
+/** Evaluates a string template. */
 export function evaluateTemplate(node: Template, scope: Scope, evaluate: Evaluate): string {
   const first = node.parts[0];
   if (!first) return '';
-  if (node.parts.length === 1 && first.kind === 'text') return composed(first.text);
+  if (node.parts.length === 1 && first.kind === 'text') return normalizeNfc(first.text);
   const text = new TextBuilder(scope);
   render(node.parts, { scope, evaluate, text });
-  return composed(text.toString());
+  return normalizeNfc(text.toString());
 }
 
-/** Grows within the budget. */
+/** A string builder that charges the budget. */
 class TextBuilder {
   readonly #scope: Scope;
   #text = '';

@@ -66,7 +66,7 @@ const listFunctions: readonly FunctionSpec[] = [
   }),
   define('reverse', [any('value')], (args, { budget }) => {
     const value = args.any(0);
-    // A string is what the original takes; its documentation shows lists, so both work.
+    // Nomad takes a string but its documentation shows lists, so both work.
     if (!isArray(value)) return reverseText(toText(value), budget);
     budget.chargeElements(value.length);
     return [...value].reverse();
@@ -123,6 +123,7 @@ const mapFunctions: readonly FunctionSpec[] = [
   }),
 ];
 
+/** HCL's list and map functions. */
 export const collectionFunctions: readonly FunctionSpec[] = [...listFunctions, ...mapFunctions];
 
 function arrayAt(values: readonly Value[], index: number): readonly Value[] {
@@ -176,10 +177,7 @@ function flattenInto(items: readonly Value[], result: Value[], budget: Budget): 
   }
 }
 
-/**
- * The original's code takes the element at a key, its documentation promises the place of a value in a list. A key that
- * is a valid position is read as such, anything else is searched for.
- */
+/** Nomad's code returns the element at a key, but its documentation promises the position of a value in a list. A valid position is treated as a key, and anything else is searched for. */
 function indexOf(collection: Value, key: Value, budget: Budget): Value {
   if (!isStructure(collection)) {
     throw new ArgumentError(0, 'a list, a map or an object is required');

@@ -14,6 +14,7 @@ const defaultBcryptCost = 10;
 /** Steps of one bcrypt round. Cost 10 (1024 rounds, some 60 ms) must not fit what the main thread may spend at once. */
 const stepsPerBcryptRound = 200;
 
+/** Returns HCL's hash, decryption and UUID functions. */
 export function cryptoFunctions(random: Random): readonly FunctionSpec[] {
   return [
     ...['md5', 'sha1', 'sha256', 'sha512'].map((algorithm) =>
@@ -63,13 +64,13 @@ function rsaDecrypt(ciphertext: string, privateKey: string): string {
   } catch {
     throw new ArgumentError(1, 'the private key is not a PEM key without a password');
   }
-  if (key.asymmetricKeyType !== 'rsa') throw new ArgumentError(1, 'the private key is no RSA key');
+  if (key.asymmetricKeyType !== 'rsa') throw new ArgumentError(1, 'the private key is not an RSA key');
   try {
     const padding = constants.RSA_PKCS1_PADDING;
     return utf8(privateDecrypt({ key, padding }, encrypted), 'the decrypted text is not valid UTF-8');
   } catch (error) {
     if (error instanceof ArgumentError) throw error;
-    throw new FunctionError('failed to decrypt: the text does not belong to this key');
+    throw new FunctionError('failed to decrypt: the ciphertext does not match this key');
   }
 }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // formatdate and timeadd: arithmetic on RFC 3339 text, without a clock.
 
+import { parseDuration } from '@serai/api';
 import { define, text } from './define.ts';
 import { ArgumentError, type FunctionSpec } from './spec.ts';
 
+/** HCL's date functions. */
 export const dateFunctions: readonly FunctionSpec[] = [
   define('formatdate', [text('format'), text('time')], (args, { budget }) => {
     const moment = parseTimestamp(args.text(1), 1);
@@ -13,7 +15,7 @@ export const dateFunctions: readonly FunctionSpec[] = [
   }),
   define('timeadd', [text('timestamp'), text('duration')], (args) => {
     const moment = parseTimestamp(args.text(0), 0);
-    const nanoseconds = parseGoDuration(args.text(1));
+    const nanoseconds = durationArgument(args.text(1));
     return printTimestamp({ ...moment, ns: moment.ns + nanoseconds });
   }),
 ];
@@ -41,6 +43,7 @@ const rfc3339 =
 const second = 1_000_000_000n;
 const dayNs = 86_400n * second;
 
+/** Whether a string is an RFC 3339 timestamp. */
 export function isTimestamp(value: string): boolean {
   try {
     parseTimestamp(value, 0);
@@ -148,28 +151,11 @@ function zoneText(offsetMinutes: number, separator: string): string {
   return `${offsetMinutes < 0 ? '-' : '+'}${pad(Math.floor(size / 60))}${separator}${pad(size % 60)}`;
 }
 
-const units: Readonly<Record<string, number>> = {
-  ns: 1,
-  us: 1e3,
-  µs: 1e3,
-  μs: 1e3,
-  ms: 1e6,
-  s: 1e9,
-  m: 6e10,
-  h: 3.6e12,
-};
-
-function parseGoDuration(value: string): bigint {
-  const invalid = (): ArgumentError =>
-    new ArgumentError(1, `${JSON.stringify(value.slice(0, 64))} is not a valid duration, e.g. 1h30m`);
-  const match = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(value);
-  if (!match || value.length > 64) throw invalid();
-  let total = 0;
-  for (const [, amount, unit] of (match[2] ?? '').matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/gy)) {
-    total += Number(amount) * (units[unit ?? ''] ?? 0);
-  }
-  if (total >= 2 ** 63) throw invalid();
-  return BigInt(Math.round(total)) * (match[1] === '-' ? -1n : 1n);
+function durationArgument(value: string): bigint {
+  const nanoseconds = value.length > 64 ? undefined : parseDuration(value);
+  if (nanoseconds === undefined)
+    throw new ArgumentError(1, `${JSON.stringify(value.slice(0, 64))} is not a valid duration, e.g. 1h30m`);
+  return BigInt(nanoseconds);
 }
 
 const months = 'January February March April May June July August September October November December'.split(

@@ -64,6 +64,7 @@ export class Arguments {
 
 type Body = (args: Arguments, context: CallContext) => Value;
 
+/** Declares an HCL function with a fixed number of parameters. */
 export function define(name: string, parameters: readonly Parameter[], body: Body): FunctionSpec {
   return { name, parameters, call: (args, context) => body(new Arguments(args), context) };
 }
@@ -80,6 +81,7 @@ const parameterOf =
   (type: HclType) =>
   (name: string): Parameter => ({ name, type });
 
+/** Declares a string parameter. The constants below do the same for the other types. */
 export const text = parameterOf(stringType);
 export const number = parameterOf(numberType);
 export const bool = parameterOf(boolType);

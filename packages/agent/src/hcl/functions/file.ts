@@ -9,6 +9,7 @@ import { ArgumentError, type FileAccess, FunctionError, type FunctionSpec } from
 /** Maximum number of files that HCL's `fileset` may return. More are an error. */
 const maxFiles = 10_000;
 
+/** Returns HCL's file functions. Without `files`, those that access files report an error. */
 export function fileFunctions(files: FileAccess | undefined): readonly FunctionSpec[] {
   const access = (): FileAccess => {
     if (files) return files;
@@ -56,7 +57,7 @@ function read(files: FileAccess, path: string, maxBytes: number): Uint8Array {
   return guarded(() => files.read(path, maxBytes));
 }
 
-/** Errors of the access are messages for the user. */
+/** Turns file access errors into function errors, which the user sees. */
 function guarded<T>(run: () => T): T {
   try {
     return run();

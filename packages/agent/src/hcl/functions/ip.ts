@@ -13,6 +13,7 @@ interface Network {
   readonly width: number;
 }
 
+/** HCL's CIDR functions. */
 export const ipFunctions: readonly FunctionSpec[] = [
   define('cidrhost', [text('prefix'), number('hostnum')], (args) =>
     host(parseNetwork(args.text(0)), wholeAt(args.values, 1)),

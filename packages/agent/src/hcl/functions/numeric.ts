@@ -5,8 +5,8 @@ import { toText } from '../value/convert.ts';
 import {
   calculate,
   compareNumbers,
+  fromBigInt,
   fromDouble,
-  fromWhole,
   type HclNumber,
   roundWhole,
 } from '../value/number.ts';
@@ -19,6 +19,7 @@ const maxIntegerLength = 2000;
 
 const digits = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
+/** HCL's numeric functions. */
 export const numericFunctions: readonly FunctionSpec[] = [
   define('abs', [number('num')], (args) => largest([args.exact(0), negated(args.exact(0))])),
   define('ceil', [number('num')], (args) => roundWhole('up', args.exact(0))),
@@ -78,7 +79,7 @@ function parseInteger(input: string, base: number): HclNumber {
     }
     value = value * BigInt(base) + BigInt(digit);
   }
-  const result = body === '' ? undefined : fromWhole(sign * value);
+  const result = body === '' ? undefined : fromBigInt(sign * value);
   if (result !== undefined) return result;
   throw new ArgumentError(0, `cannot parse ${JSON.stringify(input)} as a base ${base} integer`);
 }

@@ -6,6 +6,7 @@ import { canonicalText, isArray, isSet, makeSet, type Value } from '../value/val
 import { any, defineVariadic, set } from './define.ts';
 import { ArgumentError, FunctionError, type FunctionSpec } from './spec.ts';
 
+/** HCL's set functions. */
 export const setFunctions: readonly FunctionSpec[] = [
   defineVariadic('setunion', [set('sets')], (args, { budget }) => {
     requireSome(args.values);

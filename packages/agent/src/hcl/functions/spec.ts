@@ -7,6 +7,7 @@ import type { Expression } from '../syntax/ast.ts';
 import type { HclType } from '../value/type.ts';
 import type { Value } from '../value/value.ts';
 
+/** A parameter of an HCL function. */
 export interface Parameter {
   readonly name: string;
   readonly type: HclType;
@@ -14,6 +15,7 @@ export interface Parameter {
   readonly nullable?: boolean;
 }
 
+/** The signature and implementation of an HCL function. */
 export interface FunctionSpec {
   readonly name: string;
   readonly parameters: readonly Parameter[];
@@ -25,14 +27,17 @@ export interface FunctionSpec {
   readonly special?: (args: readonly Expression[], context: SpecialContext) => Value;
 }
 
+/** The context passed to an HCL function. */
 export interface CallContext {
   readonly budget: Budget;
 }
 
+/** The context passed to an HCL function that evaluates its own arguments. */
 export interface SpecialContext extends CallContext {
   evaluate(expression: Expression): Value;
 }
 
+/** HCL functions by name. */
 export type FunctionTable = ReadonlyMap<string, FunctionSpec>;
 
 /** Reads files for file(), fileexists() and the like. Paths are as the user wrote them; the access resolves and confines them. */
@@ -47,6 +52,7 @@ export interface FileAccess {
   expandHome(path: string): string;
 }
 
+/** The dependencies of the standard HCL functions. */
 export interface FunctionOptions {
   /** Absent: file functions report that file access is off. */
   readonly files?: FileAccess;

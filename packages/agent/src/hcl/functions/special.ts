@@ -11,6 +11,7 @@ const notCalled = (): never => {
   throw new FunctionError('this function takes expressions');
 };
 
+/** The HCL functions that take unevaluated expressions. */
 export const specialFunctions: readonly FunctionSpec[] = [
   {
     name: 'try',

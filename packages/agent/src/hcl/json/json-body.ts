@@ -4,9 +4,9 @@
 // A block type's property holds an object (one block), or an array of them; with labels, each level of keys below it is a
 // label: {"task": {"web": {"driver": "docker"}}}.
 
-import { expectationOf } from '../body/expectation.ts';
 import type { RawAttribute, RawBlock, RawBody, RawContent } from '../body/raw-body.ts';
 import type { BlockSchema, BodySchema } from '../body/schema.ts';
+import { schemaIndexOf } from '../body/schema-index.ts';
 import type { Diagnostics } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { Label } from '../syntax/ast.ts';
@@ -20,6 +20,7 @@ interface BlockHead {
   readonly labels: readonly Label[];
 }
 
+/** An unevaluated body in HCL's JSON syntax. */
 export class JsonBody implements RawBody {
   readonly syntax = 'json';
   readonly range: Range;
@@ -39,7 +40,7 @@ export class JsonBody implements RawBody {
   }
 
   content(schema: BodySchema, diagnostics: Diagnostics, options: { partial?: boolean } = {}): RawContent {
-    const expectation = expectationOf(schema);
+    const expectation = schemaIndexOf(schema);
     const attributes = new Map<string, RawAttribute>();
     const blocks: RawBlock[] = [];
     for (const member of this.#members) {

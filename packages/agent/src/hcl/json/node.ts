@@ -4,6 +4,7 @@
 import type { Range } from '../source.ts';
 import type { HclNumber } from '../value/number.ts';
 
+/** A JSON value with its source range. */
 export type JsonNode =
   | { readonly kind: 'null'; readonly range: Range }
   | { readonly kind: 'bool'; readonly value: boolean; readonly range: Range }
@@ -15,7 +16,7 @@ export type JsonNode =
 export interface JsonString {
   readonly kind: 'string';
   readonly value: string;
-  /** The characters between the quotes are the value as they stand. */
+  /** Set if the string has no escapes, so its source text equals its value. */
   readonly plain: boolean;
   readonly range: Range;
 }

@@ -46,7 +46,7 @@ class JsonParser {
     if (++this.#nodes > this.#limits.nodes) {
       throw new LimitError(
         'File too complex',
-        `A file may hold ${this.#limits.nodes} JSON values at most.`,
+        `A file may contain ${this.#limits.nodes} JSON values at most.`,
         this.#source.range(this.#at, this.#at),
       );
     }
@@ -154,7 +154,7 @@ class JsonParser {
     } catch {
       return this.#fail(
         'Invalid string',
-        'This string holds an escape sequence or a control character that JSON does not permit.',
+        'This string contains an escape sequence or a control character that JSON does not permit.',
         range,
       );
     }

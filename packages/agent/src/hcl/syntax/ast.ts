@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The syntax tree. Every node knows its place in the source.
+// The syntax tree. Every node has its source range.
 
 import type { Range } from '../source.ts';
 import type { HclNumber } from '../value/number.ts';
@@ -12,7 +12,7 @@ interface Node {
 export interface Literal extends Node {
   readonly kind: 'literal';
   readonly value: null | boolean | HclNumber;
-  /** a number that would be another text: 007, 1.10 */
+  /** The source text of a number that would print differently, such as 007 or 1.10. */
   readonly written?: string;
 }
 
@@ -28,12 +28,14 @@ export interface TemplateWrap extends Node {
   readonly wrapped: Expression;
 }
 
+/** A literal, interpolation or directive in a template. */
 export type TemplatePart =
   | { readonly kind: 'text'; readonly text: string; readonly range: Range }
   | { readonly kind: 'interpolation'; readonly expression: Expression; readonly range: Range }
   | TemplateIf
   | TemplateFor;
 
+/** An `%{ if }` directive. */
 export interface TemplateIf extends Node {
   readonly kind: 'if';
   readonly condition: Expression;
@@ -41,6 +43,7 @@ export interface TemplateIf extends Node {
   readonly otherwise: readonly TemplatePart[];
 }
 
+/** A `%{ for }` directive. */
 export interface TemplateFor extends Node {
   readonly kind: 'for';
   readonly keyName: string | undefined;
@@ -168,6 +171,7 @@ export interface Parentheses extends Node {
   readonly inner: Expression;
 }
 
+/** Any HCL expression node. */
 export type Expression =
   | Literal
   | Template

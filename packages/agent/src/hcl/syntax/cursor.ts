@@ -25,6 +25,7 @@ export interface CursorOptions {
   readonly dialect: Dialect;
 }
 
+/** The parser's position in the token stream, with nesting and size limits. */
 export class Cursor {
   readonly source: Source;
   readonly diagnostics: Diagnostics;
@@ -78,7 +79,7 @@ export class Cursor {
     this.#scanner.scan(this.#scanner.end, this.#skipNewlines);
   }
 
-  /** Goes on at a place in the text, e.g. behind a template that was read by character. */
+  /** Resumes at an offset, for example after a template that was read by character. */
   moveTo(offset: number): void {
     this.previousEnd = offset;
     this.#scanner.scan(offset, this.#skipNewlines);
@@ -119,7 +120,7 @@ export class Cursor {
     return result;
   }
 
-  /** The state for `restore`; used when an item is given up. */
+  /** Saves the state for `restore`, which error recovery uses. */
   get skipsNewlines(): boolean {
     return this.#skipNewlines;
   }
@@ -133,7 +134,7 @@ export class Cursor {
     return this.#depth;
   }
 
-  /** Every nested construct goes through here, so that hostile nesting ends in a message and not in a full stack. */
+  /** Tracks nesting depth, so that hostile input causes an error instead of a stack overflow. */
   nested<T>(run: () => T): T {
     if (++this.#depth > this.#limits.depth) {
       throw new LimitError(
@@ -151,7 +152,7 @@ export class Cursor {
     if (++this.#nodes > this.#limits.nodes) {
       throw new LimitError(
         'File too complex',
-        `A file may hold ${this.#limits.nodes} expressions, arguments and blocks at most.`,
+        `A file may contain ${this.#limits.nodes} expressions, arguments and blocks at most.`,
         this.range,
       );
     }

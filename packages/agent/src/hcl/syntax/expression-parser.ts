@@ -24,6 +24,7 @@ const precedence: Partial<Record<TokenKind, number>> = {
   '%': 6,
 };
 
+/** Parses the expression at the cursor. */
 export function parseExpression(cursor: Cursor): Expression {
   return cursor.nested(() => {
     const start = cursor.start;
@@ -152,7 +153,7 @@ function addStep(cursor: Cursor, term: Expression, step: Step, start: number): E
   cursor.countNode();
   const range = cursor.rangeFrom(start);
   if (term.kind === 'traversal' || term.kind === 'relative-traversal') {
-    // The term was made here and nobody else holds it, so the list can grow in place; copies would be quadratic.
+    // The term was created here and is not shared, so the list can grow in place. Copying would be quadratic.
     (term.steps as Step[]).push(step);
     return { ...term, range };
   }

@@ -5,15 +5,15 @@
 import type { Diagnostic } from '../diagnostic.ts';
 
 const names: Readonly<Record<string, readonly [name: string, instead: string]>> = {
-  '\u00a0': ['a no-break space', 'a plain blank'],
-  '\u202f': ['a narrow no-break space', 'a plain blank'],
-  '\u3000': ['a wide blank', 'a plain blank'],
-  '\u200b': ['a zero-width space, which nobody sees', 'nothing'],
-  '\u200c': ['a zero-width mark, which nobody sees', 'nothing'],
-  '\u200d': ['a zero-width mark, which nobody sees', 'nothing'],
-  '\u2060': ['a zero-width mark, which nobody sees', 'nothing'],
-  '\ufeff': ['a byte order mark, which nobody sees', 'nothing'],
-  '\u00ad': ['a soft hyphen, which nobody sees', 'nothing'],
+  '\u00a0': ['a no-break space', 'a regular space'],
+  '\u202f': ['a narrow no-break space', 'a regular space'],
+  '\u3000': ['an ideographic space', 'a regular space'],
+  '\u200b': ['an invisible zero-width space', 'nothing'],
+  '\u200c': ['an invisible zero-width character', 'nothing'],
+  '\u200d': ['an invisible zero-width character', 'nothing'],
+  '\u2060': ['an invisible zero-width character', 'nothing'],
+  '\ufeff': ['an invisible byte order mark', 'nothing'],
+  '\u00ad': ['an invisible soft hyphen', 'nothing'],
   '“': ['a curly quote', 'a straight one (")'],
   '”': ['a curly quote', 'a straight one (")'],
   '„': ['a curly quote', 'a straight one (")'],
@@ -23,7 +23,7 @@ const names: Readonly<Record<string, readonly [name: string, instead: string]>> 
   '’': ['a curly quote', 'a straight one (")'],
   '–': ['a dash', 'a hyphen (-)'],
   '—': ['a dash', 'a hyphen (-)'],
-  '−': ['a minus sign of typographers', 'a hyphen (-)'],
+  '−': ['a typographic minus sign', 'a hyphen (-)'],
 };
 
 const blanksAndQuotes = /[\u00a0\u202f\u3000\u2000-\u200d\u2060\ufeff\u00ad“”„«»‘’–—−]/u;
@@ -45,7 +45,7 @@ export function withLookalike(diagnostic: Diagnostic): Diagnostic {
   return {
     ...diagnostic,
     summary: 'Invalid character',
-    detail: `Here stands ${name} (U+${code}). Replace it with ${instead}; text from web pages and word processors often holds such characters.`,
+    detail: `Found ${name} (U+${code}). Replace it with ${instead}; text from web pages and word processors often contains such characters.`,
     subject: source.range(place, place + 1),
   };
 }

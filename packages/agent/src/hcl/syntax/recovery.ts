@@ -8,7 +8,7 @@ const heredocStart = /<<-?([\p{ID_Start}_][\p{ID_Continue}-]*)[ \t]*\r?\n/uy;
  * strings, heredocs and comments.
  */
 export function skipItem(text: string, start: number): number {
-  /** Closing brackets that are still to come. */
+  /** The expected closing brackets. */
   const open: string[] = [];
   let at = start;
   while (at < text.length) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Which outer names an expression refers to. A loop with a stack of its own, so that depth doesn't matter.
+// Finds the variables that an expression refers to. It uses an explicit stack, so depth doesn't matter.
 
 import type { Expression, TemplatePart, Traversal } from './ast.ts';
 
@@ -11,6 +11,7 @@ export function referencesOf(expression: Expression): Traversal[] {
   return [...nodesOf(expression)].filter((node) => node.kind === 'traversal');
 }
 
+/** Whether an expression contains a function call. */
 export function callsFunctions(expression: Expression): boolean {
   return nodesOf(expression).some(({ kind }) => kind === 'call');
 }

@@ -69,10 +69,11 @@ export function readPlainString(cursor: Cursor): { text: string; end: number } {
   }
 }
 
+/** Throws the error for a string that is not closed on its line. */
 export function unterminated(source: Source, start: number): never {
   throw new HclError(
     'Unterminated string literal',
-    'This string is not closed on its line. Close it with a quote ("), or write text of several lines as a heredoc (<<EOT).',
+    'This string is not closed on its line. Close it with a quote ("), or use a heredoc for a multi-line string (<<EOT).',
     source.range(start, start + 1),
   );
 }

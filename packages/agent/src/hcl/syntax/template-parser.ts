@@ -62,7 +62,7 @@ function parseHeredoc(cursor: Cursor): Expression {
     cursor.fail(
       'Invalid heredoc',
       quoted
-        ? 'The name of a heredoc has no quotes here. What a shell would take from ${…} in it is written $${…}.'
+        ? 'A heredoc marker must not be quoted. To pass ${…} to a shell, write $${…}.'
         : 'A heredoc starts with << or <<- and a name, followed by a newline, e.g. <<EOT.',
       cursor.source.range(start, start + 2),
     );
@@ -72,8 +72,8 @@ function parseHeredoc(cursor: Cursor): Expression {
   const { bodyEnd, end } = findMarker(cursor, { marker, bodyStart, start });
   if (head[0].endsWith('\r\n') && bodyEnd > bodyStart) {
     cursor.diagnostics.warning(
-      'Windows line ends',
-      'Each line of this text ends in a carriage return (\\r), which shells and many programs do not read. Save the file with Unix line ends (LF).',
+      'Windows line endings',
+      'Each line of this text ends in a carriage return (\\r), which breaks shells and many programs. Save the file with Unix line endings (LF).',
       cursor.source.range(start, bodyStart - 2),
     );
   }
@@ -100,7 +100,7 @@ function findMarker(
   }
   cursor.fail(
     'Unterminated template string',
-    `No line holds the closing marker ${heredoc.marker} alone, so the heredoc that starts here never ends.`,
+    `No line contains only the closing marker ${heredoc.marker}, so the heredoc that starts here never ends.`,
     cursor.source.range(heredoc.start, heredoc.bodyStart),
   );
 }

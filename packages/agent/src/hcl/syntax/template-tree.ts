@@ -17,6 +17,7 @@ interface Sequence {
   readonly stripRight: boolean;
 }
 
+/** A flat part of a template, before directives are nested. */
 export type Piece =
   | TextPiece
   | (Sequence & { readonly kind: 'interpolation'; readonly expression: Expression })
@@ -29,12 +30,13 @@ export type Piece =
       readonly collection: Expression;
     });
 
+/** Builds a template expression from its flat pieces. */
 export function buildTemplate(
   pieces: readonly Piece[],
   range: Range,
   options: { dedent?: boolean } = {},
 ): Template | TemplateWrap {
-  // Markers come first: what they took away counts neither as a line nor as its indentation.
+  // Apply strip markers first, because stripped text counts as neither a line nor indentation.
   strip(pieces);
   if (options.dedent) dedent(pieces);
   const builder = new TreeBuilder(pieces);
@@ -46,7 +48,7 @@ export function buildTemplate(
   return { kind: 'template', parts, range };
 }
 
-/** `<<-`: takes away the blanks that all lines have in common. Blank lines don't count. */
+/** Removes the common indentation of a `<<-` heredoc, ignoring blank lines. */
 function dedent(pieces: readonly Piece[]): void {
   const starts: TextPiece[] = [];
   let common = Number.POSITIVE_INFINITY;
@@ -71,7 +73,7 @@ function isBlankLine(text: string): boolean {
   return text.endsWith('\n') && text.trim() === '';
 }
 
-/** `~` takes the white space of the text beside it, in a heredoc up to the end of the line. */
+/** Applies `~` markers, which strip adjacent whitespace (in a heredoc, up to the end of the line). */
 function strip(pieces: readonly Piece[]): void {
   for (const [i, piece] of pieces.entries()) {
     if (piece.kind === 'text') continue;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Values into types: "5" where a number is wanted, a tuple where a list of strings is, and so on.
+// Type conversion, such as "5" to a number or a tuple to a list of strings.
 
 import { formatNumber, type HclNumber, isNumber, parseNumber } from './number.ts';
 import { describeTypeWithArticle, type HclType } from './type.ts';
@@ -238,10 +238,7 @@ function at<T>(place: string, run: () => T): T {
   }
 }
 
-/**
- * One type for the two results of a conditional. Undefined when they have nothing in common; lists and objects that
- * only differ within stay as they are.
- */
+/** Converts the two results of a conditional to one type, or returns undefined if there is none. Lists and objects that differ only in their elements are unchanged. */
 export function unifyPair(a: Value, b: Value, charge: Charge): { a: Value; b: Value } | undefined {
   if (a === null || b === null) return { a, b };
   const unified = unifyAll([a, b], charge);

@@ -2,15 +2,15 @@
 // Arbitrary-precision numbers for values that a double can't hold, such as 18-digit IDs. Like Nomad, it calculates with
 // 512 bits, or 154 decimal digits.
 
-/** Digits that a number keeps. */
+/** Significant digits stored in a number. */
 const keptDigits = 154;
 
-/** Digits that a calculation carries, so that 3 * (1 / 3) is 1. */
+/** Significant digits used in a calculation, so that 3 * (1 / 3) is 1. */
 const workDigits = 170;
 
 /**
  * An arbitrary-precision decimal, `digits` × 10^`exponent`. It is used only for numbers that a double can't represent
- * (see `settle`).
+ * (see `narrowNumber`).
  */
 export class LongNumber {
   readonly digits: bigint;
@@ -25,7 +25,7 @@ export class LongNumber {
     return decimalText(this);
   }
 
-  /** The text: whoever reads JSON would round the number. */
+  /** Serializes as a string, because JSON parsers would round the number. */
   toJSON(): string {
     return decimalText(this);
   }
@@ -34,7 +34,7 @@ export class LongNumber {
 const decimal = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
 /** Converts a number to a LongNumber by its decimal digits, so 0.1 is exactly one tenth. */
-export function exact(value: number | LongNumber): LongNumber {
+export function toLongNumber(value: number | LongNumber): LongNumber {
   if (typeof value !== 'number') return value;
   return Number.isSafeInteger(value) ? new LongNumber(BigInt(value), 0) : readDecimal(String(value));
 }
@@ -47,7 +47,7 @@ export function readDecimal(text: string): LongNumber {
 }
 
 /** Narrows a LongNumber to a double if no digits are lost. Returns undefined if it is too large. */
-export function settle(value: LongNumber): number | LongNumber | undefined {
+export function narrowNumber(value: LongNumber): number | LongNumber | undefined {
   const kept = rounded(value, keptDigits);
   const double = Number(`${kept.digits}e${kept.exponent}`);
   if (!Number.isFinite(double)) return undefined;
@@ -55,15 +55,18 @@ export function settle(value: LongNumber): number | LongNumber | undefined {
   return sameNumber(trimmed(readDecimal(String(double))), kept) ? double : rounded(value, workDigits);
 }
 
+/** Whether two LongNumbers are equal. */
 export function sameNumber(a: LongNumber, b: LongNumber): boolean {
   return a.digits === b.digits && a.exponent === b.exponent;
 }
 
+/** Compares two LongNumbers. The result is negative if `a` is smaller. */
 export function compareExact(a: LongNumber, b: LongNumber): number {
   const [x, y] = aligned(a, b);
   return x === y ? 0 : x < y ? -1 : 1;
 }
 
+/** Applies an arithmetic operator to two LongNumbers. */
 export function calculateExact(
   operator: '+' | '-' | '*' | '/' | '%',
   a: LongNumber,
@@ -88,7 +91,7 @@ export function calculateExact(
 }
 
 /** Rounds a number up or down to an integer. */
-export function wholeTowards(direction: 'up' | 'down', value: LongNumber): bigint {
+export function roundToInteger(direction: 'up' | 'down', value: LongNumber): bigint {
   if (value.exponent >= 0) return value.digits * 10n ** BigInt(value.exponent);
   const unit = 10n ** BigInt(-value.exponent);
   const cut = value.digits / unit;
@@ -141,7 +144,7 @@ function rounded(value: LongNumber, count: number): LongNumber {
   );
 }
 
-/** Half goes to the even digit. */
+/** Rounds half to even. */
 function roundedOff(digits: bigint, count: number): bigint {
   if (count > digitCount(digits)) return 0n;
   const unit = 10n ** BigInt(count);
@@ -151,7 +154,7 @@ function roundedOff(digits: bigint, count: number): bigint {
   return away ? cut + (digits < 0n ? -1n : 1n) : cut;
 }
 
-/** No zeros at the end, so that equal numbers look alike. */
+/** Strips trailing zeros, so that equal numbers have the same representation. */
 function trimmed(value: LongNumber): LongNumber {
   if (value.digits === 0n) return new LongNumber(0n, 0);
   const zeros = /(?<!0)0*$/.exec(String(value.digits))?.[0].length ?? 0;

@@ -6,31 +6,34 @@ import {
   calculateExact,
   compareExact,
   decimalText,
-  exact,
   LongNumber,
+  narrowNumber,
   readDecimal,
-  settle,
-  wholeTowards,
+  roundToInteger,
+  toLongNumber,
 } from './long-number.ts';
 
+/** An HCL number: a double, or a LongNumber if a double would lose digits. */
 export type HclNumber = number | LongNumber;
 
 const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 
-/** Characters up to which a double always holds the digits. */
+/** Literals up to this length always fit a double exactly. */
 const shortText = 15;
 
 export function isNumber(value: unknown): value is HclNumber {
   return typeof value === 'number' || value instanceof LongNumber;
 }
 
+/** Parses a decimal number. Returns undefined if it is invalid or too large. */
 export function parseNumber(text: string): HclNumber | undefined {
   if (text.length > 1000 || !decimal.test(text)) return undefined;
   const value = Number(text);
   if (!Number.isFinite(value)) return undefined;
-  return text.length <= shortText ? value : settle(readDecimal(text));
+  return text.length <= shortText ? value : narrowNumber(readDecimal(text));
 }
 
+/** Formats an HCL number without an exponent. */
 export function formatNumber(value: HclNumber): string {
   if (typeof value !== 'number') return decimalText(value);
   if (Object.is(value, -0)) return '0';
@@ -48,27 +51,31 @@ export function toDouble(value: HclNumber): number {
  */
 export function fromDouble(value: number): HclNumber | undefined {
   if (!Number.isFinite(value)) return undefined;
-  return Number.isInteger(value) && !Number.isSafeInteger(value) ? fromWhole(BigInt(value)) : value + 0;
+  return Number.isInteger(value) && !Number.isSafeInteger(value) ? fromBigInt(BigInt(value)) : value + 0;
 }
 
-export function fromWhole(value: bigint): HclNumber | undefined {
-  return settle(new LongNumber(value, 0));
+/** Converts a bigint to an HCL number. Returns undefined if it is too large. */
+export function fromBigInt(value: bigint): HclNumber | undefined {
+  return narrowNumber(new LongNumber(value, 0));
 }
 
 /** Converts an HCL number to a bigint. Returns undefined if it has a fractional part. */
-export function toWhole(value: HclNumber): bigint | undefined {
+export function toBigInt(value: HclNumber): bigint | undefined {
   if (Number.isSafeInteger(value)) return BigInt(value as number);
-  const [down, up] = [wholeTowards('down', exact(value)), wholeTowards('up', exact(value))];
+  const [down, up] = [roundToInteger('down', toLongNumber(value)), roundToInteger('up', toLongNumber(value))];
   return down === up ? down : undefined;
 }
 
+/** Rounds an HCL number up or down to an integer. */
 export function roundWhole(direction: 'up' | 'down', value: HclNumber): HclNumber {
-  return fromWhole(wholeTowards(direction, exact(value))) ?? value;
+  return fromBigInt(roundToInteger(direction, toLongNumber(value))) ?? value;
 }
 
 /** Compares two HCL numbers. The result is negative if `a` is smaller. */
 export function compareNumbers(a: HclNumber, b: HclNumber): number {
-  return typeof a === 'number' && typeof b === 'number' ? a - b : compareExact(exact(a), exact(b));
+  return typeof a === 'number' && typeof b === 'number'
+    ? a - b
+    : compareExact(toLongNumber(a), toLongNumber(b));
 }
 
 /** Applies an arithmetic operator to two HCL numbers. Returns undefined on overflow. A divisor must not be 0. */
@@ -81,7 +88,7 @@ export function calculate(
     const result = onDoubles(operator, a as number, b as number);
     if (Number.isSafeInteger(result)) return result + 0;
   }
-  return settle(calculateExact(operator, exact(a), exact(b)));
+  return narrowNumber(calculateExact(operator, toLongNumber(a), toLongNumber(b)));
 }
 
 function onDoubles(operator: '+' | '-' | '*' | '/' | '%', a: number, b: number): number {

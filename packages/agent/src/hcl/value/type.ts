@@ -3,6 +3,7 @@
 
 import type { Value } from './value.ts';
 
+/** A type constraint for a variable or function parameter. */
 export type HclType =
   | { readonly kind: 'any' }
   | { readonly kind: 'string' }

@@ -14,12 +14,12 @@ import { describeTypeWithArticle, type HclType } from './type.ts';
 import {
   canonicalText,
   compareText,
-  composed,
   equalValues,
   HclSet,
   isSet,
   makeObject,
   makeSet,
+  normalizeNfc,
   sortedKeys,
   typeName,
   type Value,
@@ -292,11 +292,11 @@ test('the order of text is the order of its bytes', () => {
 });
 
 test('text is composed and well formed', () => {
-  assert.equal(composed('plain'), 'plain');
-  assert.equal(composed('e\u0301'), '\u00e9');
-  assert.equal(composed('\u212b'), '\u00c5');
-  assert.equal(composed('a\ud83d'), 'a\ufffd');
-  assert.equal(composed('\u{1f600}'), '\u{1f600}');
+  assert.equal(normalizeNfc('plain'), 'plain');
+  assert.equal(normalizeNfc('e\u0301'), '\u00e9');
+  assert.equal(normalizeNfc('\u212b'), '\u00c5');
+  assert.equal(normalizeNfc('a\ud83d'), 'a\ufffd');
+  assert.equal(normalizeNfc('\u{1f600}'), '\u{1f600}');
 });
 
 test('types have names', () => {

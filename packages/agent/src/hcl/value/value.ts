@@ -4,6 +4,7 @@
 import { LongNumber } from './long-number.ts';
 import { compareNumbers, formatNumber, type HclNumber, isNumber } from './number.ts';
 
+/** Any HCL value. */
 export type Value = null | boolean | HclNumber | string | readonly Value[] | HclObject;
 
 /** Objects and maps: no prototype, so `__proto__` and `constructor` are keys like any other. */
@@ -35,10 +36,12 @@ export function isSet(value: Value): value is HclSet {
   return value instanceof HclSet;
 }
 
+/** Creates an empty HCL object, which has no prototype. */
 export function emptyObject(): Record<string, Value> {
   return Object.create(null) as Record<string, Value>;
 }
 
+/** Creates an HCL object from entries. */
 export function makeObject(entries: Iterable<readonly [string, Value]>): HclObject {
   const object = emptyObject();
   for (const [key, value] of entries) object[key] = value;
@@ -71,7 +74,7 @@ export function compareText(a: string, b: string): number {
  * Normalizes a string to Unicode NFC, so that identical-looking strings are equal. A lone surrogate, which JSON escapes
  * can express but UTF-8 can't, becomes U+FFFD.
  */
-export function composed(text: string): string {
+export function normalizeNfc(text: string): string {
   // Below U+0300 nothing combines.
   return /[\u0300-\uffff]/.test(text) ? text.toWellFormed().normalize('NFC') : text;
 }

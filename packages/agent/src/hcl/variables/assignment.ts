@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Where values of variables come from: environment, variable files, flags; later ones win.
+// Collects variable values from the environment, variable files and flags, in increasing precedence.
 
 import { Attribute } from '../body/attribute.ts';
 import { Body } from '../body/body.ts';
@@ -12,6 +12,7 @@ import type { HclType } from '../value/type.ts';
 import type { Value } from '../value/value.ts';
 import type { VariableDeclaration } from './declaration.ts';
 
+/** The sources of input variable values. */
 export interface VariableSources {
   /** The whole environment; names that begin with NOMAD_VAR_ are looked at. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -23,12 +24,14 @@ export interface VariableSources {
   readonly strict?: boolean;
 }
 
+/** A value assigned to an input variable, with its origin. */
 export interface Assignment {
   readonly value: Value;
   /** Where it came from, for messages: a place in a file, or "the -var option". */
   readonly origin: string;
 }
 
+/** The prefix of environment variables that set input variables. */
 export const variablePrefix = 'NOMAD_VAR_';
 
 /** Returns the highest-precedence assignment of each declared variable, before type conversion. */
@@ -58,7 +61,7 @@ class Collector {
     return this.#scope.diagnostics;
   }
 
-  /** Variables of other job files are in the environment, too: what isn't declared is left alone. */
+  /** Ignores undeclared variables, since the environment also holds those of other job files. */
   addEnvironment(environment: Readonly<Record<string, string | undefined>>): void {
     for (const [key, text] of Object.entries(environment)) {
       if (!key.startsWith(variablePrefix) || text === undefined) continue;
@@ -139,7 +142,7 @@ class Collector {
   }
 }
 
-/** Text is taken as it is for these. */
+/** Whether a value of this type is taken as a literal string. */
 function isTextType(type: HclType): boolean {
   return type.kind === 'string' || type.kind === 'number' || type.kind === 'any';
 }

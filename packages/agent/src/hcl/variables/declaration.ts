@@ -14,12 +14,14 @@ import { ConversionError, convert } from '../value/convert.ts';
 import { anyType, type HclType } from '../value/type.ts';
 import type { Value } from '../value/value.ts';
 
+/** A variable's `validation` block. */
 export interface Validation {
   readonly condition: Attribute;
   readonly message: string;
   readonly range: Range;
 }
 
+/** A declared input variable. */
 export interface VariableDeclaration {
   readonly name: string;
   readonly range: Range;
@@ -87,7 +89,7 @@ function readVariable(block: Block): VariableDeclaration | undefined {
   }
   const content = block.body.content(variableSchema);
   const type = readType(content.attribute('type'), scope);
-  // These two are of no use here, but files that are shared with other tools hold them.
+  // These two are unused here, but appear in files shared with other tools.
   content.attribute('sensitive')?.bool();
   content.attribute('nullable')?.bool();
   return {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// From the blocks `variable`, `variables` and `locals` of a file to the scope with `var` and `local`.
+// Builds the scope with `var` and `local` from a file's `variable`, `variables` and `locals` blocks.
 
 import type { Block } from '../body/body.ts';
 import { HclError } from '../diagnostic.ts';
@@ -12,7 +12,7 @@ import { type Assignment, collectAssignments, type VariableSources } from './ass
 import { readVariables, type VariableDeclaration } from './declaration.ts';
 import { evaluateLocals } from './locals.ts';
 
-/** A scope in which `var` and `local` are known. Everything wrong is reported to the diagnostics of `scope`. */
+/** Returns a scope that defines `var` and `local`. Errors go to the diagnostics of `scope`. */
 export function inputScope(blocks: readonly Block[], sources: VariableSources, scope: Scope): Scope {
   const declared = readVariables(
     blocks.filter((each) => each.type === 'variable' || each.type === 'variables'),
@@ -34,13 +34,13 @@ export function resolveVariables(
 ): HclObject {
   const before = scope.diagnostics.errors.length;
   const assigned = collectAssignments(declared, sources, scope);
-  // Values that could not be read would be missed one by one.
+  // After a read error, each unread value would also be reported as missing.
   const allRead = scope.diagnostics.errors.length === before;
   const values = emptyObject();
   for (const variable of declared.values()) {
     const assignment = assigned.get(variable.name);
     const value = assignment || allRead ? resolveOne(variable, assignment, scope) : undefined;
-    // null stands for a value that was reported as wrong, so that its uses are not reported as unknown names.
+    // null marks a value already reported as invalid, so that its uses are not reported as unknown names.
     values[variable.name] = value ?? null;
     if (value !== undefined && value !== null) validate(variable, value, scope);
   }

@@ -16,7 +16,7 @@ export function evaluateLocals(blocks: readonly Block[], scope: Scope): HclObjec
   for (const name of evaluationOrder(attributes, failed)) {
     const attribute = attributes.get(name);
     if (!attribute) continue;
-    // What a failed one leads to would be reported as missing; the first report says enough.
+    // Skip the dependents of a failed local, which would only repeat its error.
     const broken = dependenciesOf(attribute).some((each) => failed.has(each));
     const value = broken ? undefined : new Attribute(attribute, inner).evaluate();
     if (value === undefined) failed.add(name);
@@ -49,7 +49,7 @@ function dependenciesOf(attribute: Attribute): string[] {
   });
 }
 
-/** Dependencies first. Circles are reported and their members put into `failed`. No recursion: chains may be long. */
+/** Sorts locals topologically, without recursion. Cycles are reported and their members added to `failed`. */
 function evaluationOrder(attributes: ReadonlyMap<string, Attribute>, failed: Set<string>): string[] {
   const order: string[] = [];
   const state = new Map<string, 'open' | 'done'>();
@@ -90,7 +90,7 @@ function reportCircle(
   const shown = circle.length > 6 ? [...circle.slice(0, 5), '…'] : circle;
   first?.scope.diagnostics.error(
     'Circular reference',
-    `These local values refer to each other in a circle: ${[...shown, circle[0]].map((each) => `local.${each}`).join(' -> ')}.`,
+    `These local values refer to each other in a cycle: ${[...shown, circle[0]].map((each) => `local.${each}`).join(' -> ')}.`,
     first.nameRange,
   );
 }

@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Work on untrusted text that may exceed what the main thread may spend (50 ms) runs in a worker thread.
-//
-// Why a thread and not slices: parser and evaluator are plain recursive functions, three to five times as fast as ones
-// that can pause; and a thread also has a real limit of time and memory. Files below `inlineLimits`, that is nearly all,
-// never see it: they are parsed at once, and only when a limit is reached is the work done again in a thread.
+// Runs work on untrusted text in a worker thread when it might block the main thread for more than 50 ms. A thread is used instead of time slices because plain recursive functions are three to five times as fast as ones that can pause, and a thread has hard time and memory limits. Nearly all files stay within `inlineLimits` and never need it.
 
 import { Worker } from 'node:worker_threads';
 import { AppError, type Clock, Semaphore } from '#base';
 
+/** The module to run in a worker thread, and its input. */
 export interface WorkerTask {
-  /** A module that calls `answerParent`. */
+  /** A module that calls `serveWorkerRequest`. */
   readonly entry: URL;
   /** Must be cloneable. */
   readonly input: unknown;
 }
 
+/** Cancellation and resource limits for a worker thread. */
 export interface WorkerOptions {
   readonly clock: Clock;
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
-  /** Heap of the thread. */
+  /** The thread's heap limit. */
   readonly memoryMb?: number;
 }
 
@@ -39,6 +37,7 @@ export type WorkerReply =
 const maxHclThreads = 2;
 const threads = new Semaphore(maxHclThreads);
 
+/** Runs a task in a new worker thread and resolves to its result. */
 export function runInWorker(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
   // `runThread` reports a cancellation, and starts no thread then.
   return threads.run(new AbortController().signal, () => runThread(task, options));
@@ -81,6 +80,6 @@ function runThread(task: WorkerTask, options: WorkerOptions): Promise<unknown> {
           : new AppError('internal', `the worker thread failed: ${error.message}`, { cause: error }),
       );
     });
-    worker.once('exit', () => fail(new AppError('internal', 'the worker thread ended without an answer')));
+    worker.once('exit', () => fail(new AppError('internal', 'the worker thread exited without a result')));
   });
 }

@@ -20,7 +20,7 @@ export function withImpliedPorts(group: Fields, block: Block | undefined): Field
   const ports = labels.map((label) => `port ${JSON.stringify(label)} {}`).join(' ');
   block.body.scope.diagnostics.warning(
     'Ports without a network',
-    `Each instance gets a free port for ${labels.join(', ')}, with the same number in the container. Write it into the group: network { ${ports} }, with to = 8080 in a port whose program listens on 8080.`,
+    `Each instance gets a free port for ${labels.join(', ')}, with the same number in the container. Add this to the group: network { ${ports} }, with to = 8080 for a port whose container listens on 8080.`,
     block.headRange,
   );
   return { ...group, Networks: [{ DynamicPorts: labels.map((Label) => ({ Label })) }] };

@@ -96,7 +96,7 @@ function finishJob(fields: Fields, context: FinishContext): Fields {
   return { ...fields, Name: fields['Name'] ?? fields['ID'], ...(all.length > 0 ? { TaskGroups } : {}) };
 }
 
-/** Guides show a volume outside of any group, where Nomad takes none: each group that has none of its name gets it. */
+/** Copies a job-level volume into each group without one of that name. Guides show this, but Nomad rejects it. */
 function volumesOfAll({ content, decoder }: FinishContext): Fields | undefined {
   const blocks = content.blocksOf('volume');
   if (blocks.length === 0) return undefined;
@@ -105,7 +105,7 @@ function volumesOfAll({ content, decoder }: FinishContext): Fields | undefined {
     const name = block.labels[0]?.text ?? '';
     block.body.scope.diagnostics.warning(
       'Volume outside of a group',
-      `Every group of the job gets the volume ${JSON.stringify(name)}. Write it into the group that uses it: group "…" { volume ${JSON.stringify(name)} { … } }.`,
+      `Every group of the job gets the volume ${JSON.stringify(name)}. Declare it in the group that uses it: group "…" { volume ${JSON.stringify(name)} { … } }.`,
       block.headRange,
     );
     setOwn(volumes, name, decoder.block(block, volumeSpec) ?? {});

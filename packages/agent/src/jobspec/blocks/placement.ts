@@ -35,7 +35,7 @@ function finishConstraint(fields: Fields, context: FinishContext): Fields | null
     const attribute = context.content.attribute(operator);
     if (!attribute) continue;
     if (operator === 'distinct_hosts') {
-      // Switched off is the same as not there.
+      // A disabled constraint is dropped.
       if (attribute.bool() !== true) return null;
       fields['Operand'] = operator;
       fields['RTarget'] = 'true';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An attribute as the type that a field of the API asks for.
+// Converts an attribute to the type of an API field.
 
 import { parseDuration, type Schema } from '@serai/api';
 import { type Attribute, type LongNumber, listOf, numberType } from '#hcl';
@@ -64,7 +64,7 @@ function copyMap(
   return value ? Object.fromEntries(Object.entries(value)) : undefined;
 }
 
-/** Nanoseconds below which nobody asks for a duration. */
+/** A unitless duration below this many nanoseconds is probably a mistake. */
 const shortestMeant = 1_000_000;
 
 /**

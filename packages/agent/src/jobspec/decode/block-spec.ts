@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A block of the job language as data: which names it takes and which fields of the API object they fill.
+// Declares job file blocks: the names they accept and the API fields they fill.
 
 import type { Schema, StructSchema } from '@serai/api';
 import type { Block, Body } from '#hcl';
@@ -8,6 +8,7 @@ import type { Decoder } from './decoder.ts';
 /** A partly filled API object. */
 export type Fields = Record<string, unknown>;
 
+/** Describes a nested block and the field it fills. */
 export interface NestedBlock {
   /** field of the outer object that receives the inner one */
   readonly field: string;
@@ -17,13 +18,14 @@ export interface NestedBlock {
   readonly many: 'one' | 'list' | 'map';
 }
 
+/** Describes how a job file block maps to an API object. */
 export interface BlockSpec {
   readonly schema: Schema;
   /** attribute name → field; the field's schema says which type is asked for */
   readonly attributes: Readonly<Record<string, string>>;
   /** names that may be written as a block or as a map: name → field of strings */
   readonly maps: Readonly<Record<string, string>>;
-  /** blocks with content that somebody else understands: name → field */
+  /** Opaque blocks that another component interprets: name → field. */
   readonly free: Readonly<Record<string, string>>;
   readonly blocks: Readonly<Record<string, NestedBlock>>;
   /** names of the labels; the first one fills `labelField` */
@@ -34,10 +36,11 @@ export interface BlockSpec {
   /** names that fill no single field; `finish` reads them */
   readonly extraAttributes: readonly string[];
   readonly extraBlocks: Readonly<Record<string, readonly string[]>>;
-  /** Last word on the object: shorthands, defaults of the language, checks that need positions. Null drops the block. */
+  /** Post-processes the object (shorthands, defaults, checks that need positions). Null drops the block. */
   readonly finish: ((fields: Fields, context: FinishContext) => Fields | null) | undefined;
 }
 
+/** The arguments of a block's `finish` hook. */
 export interface FinishContext {
   readonly decoder: Decoder;
   readonly body: Body;
@@ -73,12 +76,15 @@ export function blockSpec<F>(schema: StructSchema<F>, spec: BlockSpecInput<F>): 
   };
 }
 
+/** Declares a nested block that may appear at most once. */
 export function one<K extends string>(field: K, spec: () => BlockSpec): NestedBlock & { readonly field: K } {
   return { field, spec, many: 'one' };
 }
+/** Declares a repeatable nested block that fills a list. */
 export function many<K extends string>(field: K, spec: () => BlockSpec): NestedBlock & { readonly field: K } {
   return { field, spec, many: 'list' };
 }
+/** Declares a repeatable nested block that fills a map, keyed by its label. */
 export function keyed<K extends string>(
   field: K,
   spec: () => BlockSpec,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads a body by its block table into an API object that holds the given fields only.
+// Decodes an HCL body into an API object that holds only the fields that were set.
 
 import type { Schema } from '@serai/api';
 import {
@@ -15,11 +15,12 @@ import { attributeValue } from './attribute-value.ts';
 import type { BlockSpec, Fields, NestedBlock } from './block-spec.ts';
 import { freeForm, plain, setOwn } from './free-form.ts';
 
+/** Decodes HCL bodies into API objects according to their `BlockSpec`. */
 export class Decoder {
   /** Body schemas by block table: each is built once per file. */
   readonly #schemas = new Map<BlockSpec, BodySchema>();
 
-  /** The block's object, or null when the block says nothing (a constraint that is switched off). */
+  /** Decodes a block. Returns null if it is dropped, such as a disabled constraint. */
   block(block: Block, spec: BlockSpec): Fields | null {
     return this.#read(block.body, spec, block);
   }

@@ -6,6 +6,7 @@
 import { type Block, type Body, LongNumber } from '#hcl';
 import type { Fields } from './block-spec.ts';
 
+/** Decodes a free-form block into plain data. */
 export function freeForm(body: Body): Fields {
   const out: Fields = {};
   const content = body.everything();

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { jobFormat } from './format.ts';
+import { formatHcl } from './format.ts';
 
 function formats(before: string, after: string): void {
-  assert.equal(jobFormat(before), after);
-  assert.equal(jobFormat(after), after, 'not stable');
+  assert.equal(formatHcl(before), after);
+  assert.equal(formatHcl(after), after, 'not stable');
 }
 
 test('blocks and brackets are indented by two blanks', () => {
@@ -89,7 +89,7 @@ test('one-line blocks stay on their line', () => {
 
 test('text that does not parse is refused with its place', () => {
   assert.throws(
-    () => jobFormat('job "a" {\n  b =\n}\n', 'web.nomad'),
+    () => formatHcl('job "a" {\n  b =\n}\n', 'web.nomad'),
     (error) => error instanceof AppError && /^web\.nomad:2,/.test(error.message),
   );
 });

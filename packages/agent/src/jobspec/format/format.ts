@@ -8,18 +8,18 @@ import { type Token, tokenize } from './tokens.ts';
 
 interface Line {
   readonly indent: number;
-  /** what stands before `=`, or the whole line */
+  /** The text before `=`, or the whole line. */
   readonly lead: string;
   /** from `=` on; undefined when the line is no plain assignment */
   readonly assign: string | undefined;
-  /** comment behind code */
+  /** The trailing comment. */
   readonly comment: string | undefined;
-  /** `\n`, `\r\n`, or nothing behind the last line */
+  /** `\n`, `\r\n`, or empty for the last line. */
   readonly end: string;
 }
 
 /** Formats HCL source in the canonical layout. @throws AppError with file, line and column if it does not parse */
-export function jobFormat(source: string, filename = 'input'): string {
+export function formatHcl(source: string, filename = 'input'): string {
   const diagnostics = new Diagnostics();
   parseHcl({ name: filename, text: source }, { diagnostics, syntax: 'native' });
   diagnostics.throwIfErrors();
@@ -42,12 +42,9 @@ function splitLines(tokens: readonly Token[]): Token[][] {
   return lines;
 }
 
-/**
- * Indents lines. What counts is how many more brackets a line opens than it closes: those that open on one line are one
- * level together.
- */
+/** Indents lines by their net bracket count. All brackets opened on one line form a single level. */
 function toLines(lines: readonly (readonly Token[])[]): Line[] {
-  /** brackets that each open level waits for */
+  /** The number of unclosed brackets at each level. */
   const levels: number[] = [];
   return lines.map((tokens) => {
     const net = tokens.reduce((sum, token) => sum + bracketChange(token), 0);
@@ -93,14 +90,14 @@ function width(text: string): number {
   return Array.from(text).length;
 }
 
-/** The longest run of lines from `start` that all pass. */
+/** Finds the longest run of matching lines from `start`. */
 function runEnd(lines: readonly Line[], start: number, passes: (line: Line) => boolean): number {
   let end = start;
   for (let line = lines[end]; line && passes(line); line = lines[end]) end += 1;
   return end;
 }
 
-/** Each line up to its comment, `=` of neighbours in one column. */
+/** Renders each line without its comment, aligning the `=` of adjacent lines. */
 function assignColumns(lines: readonly Line[]): string[] {
   const out: string[] = [];
   while (out.length < lines.length) {
@@ -117,7 +114,7 @@ function assignColumns(lines: readonly Line[]): string[] {
   return out;
 }
 
-/** Adds the comments behind code; those of neighbouring lines begin in one column. */
+/** Appends trailing comments, aligning those of adjacent lines. */
 function alignComments(lines: readonly Line[], texts: readonly string[]): string[] {
   const out = [...texts];
   let start = 0;

@@ -3,7 +3,7 @@
 
 import type { Token } from './tokens.ts';
 
-/** What a sign, not a subtraction, follows. Anything else ends a value. */
+/** Tokens after which a minus is a sign, not a subtraction. */
 const beforeSign: ReadonlySet<string> = new Set('( { [ = : , ? + * / % - == != > >= < <= && || !'.split(' '));
 
 /** Returns the change in bracket depth that a token causes: 1, -1 or 0. */
@@ -22,11 +22,11 @@ function isOperator(token: Token | undefined, text: string): boolean {
 /**
  * Whether a space belongs between two tokens. `before` precedes `left`, and distinguishes a sign from a subtraction.
  */
-export function needsBlank(left: Token, right: Token, before: Token | undefined): boolean {
+export function needsSpace(left: Token, right: Token, before: Token | undefined): boolean {
   return besidePunctuation(left, right) ?? afterOperator(left, right, before) ?? betweenBrackets(left, right);
 }
 
-/** Dots, commas, templates. Undefined: somebody else decides. */
+/** Spacing for dots, commas and templates. Returns undefined for other tokens. */
 function besidePunctuation(left: Token, right: Token): boolean | undefined {
   if (left.kind === 'word' && isOperator(right, '(')) return false;
   if (isOperator(left, '.') || isOperator(right, '.')) return false;
@@ -68,7 +68,7 @@ export function joinTokens(tokens: readonly Token[]): string {
   let out = '';
   for (const [i, token] of tokens.entries()) {
     const left = tokens[i - 1];
-    if (left && needsBlank(left, token, tokens[i - 2])) out += ' ';
+    if (left && needsSpace(left, token, tokens[i - 2])) out += ' ';
     out += token.text;
   }
   return out;

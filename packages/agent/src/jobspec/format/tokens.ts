@@ -37,6 +37,7 @@ function match(pattern: RegExp, source: string, at: number): string | undefined 
   return pattern.exec(source)?.[0];
 }
 
+/** Splits syntactically valid HCL into tokens for the formatter. */
 export function tokenize(source: string): Token[] {
   const lexer = new Lexer(source);
   lexer.expression(false);
@@ -114,7 +115,7 @@ class Lexer {
     this.#add('close', line.trimEnd());
   }
 
-  /** Where the line begins that holds nothing but the marker. */
+  /** Finds the line that holds only the heredoc marker. */
   #markerLine(marker: string): number {
     let at = this.#at;
     while (at < this.#source.length) {

@@ -10,6 +10,7 @@ import { clientStatus, isClientTerminal, isServerTerminal } from '#model';
  */
 export type Standing = 'kept' | 'failed' | 'gone';
 
+/** Determines whether an allocation still counts toward its group. */
 export function standingOf(alloc: Allocation, isBatch: boolean): Standing {
   return isBatch ? batchStanding(alloc) : serviceStanding(alloc);
 }

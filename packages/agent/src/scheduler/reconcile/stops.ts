@@ -5,6 +5,7 @@ import type { Allocation } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';
 import { AllocNames } from './alloc-names.ts';
 
+/** The input of `stopExcess`. */
 export interface ExcessInput {
   readonly count: number;
   readonly jobId: string;

@@ -9,6 +9,7 @@ import { disconnectRulesOf, isAwaitingReconnect, isExpired } from './disconnect.
 /** Nodes that are gone (null), down, disconnected or draining, by id. Others are missing. */
 export type TaintedNodes = ReadonlyMap<string, Node | null>;
 
+/** Finds the allocations' nodes that are gone, down, disconnected or draining. */
 export function taintedNodes(state: StateView, allocs: readonly Allocation[]): TaintedNodes {
   const seen = new Set<string>();
   const tainted = new Map<string, Node | null>();
@@ -43,6 +44,7 @@ export interface TaintSets {
 
 export type TaintKind = keyof TaintSets;
 
+/** Groups allocations by the state of their node. */
 export function sortByTaint(allocs: Iterable<Allocation>, tainted: TaintedNodes, nowNs: number): TaintSets {
   const sets: TaintSets = {
     untainted: [],
@@ -56,6 +58,7 @@ export function sortByTaint(allocs: Iterable<Allocation>, tainted: TaintedNodes,
   return sets;
 }
 
+/** Classifies an allocation by the state of its node. */
 export function taintKind(alloc: Allocation, tainted: TaintedNodes, nowNs: number): TaintKind {
   const node = tainted.get(alloc.NodeID);
   const mayReturn = disconnectRulesOf(alloc).lostAfterNs !== undefined;

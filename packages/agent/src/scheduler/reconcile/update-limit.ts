@@ -4,6 +4,7 @@
 import type { Allocation, TaskGroup } from '@serai/api';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
 
+/** The input of `updateLimit`. */
 export interface UpdateLimitInput {
   readonly group: TaskGroup;
   readonly progress: DeploymentProgress;

@@ -6,6 +6,7 @@ import { allocName, clientStatus, isServerTerminal, isTerminal } from '#model';
 import { stopReason } from '../reconcile/result.ts';
 import type { TaintedNodes } from '../reconcile/taint.ts';
 
+/** An allocation of a system job to place on a specific node. */
 export interface SystemPlacement {
   readonly name: string;
   readonly group: TaskGroup;
@@ -16,12 +17,14 @@ export interface SystemPlacement {
   readonly isUpdate?: boolean;
 }
 
+/** An allocation of a system job to stop, with the reason. */
 export interface SystemStop {
   readonly alloc: Allocation;
   readonly description: string;
   readonly clientStatus?: string;
 }
 
+/** The changes that bring a system job's allocations in line with the job. */
 export interface SystemDiff {
   readonly place: SystemPlacement[];
   /** other version of the job: to be updated in place or replaced */
@@ -32,6 +35,7 @@ export interface SystemDiff {
   readonly ignore: Allocation[];
 }
 
+/** The input of `diffSystem`. */
 export interface SystemDiffInput {
   /** undefined or stopped: nothing is wanted */
   readonly job: Job | undefined;
@@ -43,6 +47,7 @@ export interface SystemDiffInput {
   readonly tainted: TaintedNodes;
 }
 
+/** Compares what each node should run for a system job with what it runs. */
 export function diffSystem(input: SystemDiffInput): SystemDiff {
   const diff: SystemDiff = { place: [], update: [], stop: [], migrate: [], lost: [], ignore: [] };
   const wanted = wantedGroups(input.job);

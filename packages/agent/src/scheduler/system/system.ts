@@ -24,6 +24,7 @@ import { mergeMetrics, NodePlacer } from './node-placer.ts';
 import { rollingStep } from './rolling.ts';
 import { diffSystem, type SystemDiff, type SystemPlacement } from './system-diff.ts';
 
+/** Makes one scheduling attempt for a system or sysbatch job. */
 export function attemptSystem(input: AttemptInput): AttemptRun {
   return new SystemAttempt(input).run();
 }

@@ -89,8 +89,8 @@ test('numbers that would become another text are told', () => {
   const inBlock = (line: string): string => `job "x" {\n  meta {\n    ${line}\n  }\n}`;
   const inMap = (line: string): string => `job "x" {\n  meta = { ${line} }\n}`;
   for (const block of [inBlock, inMap]) {
-    assert.match(told('007', block), /007 is a number here and becomes the text "7"\. Write "007"/);
-    assert.match(told('1.10', block), /becomes the text "1\.1"\. Write "1\.10"/);
+    assert.match(told('007', block), /007 is a number here and becomes the string "7"\. Write "007"/);
+    assert.match(told('1.10', block), /becomes the string "1\.1"\. Write "1\.10"/);
     for (const written of ['7', '1.1', '175928847299117063', '"007"']) assert.equal(told(written, block), '');
   }
   const heard: string[] = [];

@@ -44,7 +44,7 @@ export const variants: readonly Variant[] = [
     name: 'no-break space',
     syntax: ['hcl', 'json'],
     save: (text) => utf8(text.replace(/ (?=[=:])/, '\u{a0}')),
-    expect: /no-break space \(U\+00A0\)\. Replace it with a plain blank/,
+    expect: /no-break space \(U\+00A0\)\. Replace it with a regular space/,
   },
   {
     name: 'zero-width space',

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError, seededRandom } from '#base';
 import { defaultLimits } from '#hcl';
-import { jobFormat, parseJob } from '#jobspec';
+import { formatHcl, parseJob } from '#jobspec';
 import { canonicalizeJob, validateJob } from '#model';
 
 const random = seededRandom(1);
@@ -34,7 +34,7 @@ function outcome(source: string): string {
 
 function formatted(source: string): string | undefined {
   try {
-    return jobFormat(source);
+    return formatHcl(source);
   } catch (error) {
     assert.ok(error instanceof AppError, String(error));
     return undefined;

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError, seededRandom } from '#base';
-import { jobFormat, parseJob } from '#jobspec';
+import { formatHcl, parseJob } from '#jobspec';
 
 const random = seededRandom(1);
 const gap = fc.constantFrom('', ' ', '  ', '\t');
@@ -67,9 +67,9 @@ test('formatting keeps the meaning, and twice is the same as once', () => {
   fc.assert(
     fc.property(lines, gap, (body, x) => {
       const source = `job "a" {\n${x}group "g" {\ntask "t" {\nconfig {\n${body.map((line) => x + line).join('\n')}\n}\n}\n}\n}\n`;
-      const formatted = jobFormat(source);
+      const formatted = formatHcl(source);
       assert.deepEqual(meaning(formatted), meaning(source));
-      assert.equal(jobFormat(formatted), formatted);
+      assert.equal(formatHcl(formatted), formatted);
       for (const line of formatted.split('\n')) assert.equal(line, line.trimEnd());
     }),
     { numRuns: 300 },

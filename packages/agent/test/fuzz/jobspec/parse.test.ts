@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { type Input, JobSpec } from '@serai/api';
 import fc from 'fast-check';
 import { AppError, seededRandom } from '#base';
-import { jobFormat, parseJob, toApiJob } from '#jobspec';
+import { formatHcl, parseJob, toApiJob } from '#jobspec';
 import { canonicalizeJob } from '#model';
 import { arbitraryInput } from '../arbitrary-object.ts';
 
@@ -116,7 +116,7 @@ test('what parses still means the same after formatting', () => {
       const source = `job "x" {\n  name = ${words.join(' ')}\n}\n`;
       const before = outcome(source);
       if (before !== undefined)
-        assert.equal(withoutBlanks(outcome(jobFormat(source))), withoutBlanks(before));
+        assert.equal(withoutBlanks(outcome(formatHcl(source))), withoutBlanks(before));
     }),
     runs,
   );

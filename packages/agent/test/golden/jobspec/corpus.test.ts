@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { AppError, seededRandom } from '#base';
-import { jobFormat, type ParsedJob, parseJob, toApiJob } from '#jobspec';
+import { formatHcl, type ParsedJob, parseJob, toApiJob } from '#jobspec';
 import { canonicalizeJob, formatErrors, validateJob } from '#model';
 import { acceptedNow, additionalKeys, type Difference, differentKeys } from './differences.ts';
 
@@ -136,8 +136,8 @@ test('formatting changes the layout only, and twice is the same as once', () => 
     } catch {
       continue;
     }
-    const formatted = jobFormat(read(name), name);
+    const formatted = formatHcl(read(name), name);
     assert.deepEqual(parse(name, formatted).job, before.job, name);
-    assert.equal(jobFormat(formatted, name), formatted, name);
+    assert.equal(formatHcl(formatted, name), formatted, name);
   }
 });

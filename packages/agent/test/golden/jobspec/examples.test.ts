@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { seededRandom } from '#base';
 import {
   exampleDrivers,
+  exampleForDriver,
   exampleTemplates,
-  exampleWith,
+  formatHcl,
   fullExample,
-  jobFormat,
   parseJob,
   shortExample,
 } from '#jobspec';
@@ -29,7 +29,7 @@ function check(filename: string, source: string, varFiles: readonly string[] = [
   const expected = /connect \{/.test(source) ? /its provider is Consul/ : /^$/;
   for (const warning of said.warnings) assert.match(warning, expected);
   assert.deepEqual(warnings, []);
-  assert.equal(jobFormat(source, filename), source, `${filename} is not formatted`);
+  assert.equal(formatHcl(source, filename), source, `${filename} is not formatted`);
   return stored.ID;
 }
 
@@ -77,7 +77,7 @@ test('what the full example comments out is valid, too', () => {
 test('each example of job init -template is a valid job, and formatted', () => {
   for (const { name, text } of exampleTemplates)
     for (const driver of exampleDrivers) {
-      const written = exampleWith(text, driver);
+      const written = exampleForDriver(text, driver);
       assert.doesNotThrow(() => check(`${name}.nomad.hcl`, written), `${name} with ${driver}`);
       assert.equal(written.includes('image   = "undefined"'), false);
     }

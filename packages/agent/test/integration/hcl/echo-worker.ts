@@ -2,9 +2,9 @@
 // A worker thread for worker.test.ts: does what its input says.
 
 import { AppError } from '#base';
-import { answerParent } from '#hcl';
+import { serveWorkerRequest } from '#hcl';
 
-answerParent((input) => {
+serveWorkerRequest((input) => {
   if (input === 'fail') throw new AppError('invalid', 'no good');
   if (input === 'hang') for (;;);
   if (input === 'grow') {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppError, systemClock } from '#base';
-import { answerParent, runInWorker } from '#hcl';
+import { runInWorker, serveWorkerRequest } from '#hcl';
 
 const entry = new URL('echo-worker.ts', import.meta.url);
 const clock = systemClock;
@@ -47,7 +47,7 @@ test('a module that is missing is an error, not a crash', async () => {
 
 test('outside of a worker, answering does nothing', () => {
   let called = false;
-  answerParent(() => {
+  serveWorkerRequest(() => {
     called = true;
   });
   assert.equal(called, false);

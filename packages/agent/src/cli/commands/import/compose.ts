@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { AppError, shellQuote, systemRandom } from '#base';
-import { jobFormat, localFiles, parseJob } from '#jobspec';
+import { formatHcl, localFiles, parseJob } from '#jobspec';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import type { Flags } from '../../flags.ts';
@@ -55,7 +55,7 @@ Variables come from the environment and from the .env file next to the Compose f
     });
     const job = composeJobName(flags.text('name') || file.name || basename(directory));
     const stack = convertStack(file, job, projectFiles(directory, values));
-    const hcl = jobFormat(stack.hcl, `${job}.nomad.hcl`);
+    const hcl = formatHcl(stack.hcl, `${job}.nomad.hcl`);
     // The output must parse, whatever the input contained.
     parseJob(
       {

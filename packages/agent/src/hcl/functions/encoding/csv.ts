@@ -5,6 +5,7 @@ import type { Budget } from '../../budget.ts';
 import { makeObject, type Value } from '../../value/value.ts';
 import { FunctionError } from '../spec.ts';
 
+/** Decodes CSV with a header line into a list of objects. */
 export function decodeCsv(text: string, budget: Budget): Value {
   budget.charge(text.length >> 2);
   const [header, ...rows] = readRows(text, budget);
@@ -39,7 +40,7 @@ function readRows(text: string, budget: Budget): string[][] {
     if (text[at] === '\n') at++;
     else if (at < text.length)
       throw new FunctionError(`unexpected character after a quoted field in record ${rows.length + 1}`);
-    // Empty lines are no records.
+    // Skip empty lines.
     if (row.length > 1 || row[0] !== '') rows.push(row);
   }
   return rows;

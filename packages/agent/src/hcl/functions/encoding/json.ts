@@ -4,7 +4,7 @@
 import type { Budget } from '../../budget.ts';
 import { LongNumber } from '../../value/long-number.ts';
 import { formatNumber, isNumber, parseNumber } from '../../value/number.ts';
-import { composed, isArray, makeObject, sortedKeys, type Value } from '../../value/value.ts';
+import { isArray, makeObject, normalizeNfc, sortedKeys, type Value } from '../../value/value.ts';
 import { ArgumentError } from '../spec.ts';
 
 /** Maximum nesting depth of a JSON document in HCL's JSON functions. Deeper documents are an error. */
@@ -30,6 +30,7 @@ function encodeText(text: string): string {
   );
 }
 
+/** Decodes a JSON document into an HCL value. */
 export function decodeJson(text: string, budget: Budget): Value {
   budget.charge(text.length >> 2);
   let parsed: unknown;
@@ -53,10 +54,11 @@ export function fromPlain(data: unknown, budget: Budget, depth = 0): Value {
   budget.charge(1);
   if (depth > maxDepth) throw new ArgumentError(0, `the document has more than ${maxDepth} levels`);
   if (data === null || data === undefined) return null;
-  if (typeof data === 'string') return composed(data);
+  if (typeof data === 'string') return normalizeNfc(data);
   if (typeof data === 'boolean') return data;
   if (typeof data === 'number') {
-    if (!Number.isFinite(data)) throw new ArgumentError(0, 'the document holds a number that is not finite');
+    if (!Number.isFinite(data))
+      throw new ArgumentError(0, 'the document contains a number that is not finite');
     return data;
   }
   if (data instanceof LongNumber) return data;
@@ -64,8 +66,8 @@ export function fromPlain(data: unknown, budget: Budget, depth = 0): Value {
     budget.chargeElements(data.length);
     return data.map((item) => fromPlain(item, budget, depth + 1));
   }
-  if (typeof data !== 'object') throw new ArgumentError(0, `the document holds a ${typeof data}`);
+  if (typeof data !== 'object') throw new ArgumentError(0, `the document contains a ${typeof data}`);
   const entries = Object.entries(data);
   budget.chargeElements(entries.length);
-  return makeObject(entries.map(([key, item]) => [composed(key), fromPlain(item, budget, depth + 1)]));
+  return makeObject(entries.map(([key, item]) => [normalizeNfc(key), fromPlain(item, budget, depth + 1)]));
 }

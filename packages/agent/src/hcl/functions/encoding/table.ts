@@ -9,6 +9,7 @@ import { decodeCsv } from './csv.ts';
 import { decodeJson, encodeJson } from './json.ts';
 import { decodeYaml, encodeYaml } from './yaml.ts';
 
+/** HCL's encoding and decoding functions. */
 export const encodingFunctions: readonly FunctionSpec[] = [
   define('base64encode', [text('str')], (args, { budget }) => {
     const result = Buffer.from(args.text(0), 'utf8').toString('base64');
@@ -45,6 +46,7 @@ export function decodeBase64(value: string): Buffer {
   throw new ArgumentError(0, 'failed to decode base64 data');
 }
 
+/** Decodes UTF-8, and throws `message` if it is invalid. */
 export function utf8(bytes: Uint8Array, message: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);

@@ -3,7 +3,7 @@
 
 import type { ScalarTag, Tags } from 'yaml';
 import { LongNumber } from '../../value/long-number.ts';
-import { formatNumber, fromWhole, type HclNumber, parseNumber } from '../../value/number.ts';
+import { formatNumber, fromBigInt, type HclNumber, parseNumber } from '../../value/number.ts';
 import { isTimestamp } from '../date.ts';
 
 type Plain = null | boolean | HclNumber | string;
@@ -36,11 +36,11 @@ function plainValue(text: string): Plain {
 }
 
 function numberValue(text: string): HclNumber | undefined {
-  if (prefixed.test(text)) return fromWhole(BigInt(text.replaceAll('_', '')));
+  if (prefixed.test(text)) return fromBigInt(BigInt(text.replaceAll('_', '')));
   return numberLike.test(text) ? parseNumber(text.replaceAll('_', '')) : undefined;
 }
 
-/** As the original's date functions write it. */
+/** Formats a timestamp as Nomad's date functions do. */
 function dateText(text: string): string | undefined {
   const match = date.exec(text);
   if (!match) return undefined;

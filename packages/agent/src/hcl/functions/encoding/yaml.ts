@@ -33,6 +33,7 @@ export function encodeYaml(value: Value, budget: Budget): string {
   return text;
 }
 
+/** Decodes a YAML document into an HCL value. */
 export function decodeYaml(text: string, budget: Budget): Value {
   // The parser takes about a microsecond per character.
   budget.charge(text.length * 4);

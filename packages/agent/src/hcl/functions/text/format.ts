@@ -4,7 +4,7 @@
 import type { Budget } from '../../budget.ts';
 import { ConversionError, convert, toText } from '../../value/convert.ts';
 import { exponentText, fixedText, LongNumber } from '../../value/long-number.ts';
-import { formatNumber, type HclNumber, isNumber, toDouble, toWhole } from '../../value/number.ts';
+import { formatNumber, type HclNumber, isNumber, toBigInt, toDouble } from '../../value/number.ts';
 import { boolType, numberType, stringType } from '../../value/type.ts';
 import { isArray, isStructure, type Value } from '../../value/value.ts';
 import { any, defineVariadic, nullable, text } from '../define.ts';
@@ -18,6 +18,7 @@ const maxWidth = 1000;
 const verbText =
   /%(?<flags>[-+ #0]*)(?<width>\d+)?(?:\.(?<precision>\d+)?)?(?:\[(?<index>\d+)\])?(?<verb>.)?/gsu;
 
+/** HCL's `format` and `formatlist`. */
 export const formatFunctions: readonly FunctionSpec[] = [
   defineVariadic('format', [text('format'), nullable(any('args'))], (args, { budget }) =>
     formatText(args.text(0), args.from(1), budget),
@@ -149,7 +150,7 @@ const radixes: Readonly<Record<string, number>> = { b: 2, o: 8, d: 10, x: 16, X:
 const prefixes: Readonly<Record<string, string>> = { b: '0b', o: '0', x: '0x', X: '0X' };
 
 function formatInteger(verb: Verb, value: HclNumber): string {
-  const whole = toWhole(value);
+  const whole = toBigInt(value);
   if (whole === undefined) {
     throw new FunctionError(`unsupported value for ${JSON.stringify(verb.whole)}: an integer is required`);
   }
@@ -195,7 +196,7 @@ function formatLong(verb: Verb, value: LongNumber): string {
   return signOf(verb, value.digits < 0n) + (verb.verb === kind ? text : text.toUpperCase());
 }
 
-/** Exactly between two results the even one is meant; toFixed takes the larger. */
+/** Rounds half to even, unlike `toFixed`, which rounds half up. */
 function toFixedEven(size: number, precision: number): string {
   const text = size.toFixed(precision);
   if (precision >= 99 || !'13579'.includes(text.at(-1) ?? '')) return text;

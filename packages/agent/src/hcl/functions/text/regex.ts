@@ -12,6 +12,7 @@ const maxPatternLength = 1000;
 /** `$1`, `${1}`, `$name`, `${name}` and `$$` in the replacement, as in Go. */
 const reference = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 
+/** Replaces every match of an RE2 pattern, charging the budget for the search. */
 export function regexReplace(value: string, change: { pattern: string; by: string }, budget: Budget): string {
   const { pattern, by } = change;
   const size = regexSize(pattern);
@@ -24,7 +25,7 @@ export function regexReplace(value: string, change: { pattern: string; by: strin
   let result = '';
   let from = 0;
   while (matcher.find()) {
-    // As in Go: nothing is put where an empty match follows upon another match.
+    // As in Go, an empty match directly after another match is not replaced.
     if (matcher.end() === from && matcher.start() > 0) continue;
     const expanded = by.replace(reference, (whole: string, braced?: string, bare?: string) => {
       const text = whole === '$$' ? '$' : groupText(matcher, braced ?? bare ?? '');

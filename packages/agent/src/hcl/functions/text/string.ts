@@ -8,6 +8,7 @@ import { ArgumentError, type FunctionSpec } from '../spec.ts';
 import { countGraphemes, splitGraphemes } from './graphemes.ts';
 import { regexReplace } from './regex.ts';
 
+/** HCL's string functions. */
 export const stringFunctions: readonly FunctionSpec[] = [
   define('chomp', [text('str')], (args) => args.text(0).replace(/(?<![\r\n])[\r\n]+$/, '')),
   define('indent', [number('spaces'), text('str')], (args, { budget }) =>
@@ -66,6 +67,7 @@ export function reverseText(value: string, budget: Budget): string {
   return splitGraphemes(value).reverse().join('');
 }
 
+/** Joins strings with a separator. @throws ArgumentError for a null element */
 export function joinTexts(separator: string, parts: readonly Value[], budget: Budget): string {
   const texts = parts.map((part, i) => {
     if (part === null) throw new ArgumentError(1, `element ${i} is null; cannot concatenate null values`);
@@ -85,7 +87,7 @@ function indent(spaces: number, value: string, budget: Budget): string {
   return lines.join(`\n${' '.repeat(spaces)}`);
 }
 
-/** Character by character: one stays one, so "ß" has no capital and the place in a word doesn't matter. */
+/** Maps case one character at a time, as Go does: "ß" has no uppercase, and context doesn't matter. */
 function mapCase(value: string, to: 'lower' | 'upper'): string {
   const change = (each: string): string => {
     if (each === '\u0130') return 'i';
@@ -105,6 +107,7 @@ function title(value: string): string {
   );
 }
 
+/** Replaces every occurrence of a substring, within the budget. */
 export function replaceAll(value: string, change: { find: string; by: string }, budget: Budget): string {
   const pieces = change.find === '' ? [...value] : value.split(change.find);
   const replaced = change.find === '' ? pieces.length + 1 : pieces.length - 1;

@@ -15,7 +15,7 @@ import {
   standardFunctions,
   type Value,
 } from '#hcl';
-import { jobFormat } from '#jobspec';
+import { formatHcl } from '#jobspec';
 
 export interface RecordedError {
   readonly summary: string;
@@ -81,7 +81,7 @@ export function difference(recording: Recording, each: RecordedCase): Difference
 
 function format(input: string): Answer {
   try {
-    return { value: jobFormat(input, 't'), errors: [] };
+    return { value: formatHcl(input, 't'), errors: [] };
   } catch (error) {
     const [, at = '', summary = ''] = /^t:([\d,-]+): ([^;]*);/.exec(messageOf(error)) ?? [];
     if (summary !== '') return { errors: [{ at, summary }] };

@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { exampleFilename, exampleTemplates, exampleWith } from '#jobspec';
+import { exampleFilename, exampleForDriver, exampleTemplates } from '#jobspec';
 import { type Command, UsageError } from '../../../command.ts';
 import type { Flags } from '../../../flags.ts';
 import { formatList } from '../../../output/ui.ts';
@@ -29,7 +29,7 @@ driver that the cluster's clients have, or exec if no cluster is reachable.`,
     if (args.length > 1) throw new UsageError('this command takes at most one argument: the file to write');
     const template = example(flags);
     const { driver, advice } = await chooseDriver(context, flags);
-    const text = exampleWith(template, driver);
+    const text = exampleForDriver(template, driver);
     const filename = args[0] ?? exampleFilename;
     try {
       await writeFile(resolve(context.cwd, filename), text, { flag: 'wx', mode: 0o660 });

@@ -9,7 +9,7 @@ import type { WorkerReply } from './run-in-worker.ts';
  * Runs `handle` on a worker thread's input and posts the result or error to the parent. Call it once from the entry
  * module. Does nothing outside a worker.
  */
-export function answerParent(handle: (input: unknown) => unknown): void {
+export function serveWorkerRequest(handle: (input: unknown) => unknown): void {
   const port = parentPort;
   if (!port) return;
   const reply = (message: WorkerReply): void => port.postMessage(message);

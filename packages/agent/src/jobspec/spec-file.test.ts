@@ -13,7 +13,7 @@ import {
   parseNamespace,
   parseNodePool,
   parseQuota,
-} from './division-file.ts';
+} from './spec-file.ts';
 
 const random = seededRandom(1);
 const hcl = (source: string) => ({ source, filename: 'x.hcl', json: false });
@@ -49,7 +49,7 @@ describe('node pool files', () => {
     assert.throws(() => parseNodePool(hcl('node_pool {}'), random), /name/);
     assert.throws(() => parseNodePool(hcl('job "a" {}'), random), /job/);
     assert.throws(() => parseNodePool(hcl('node_pool "a" { description = [] }'), random), /description/);
-    assert.throws(() => parseNodePool(json('{'), random), /x\.json is no JSON/);
+    assert.throws(() => parseNodePool(json('{'), random), /x\.json is not valid JSON/);
     assert.throws(() => parseNodePool(json('{"Name": 1}'), random), /x\.json: .*Name/);
   });
 });

@@ -7,7 +7,7 @@ import type { Range } from '../source.ts';
 import type { BlockSchema, BodySchema } from './schema.ts';
 
 /** The attribute and block names that a body schema allows, indexed for lookups. */
-export class Expectation {
+export class SchemaIndex {
   readonly #schema: BodySchema;
   readonly #attributes: ReadonlySet<string>;
   readonly #blocks: ReadonlyMap<string, BlockSchema>;
@@ -63,12 +63,13 @@ export class Expectation {
   }
 }
 
-const cache = new WeakMap<BodySchema, Expectation>();
+const cache = new WeakMap<BodySchema, SchemaIndex>();
 
-export function expectationOf(schema: BodySchema): Expectation {
+/** Returns the lookup index of a body schema. */
+export function schemaIndexOf(schema: BodySchema): SchemaIndex {
   const known = cache.get(schema);
   if (known) return known;
-  const expectation = new Expectation(schema);
+  const expectation = new SchemaIndex(schema);
   cache.set(schema, expectation);
   return expectation;
 }

@@ -29,13 +29,14 @@ import {
 import { type BlockSpec, blockSpec, type Fields, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
 
-export interface DivisionInput {
+/** A specification file of a namespace, node pool, quota, volume or variable. */
+export interface SpecFileInput {
   readonly source: string;
-  /** as messages name it */
+  /** The file name for messages. */
   readonly filename: string;
-  /** The text is the API's JSON. False: what it is, its content tells. */
+  /** Forces the API's JSON format. If false, the format is detected from the content. */
   readonly json: boolean;
-  /** gets what is read otherwise than it may be meant */
+  /** Receives warnings about input that may not mean what the author intended. */
   readonly warn?: (text: string) => void;
 }
 
@@ -90,7 +91,7 @@ const quotaSpec: BlockSpec = blockSpec(QuotaSpec, {
 /**
  * Parses a node pool specification (`node_pool "gpu" { … }`). @throws AppError that lists each error with its position
  */
-export function parseNodePool(input: DivisionInput, random: Random): NodePool {
+export function parseNodePool(input: SpecFileInput, random: Random): NodePool {
   if (isApiForm(input)) return named(fromJson(NodePool, input), input);
   return fromHcl(NodePool, { input, random }, (root, diagnostics) => {
     const [block, second] = root.content(schemaOf([], { node_pool: ['name'] })).blocksOf('node_pool');
@@ -114,33 +115,34 @@ export function parseNodePool(input: DivisionInput, random: Random): NodePool {
 }
 
 /** Parses a namespace specification, which has `name = "dev"` at the top level. */
-export function parseNamespace(input: DivisionInput, random: Random): Namespace {
+export function parseNamespace(input: SpecFileInput, random: Random): Namespace {
   if (isApiForm(input)) return named(fromJson(Namespace, input), input);
   return fromHcl(Namespace, { input, random }, (root) => new Decoder().body(root, namespaceSpec));
 }
 
 /** Parses a quota specification, which has `name = "small"` at the top level and one `limit` block per region. */
-export function parseQuota(input: DivisionInput, random: Random): QuotaSpec {
+export function parseQuota(input: SpecFileInput, random: Random): QuotaSpec {
   if (isApiForm(input)) return named(fromJson(QuotaSpec, input), input);
   return fromHcl(QuotaSpec, { input, random }, (root) => new Decoder().body(root, quotaSpec));
 }
 
-/** Keys of the API begin with capitals, those of HCL's own JSON do not. */
-function isApiForm({ json, source }: DivisionInput): boolean {
+/** Whether a source is the API's JSON, whose keys are capitalized, unlike those of HCL's JSON syntax. */
+function isApiForm({ json, source }: SpecFileInput): boolean {
   return json || (looksLikeJson(source) && /^\s*\{\s*"[A-Z]/.test(source));
 }
 
-function named<T extends { readonly Name: string }>(object: T, { filename }: DivisionInput): T {
+function named<T extends { readonly Name: string }>(object: T, { filename }: SpecFileInput): T {
   if (object.Name !== '') return object;
   throw new AppError('invalid', `${filename}: it has no name. Add "Name": "…"`);
 }
 
+/** Decodes a specification file written in HCL. */
 export function fromHcl<F>(
   schema: StructSchema<F>,
   of: {
-    readonly input: DivisionInput;
+    readonly input: SpecFileInput;
     readonly random: Random;
-    /** `${node.class}` and the like stay as they are written */
+    /** Keeps references such as `${node.class}` for run-time interpolation. */
     readonly keepsUnknown?: boolean;
   },
   read: (root: Body, diagnostics: Diagnostics) => Fields | null,
@@ -162,9 +164,10 @@ export function fromHcl<F>(
   return decode(schema, fields ?? {});
 }
 
+/** Decodes a specification file written in the API's JSON. */
 export function fromJson<F>(
   schema: StructSchema<F>,
-  input: DivisionInput,
+  input: SpecFileInput,
   prepare: (value: unknown) => unknown = (value) => value,
 ): ReturnType<typeof decode<StructSchema<F>>> {
   const { filename } = input;
@@ -178,17 +181,17 @@ export function fromJson<F>(
   }
 }
 
-function readJson({ source, filename }: DivisionInput): unknown {
+function readJson({ source, filename }: SpecFileInput): unknown {
   if (!looksLikeJson(source))
-    throw new AppError('invalid', `${filename} is no JSON: without -json it is read as HCL`);
+    throw new AppError('invalid', `${filename} is not valid JSON: without -json it is read as HCL`);
   try {
     return parseExactJson(source);
   } catch (error) {
-    // The parser for job files knows the place.
+    // The HCL parser can report the error's position.
     const diagnostics = new Diagnostics();
     parseHcl({ name: filename, text: source }, { diagnostics, syntax: 'json' });
     const reason = diagnostics.hasErrors() ? diagnostics.toError().message : AppError.from(error).message;
-    throw new AppError('invalid', `${filename} is no JSON: ${reason}`, { cause: error });
+    throw new AppError('invalid', `${filename} is not valid JSON: ${reason}`, { cause: error });
   }
 }
 

@@ -36,5 +36,5 @@ test('anything else is refused', () => {
       }
     }),
   );
-  assert.throws(() => snappyDecode(snappyEncode(Buffer.alloc(20)), 19), /20 bytes, 19 may be/);
+  assert.throws(() => snappyDecode(snappyEncode(Buffer.alloc(20)), 19), /20 bytes exceeds the limit of 19/);
 });

@@ -95,5 +95,5 @@ test('long numbers of a driver keep their digits, keys that nobody reads are nam
     '{"ID": "web", "Typ": "x", "TaskGroups": [{"Tasks": [{"Config": {"chat": 175928847299117063}}]}]}';
   const { job, leftOut } = parseJob({ source, filename: 'web.json' }, { random: seededRandom(1) });
   assert.deepEqual(job.TaskGroups?.[0]?.Tasks?.[0]?.Config, { chat: '175928847299117063' });
-  assert.match(leftOut?.[0] ?? '', /^web\.json: line 1: Job\.Typ is no field/);
+  assert.match(leftOut?.[0] ?? '', /^web\.json: line 1: Job\.Typ is not a field/);
 });

@@ -64,7 +64,7 @@ test('the file is for its owner only, has the key in use first, and damaged ones
     ['[]', /no keys present/],
     ['{}', /not a JSON list/],
     ['["x"]', /gossip key/],
-    ['[', /no JSON/],
+    ['[', /not a JSON list/],
   ] as const) {
     await writeFile(path, text);
     await assert.rejects(KeyringFile.load(path), refusal);

@@ -42,7 +42,7 @@ export interface RenderInput extends QueryDefaults {
   readonly env: Readonly<Record<string, string>>;
   readonly nowMs: number;
   /** Random bytes that are stable for the allocation's lifetime, so that re-rendering does not change the file. */
-  readonly randomBytes: (count: number) => Uint8Array;
+  readonly nextBytes: (count: number) => Uint8Array;
   /** Evaluates a go-sockaddr template on this host. Throws if no address matches. */
   readonly sockaddr: (template: string) => string;
 }
@@ -85,7 +85,7 @@ function ownFunctions(input: RenderInput, tracker: DependencyTracker): FunctionT
   const scratch = scratchPad();
   const now = BigInt(Math.round(nowMs)) * 1_000_000n;
   return {
-    ...sprigFunctions({ now, randomBytes: input.randomBytes }),
+    ...sprigFunctions({ now, nextBytes: input.nextBytes }),
     ...fixedFunctions,
     ...builtinFunctions,
     ...dataFunctions(tracker, input),
@@ -113,7 +113,7 @@ const nothingKnown: RenderInput = {
   recall: () => undefined,
   env: {},
   nowMs: 0,
-  randomBytes: (count) => new Uint8Array(count),
+  nextBytes: (count) => new Uint8Array(count),
   sockaddr: () => '',
 };
 

@@ -32,7 +32,7 @@ export function renderRequest(request: RenderRequest, host: RenderHost): RenderR
   const steps = TaskTemplate.parse(text, options).render({
     ...request,
     recall: (dependency) => known.get(dependencyKey(dependency)),
-    randomBytes: seededBytes(request.seed, options.name),
+    nextBytes: seededBytes(request.seed, options.name),
     sockaddr: (template) => address(template, { text, host }),
   });
   let step = steps.next();

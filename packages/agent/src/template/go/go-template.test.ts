@@ -112,7 +112,7 @@ test('too deep, too long, without an end: an error', () => {
   assert.match(failure('{{if 1}}'.repeat(maxTemplateDepth + 1)), /levels of nesting/);
   assert.match(
     failure('{{define "r"}}{{template "r"}}{{end}}{{template "r"}}'),
-    new RegExp(`more than ${maxTemplateCalls} templates`),
+    new RegExp(`more than ${maxTemplateCalls} nested template calls`),
   );
   assert.match(failure('{{range 99999999}}{{end}}'), new RegExp(`more than ${maxTemplateSteps} steps`));
   assert.match(failure(' '.repeat(maxTemplateLength + 1)), /longer than/);

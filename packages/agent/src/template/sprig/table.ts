@@ -55,8 +55,8 @@ const fixedFunctions = prefixed('sprig_', {
 /** Returns all `sprig_…` template functions for one rendering. */
 export const sprigFunctions = (of: {
   readonly now: bigint;
-  readonly randomBytes: RandomBytes;
+  readonly nextBytes: RandomBytes;
 }): FunctionTable => ({
   ...fixedFunctions,
-  ...prefixed('sprig_', { ...dateFunctions(of.now), ...secretFunctions(of.randomBytes) }),
+  ...prefixed('sprig_', { ...dateFunctions(of.now), ...secretFunctions(of.nextBytes) }),
 });

@@ -80,7 +80,7 @@ function rendered(text: string, value?: VaultCertificate): RenderedTemplate {
     recall: (_: Dependency) => value && { value, last: value },
     env: {},
     nowMs: 0,
-    randomBytes: (count) => new Uint8Array(count),
+    nextBytes: (count) => new Uint8Array(count),
     sockaddr: () => '',
   });
   for (;;) {

@@ -16,7 +16,7 @@ const render = (text: string): string => {
     region: 'global',
     env: { SECRET: canary },
     nowMs: 0,
-    randomBytes: (count) => new Uint8Array(count),
+    nextBytes: (count) => new Uint8Array(count),
     sockaddr: () => '10.0.0.1',
   });
   for (;;) {

@@ -84,7 +84,7 @@ function render(row: Row): { readonly output: string; readonly missing: number }
     region: 'global',
     env: Object.fromEntries(sources.env.map((pair) => pair.split('=', 2) as [string, string])),
     nowMs: 0,
-    randomBytes: (count) => new Uint8Array(count),
+    nextBytes: (count) => new Uint8Array(count),
     sockaddr: () => '127.0.0.1',
   });
   for (;;) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with ACLs on virtual time, asked over HTTP with whatever token.
+// A test server with ACLs enabled, on virtual time, called over HTTP with any token.
 
 import type { TestContext } from 'node:test';
 import type { ACLTokenResponse } from '@serai/api';
@@ -7,29 +7,31 @@ import { noAcls, type ServerOptions } from '#server';
 import { TestCluster } from './test-cluster.ts';
 import { testHttp } from './test-http.ts';
 
-/** Parsed body, or the text of an error. */
+/** An HTTP response from an `AclCluster`. */
 export interface AclAnswer {
   readonly status: number;
   readonly text: string;
-  /** X-Request-Id: under which a refusal can be explained */
+  /** The X-Request-Id header, by which a denial can be explained. */
   readonly requestId: string;
   json<T>(): T;
 }
 
+/** A test cluster with ACLs enabled, and helpers to call its HTTP API with a token. */
 export interface AclCluster {
   readonly cluster: TestCluster;
-  /** of the HTTP API */
+  /** Port of the HTTP API. */
   readonly port: number;
-  /** secret of the bootstrap token */
+  /** Secret ID of the bootstrap token. */
   readonly root: string;
-  /** `as`: secret of a token; '' for none */
+  /** Sends a request such as `GET /v1/jobs`. `as` is a token's secret ID, or '' for none. */
   ask(as: string, line: string, body?: object): Promise<AclAnswer>;
-  /** @throws when the answer is an error */
+  /** Sends a request and returns its parsed body. @throws unless the status is 200 */
   value<T>(as: string, line: string, body?: object): Promise<T>;
-  /** A client token with these policies. */
+  /** Creates a client token with these policies. */
   token(...policies: readonly string[]): Promise<ACLTokenResponse>;
 }
 
+/** Starts a test cluster with ACLs enabled, and bootstraps them unless `bootstrap` is false. */
 export async function aclCluster(
   t: TestContext,
   options: {

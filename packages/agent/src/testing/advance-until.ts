@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// For code that works with real files under a virtual clock: lets files happen and time pass by turns.
+// For tests that combine real files with a virtual clock: alternates between advancing time and letting I/O run.
 
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** Steps before a condition counts as never true. */
+/** Maximum number of steps before giving up. */
 const maxSteps = 20_000;
 
-/** Moves time in small steps until the condition holds. @throws with the text when it never does. */
+/** Advances a virtual clock in small steps until the condition holds. @throws if it never does */
 export async function advanceUntil(
   clock: VirtualClock,
   condition: () => boolean,

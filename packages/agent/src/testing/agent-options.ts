@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Options of an agent for tests: server and client in one, every port free, everything below one directory.
+// Agent options for tests: a combined server and client on free ports, with all files in one directory.
 
 import { join } from 'node:path';
 import type { AgentOptions } from '#agent';
@@ -10,6 +10,7 @@ import { testKeyring } from './memory-server.ts';
 
 const version = { serai: '0.0.0-test', nomad: '1.6.5' };
 
+/** Returns server options for tests, on a free loopback port and without ACLs. */
 export function testServerOptions(overrides: Partial<ServerOptions> = {}): ServerOptions {
   const local = { host: '127.0.0.1', port: 0 };
   return {
@@ -49,7 +50,7 @@ export function testServerOptions(overrides: Partial<ServerOptions> = {}): Serve
   };
 }
 
-/** `directory` must exist and belong to the test. Tasks are killed when the agent stops. */
+/** Returns options for a combined test agent that kills its tasks when it stops. `directory` must exist and belong to the test. */
 export function testAgentOptions(directory: string, overrides: Partial<AgentOptions> = {}): AgentOptions {
   return {
     state: { kind: 'embedded' },

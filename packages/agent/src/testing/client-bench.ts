@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client to run allocations on: fake servers, fake driver, fake machine, virtual time; files are real, in a directory
-// that goes with the test.
+// A test harness for the client, and factories for allocations that run on its fake driver.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -34,11 +33,12 @@ import { VirtualClock } from './virtual-clock.ts';
 
 const second = 1_000_000_000;
 
+/** Runs a real client against fake servers, a fake driver and a fake host, on virtual time. Files are real and temporary. */
 export class ClientBench {
   readonly clock = new VirtualClock();
   readonly server = new FakeNodeServer();
   readonly host = new FakeHost();
-  /** what runs on the machine: outlives the client */
+  /** The tasks on the fake host, which survive a client restart. */
   readonly tasks = new FakeTasks();
   /** Devices that tasks can be given. */
   readonly devices: Device[] = [];
@@ -59,7 +59,7 @@ export class ClientBench {
     this.client = this.#make();
   }
 
-  /** Without a machine for networks all tasks are on that of the host. */
+  /** Starts a client that stops with the test. Without `networkMachine`, all tasks use the host network. */
   static async create(
     t: TestContext,
     options: Partial<ClientOptions> = {},
@@ -69,14 +69,14 @@ export class ClientBench {
     const bench = new ClientBench(dir, options, networkHost);
     t.after(async () => {
       await bench.client.stop();
-      // a state file may still be on its way to the disk
+      // A state file may still be being written.
       await rm(dir, { recursive: true, force: true, maxRetries: 5 });
     });
     await bench.client.start();
     return bench;
   }
 
-  /** The agent ends and starts again; tasks go on meanwhile. */
+  /** Restarts the client while its tasks keep running. */
   async restart(whileDown: () => void | Promise<void> = () => {}): Promise<void> {
     await this.client.stop();
     await whileDown();
@@ -85,7 +85,7 @@ export class ClientBench {
     await this.client.start();
   }
 
-  /** As the servers call this client. */
+  /** Calls one of the client's RPC methods, as a server would. */
   call<M extends RpcMethod>(method: M, args: Partial<RequestOf<M>>): Promise<ReplyOf<M>> {
     const caller = new LocalCaller({}, { router: this.router, clock: this.clock, log: nullLogger });
     return caller.call(method, make(method.request, args) as RequestOf<M>);
@@ -94,7 +94,7 @@ export class ClientBench {
   until(condition: () => boolean, what?: string): Promise<void> {
     return advanceUntil(this.clock, condition, what === undefined ? {} : { what });
   }
-  /** Moves time in steps, for files to keep up with it. */
+  /** Advances time in steps, so that file I/O can keep up. */
   async pass(ms: number): Promise<void> {
     const end = this.clock.nowMs() + ms;
     const stepMs = Math.max(1, ms / 200);
@@ -115,7 +115,7 @@ export class ClientBench {
     if (!state) throw new Error(`no state of task "${task}"`);
     return state;
   }
-  /** Types of a task's events, as they were reported last. */
+  /** Returns the types of a task's events, as last reported. */
   events(allocId: string, task: string): string[] {
     return (this.state(allocId, task).Events ?? []).map((event) => event.Type);
   }
@@ -152,7 +152,7 @@ export class ClientBench {
   }
 }
 
-/** A task on the fake driver that is not restarted. */
+/** Returns a task for the fake driver that is never restarted. */
 export function fakeTask(name: string, overrides: Partial<Task> = {}): Task {
   return mockTask({
     Name: name,
@@ -173,7 +173,7 @@ export function restartPolicy(overrides: Partial<RestartPolicy> = {}): RestartPo
   });
 }
 
-/** A service allocation of these tasks. */
+/** Returns an allocation of a service job with these tasks. */
 export function fakeAlloc(
   tasks: readonly Task[],
   overrides: { job?: Partial<Job>; group?: Partial<TaskGroup>; alloc?: Partial<Allocation> } = {},

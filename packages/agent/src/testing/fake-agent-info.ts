@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What an agent would tell about itself; every part can be set.
+// A fake source for the agent's own HTTP endpoints.
 
 import {
   type AgentMember,
@@ -16,6 +16,7 @@ import type { MonitorOptions } from '#rpc';
 
 const noMetrics: MetricsSnapshot = { timestampMs: 0, gauges: [], counters: [], samples: [] };
 
+/** An `AgentInfo` whose configuration, health, metrics and other values a test can set. */
 export class FakeAgentInfo implements AgentInfo {
   config: Record<string, unknown> = { Region: 'global' };
   member: AgentMember = make(AgentMemberSchema, { Name: 'test.global', Status: 'alive' });

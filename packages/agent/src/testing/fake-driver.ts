@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A task driver whose tasks a test ends by hand. What "runs" is kept outside of it, as processes are, so that a second
-// driver over the same world can recover it.
+// A fake task driver. Its tasks are stored outside the driver, like real processes, so that a second driver can recover them.
 
 import { PassThrough } from 'node:stream';
 import { type TaskResourceUsage, TaskResourceUsage as TaskResourceUsageSchema, zero } from '@serai/api';
@@ -18,7 +17,7 @@ import type {
   TerminalSize,
 } from '#drivers';
 
-/** A program beside a task, whose output and end a test decides. */
+/** An exec session whose output and exit the test controls. */
 export class FakeExec implements ExecSession {
   readonly request: TaskExec;
   readonly stdin = new PassThrough();
@@ -48,24 +47,25 @@ export class FakeExec implements ExecSession {
   }
 }
 
+/** A task on the fake driver, with a record of what was done to it. */
 export interface FakeTask {
   readonly request: TaskStart;
   readonly signals: string[];
-  /** what was run beside it, in order */
+  /** Its exec sessions, in order. */
   readonly execs: FakeExec[];
-  /** what `stop` was called with */
+  /** The arguments of `stop`. */
   stopped: { readonly signal: string; readonly timeoutMs: number } | undefined;
   exit: ExitResult | undefined;
   readonly ended: PromiseWithResolvers<ExitResult>;
 }
 
-/** The processes of a machine: survives the driver. */
+/** The fake driver's process table, which survives a driver restart. */
 export class FakeTasks {
   readonly byId = new Map<string, FakeTask>();
-  /** ids in the order of their starts */
+  /** Task IDs in start order. */
   readonly started: string[] = [];
 
-  /** The newest start of a task. @throws when it was never started. */
+  /** Returns the most recent run of a task. @throws if it was never started */
   of(taskName: string): FakeTask {
     const id = this.started.findLast((known) => known.split('/')[1] === taskName);
     const task = id === undefined ? undefined : this.byId.get(id);
@@ -78,7 +78,7 @@ export class FakeTasks {
   names(): string[] {
     return this.started.map((id) => id.split('/')[1] ?? '');
   }
-  /** Ends it. */
+  /** Makes a task exit. */
   exit(taskName: string, exitCode: number, rest: Partial<ExitResult> = {}): void {
     const task = this.of(taskName);
     task.exit = { exitCode, signal: 0, oomKilled: false, ...rest };
@@ -86,6 +86,7 @@ export class FakeTasks {
   }
 }
 
+/** A task driver that runs nothing. The test decides when each task exits. */
 export class FakeDriver implements TaskDriver {
   readonly name: string;
   capabilities: DriverCapabilities = {
@@ -98,11 +99,11 @@ export class FakeDriver implements TaskDriver {
   readonly tasks: FakeTasks;
   readonly destroyed: string[] = [];
   health: DriverFingerprint = { health: 'healthy', description: 'Healthy', attributes: {} };
-  /** thrown by the next starts, one after another */
+  /** Errors thrown by the next starts, one each. */
   readonly startErrors: AppError[] = [];
-  /** a task that was told to stop ends by itself */
+  /** Whether a task exits as soon as it is stopped. */
   stopsAtOnce = true;
-  /** left out: as drivers whose tasks are on the network of the host */
+  /** Unset by default, like a driver whose tasks use the host network. */
   network?: (taskId: string) => Promise<DriverNetwork | string>;
   readonly #known = new Set<string>();
 
@@ -184,7 +185,7 @@ export class FakeDriver implements TaskDriver {
   }
 }
 
-/** The shape of the drivers' registry. */
+/** A driver registry with a fixed list of drivers. */
 export class FakeDrivers {
   readonly #drivers: readonly TaskDriver[];
   constructor(...drivers: readonly TaskDriver[]) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine made of a few files, for fingerprints and statistics.
+// A fake host for fingerprinting and statistics.
 
 import type { FileSystemUsage, HostAddress, HostReader } from '#client';
 
 const gib = 1024 ** 3;
 
-/** Two cores at 2600 MHz, 24 GiB of memory, 100 GiB of disk, eth0 and loopback. */
+/** An in-memory `HostReader`: two cores at 2600 MHz, 24 GiB of memory, 100 GiB of disk, eth0 and loopback. */
 export class FakeHost implements HostReader {
   readonly files = new Map<string, string>([
     ['/etc/os-release', 'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nID=debian\nVERSION_ID="12"\n'],
@@ -33,7 +33,7 @@ export class FakeHost implements HostReader {
     ['/proc/uptime', '1234.56 2000.00\n'],
   ]);
   readonly directories = new Map<string, readonly string[]>();
-  /** nothing is there */
+  /** Paths that don't exist. All others do. */
   readonly missing = new Set<string>();
   disk: FileSystemUsage = {
     size: 100 * gib,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A machine on which networks are made of nothing: it notes what exists, and fails where a test wants it to. It has nft
-// and no iptables.
+// A fake host for network setup.
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,6 +13,7 @@ type ProgramEnd = Awaited<ReturnType<Run>>;
 
 const done = (stdout = ''): ProgramEnd => ({ exitCode: 0, stdout, stderr: '' });
 
+/** A recorded invocation of a CNI plugin. */
 export interface PluginCall {
   readonly command: string;
   readonly plugin: string;
@@ -22,17 +22,18 @@ export interface PluginCall {
   readonly config: Readonly<Record<string, unknown>>;
 }
 
+/** Simulates network namespaces, CNI plugins and nftables in memory, with injectable failures. It has no iptables. */
 export class FakeNetworkMachine implements NetworkHost {
-  /** a folder with programs that are never run */
+  /** A directory of empty plugin binaries, which are never run. */
   readonly cniPath: string;
-  /** paths of those that exist */
+  /** Paths of the existing network namespaces. */
   readonly namespaces = new Set<string>();
-  /** addresses in use, by allocation */
+  /** IP addresses in use, by allocation ID. */
   readonly leases = new Map<string, string>();
   readonly calls: PluginCall[] = [];
-  /** what a plugin answers instead, by `<command> <plugin>` */
+  /** Overrides of plugin results, keyed by `<command> <plugin>`. */
   readonly answers = new Map<string, ProgramEnd>();
-  /** the rules as they were set last */
+  /** The most recently applied nftables rules. */
   rules = '';
   readonly files = new Map<string, string>([['/etc/resolv.conf', 'nameserver 192.0.2.53\n']]);
   readonly missingPrograms = new Set<string>();
@@ -70,7 +71,7 @@ export class FakeNetworkMachine implements NetworkHost {
 
   readonly isRunning: NetworkHost['isRunning'] = async () => false;
 
-  /** The machine starts anew: what was in memory is gone, addresses in use are on the disk. */
+  /** Simulates a reboot: namespaces and rules are lost, but IP leases are on disk and remain. */
   reboot(): void {
     this.namespaces.clear();
     this.rules = '';

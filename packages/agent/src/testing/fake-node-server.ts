@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The servers as a client sees them: takes registrations and heartbeats, hands out allocations with blocking queries,
-// keeps what the client reports. In memory, behind the RpcCaller interface.
+// Fake servers for client tests.
 
 import {
   Alloc_GetAllocs,
@@ -23,28 +22,29 @@ import { FakeRpc } from './fake-rpc.ts';
 
 const second = 1_000_000_000;
 
+/** In-memory servers for a client: accepts registrations and heartbeats, serves allocations, and records the client's updates. */
 export class FakeNodeServer {
   readonly rpc = new FakeRpc();
   readonly nodes: Node[] = [];
   readonly events: NodeEvent[] = [];
-  /** every report of a client, in order */
+  /** Every allocation update from the client, in order. */
   readonly reports: Allocation[] = [];
-  /** calls of Node.UpdateAlloc with the number of allocations in each */
+  /** The number of allocations in each Node.UpdateAlloc call. */
   readonly batches: number[] = [];
-  /** services that are registered now, by id */
+  /** Currently registered services, by ID. */
   readonly services = new Map<string, ServiceRegistration>();
-  /** calls about services, in order: `+<id>` and `-<id>` */
+  /** Service registrations (`+<id>`) and deregistrations (`-<id>`), in order. */
   readonly serviceCalls: string[] = [];
   heartbeats = 0;
   heartbeatTtlNs = 10 * second;
-  /** not 0: heartbeats are answered as if they had changed the node's status */
+  /** If nonzero, heartbeat replies indicate that the node's status changed. */
   heartbeatIndex = 0;
-  /** thrown by the next calls of this method, one after another */
+  /** Errors thrown by the next calls of each method, one per call. */
   readonly failures = new Map<string, AppError[]>();
   readonly #allocs = new Map<string, Allocation>();
   readonly #waiters = new Set<() => void>();
   #index = 1;
-  /** counts restores: they end every wait */
+  /** Incremented by each restore, which ends all blocking queries. */
   #generation = 0;
 
   constructor() {
@@ -114,13 +114,13 @@ export class FakeNodeServer {
     this.#changed();
   }
 
-  /** The user stopped it. */
+  /** Sets an allocation's desired status to stop. */
   stop(allocId: string): void {
     const alloc = this.#allocs.get(allocId);
     if (alloc) this.put({ ...alloc, DesiredStatus: 'stop' });
   }
 
-  /** An earlier state was restored: these allocations as they are given, at this index. */
+  /** Simulates a snapshot restore to these allocations at this index. */
   restore(allocs: readonly Allocation[], index: number): void {
     this.#index = index;
     this.#generation += 1;
@@ -129,14 +129,14 @@ export class FakeNodeServer {
     this.#changed();
   }
 
-  /** Garbage collected on the servers. */
+  /** Removes an allocation, as garbage collection would. */
   forget(allocId: string): void {
     this.#index += 1;
     this.#allocs.delete(allocId);
     this.#changed();
   }
 
-  /** What was reported last of an allocation. */
+  /** Returns the client's latest update of an allocation. */
   last(allocId: string): Allocation | undefined {
     return this.reports.findLast((alloc) => alloc.ID === allocId);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A client agent without tasks: registers, heartbeats, and reports of its allocations what the test tells it to.
+// A fake client node for server tests.
 
 import {
   Alloc_GetAllocs,
@@ -15,35 +15,38 @@ import {
 import type { Clock, Timer } from '#base';
 import type { RpcCaller } from '#rpc';
 
-/** What becomes of an allocation that should run. */
+/** The status that a fake node reports for an allocation that should run. */
 export interface FakeOutcome {
   readonly status: 'pending' | 'running' | 'complete' | 'failed';
-  /** health for its deployment or migration; null: not known yet */
+  /** Deployment or migration health. Null means not yet known. */
   readonly healthy?: boolean | null;
 }
 
+/** The default outcome on a fake node: running and healthy. */
 export const runsWell: FakeOutcome = { status: 'running', healthy: true };
 
+/** Options of a `FakeNode`. */
 export interface FakeNodeOptions {
   readonly node: Node;
-  /** asked for each allocation that should run, again and again until it ended */
+  /** Decides the status of each allocation that should run. Called repeatedly until the allocation is terminal. */
   readonly outcome?: (alloc: Allocation) => FakeOutcome;
 }
 
+/** A client node that runs no tasks: it registers, heartbeats, and reports the allocation statuses that the test chooses. */
 export class FakeNode {
   readonly node: Node;
-  /** replaceable while the test runs */
+  /** May be replaced while the test runs. */
   outcome: (alloc: Allocation) => FakeOutcome;
-  /** a silent node neither heartbeats nor reports */
+  /** A silent node sends neither heartbeats nor updates. */
   silent = false;
   heartbeats = 0;
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
-  /** as last pulled from the server, by id */
+  /** Allocations as last fetched from the server, by ID. */
   readonly #allocs = new Map<string, Allocation>();
-  /** what was last reported of each */
+  /** The last reported status of each allocation. */
   readonly #reported = new Map<string, string>();
-  /** commanded by the test, by allocation id */
+  /** Outcomes set by `force`, by allocation ID. */
   readonly #forced = new Map<string, FakeOutcome>();
   #timer: Timer | undefined;
 
@@ -58,7 +61,7 @@ export class FakeNode {
     return this.node.ID;
   }
 
-  /** Registers and becomes ready; from then on it heartbeats by the clock. */
+  /** Registers the node, marks it ready and starts heartbeating. */
   async start(): Promise<void> {
     await this.register();
     await this.heartbeat();
@@ -75,7 +78,7 @@ export class FakeNode {
     this.#timer?.cancel();
   }
 
-  /** Reachable again, with what runs there unchanged. */
+  /** Resumes heartbeats and updates, with the allocations unchanged. */
   async wake(): Promise<void> {
     this.silent = false;
     await this.heartbeat();
@@ -100,17 +103,17 @@ export class FakeNode {
     });
   }
 
-  /** Ids of the allocations it knows of, in order of creation. */
+  /** The node's allocations, in order of creation. */
   get allocs(): readonly Allocation[] {
     return [...this.#allocs.values()].sort((a, b) => a.CreateIndex - b.CreateIndex);
   }
 
-  /** From now on this is what becomes of the allocation. */
+  /** Overrides the outcome of one allocation. */
   force(allocId: string, outcome: FakeOutcome): void {
     this.#forced.set(allocId, outcome);
   }
 
-  /** Pulls the work list and reports what is new. True when it reported something. */
+  /** Fetches the node's allocations and reports status changes. Returns true if it reported any. */
   async sync(): Promise<boolean> {
     if (this.silent) return false;
     await this.#pull();
@@ -139,7 +142,7 @@ export class FakeNode {
       make(Alloc_GetAllocs.request, { Region: 'global', AllocIDs: changed.map(([id]) => id) }),
     );
     for (const alloc of reply.Allocs ?? []) {
-      // Marked unknown while it was silent, or part of another deployment now: it says again how it is.
+      // Report again if it was marked unknown while the node was silent, or has moved to another deployment.
       const moved = this.#allocs.get(alloc.ID)?.DeploymentID !== alloc.DeploymentID;
       if (alloc.ClientStatus === 'unknown' || moved) this.#reported.delete(alloc.ID);
       this.#allocs.set(alloc.ID, alloc);
@@ -188,7 +191,7 @@ export class FakeNode {
   }
 }
 
-/** What makes a report news; times don't. */
+/** The fields whose change triggers an update. Timestamps are excluded. */
 function textOf(alloc: Allocation): string {
   return `${alloc.ClientStatus} ${alloc.DeploymentStatus?.Healthy ?? ''}`;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// An RpcCaller whose answers a test writes down. Without one a call is answered with the reply's zero value.
+// A fake RPC caller.
 
 import { type ReplyOf, type RequestOf, type RpcMethod, type StreamMethod, zero } from '@serai/api';
 import { AppError } from '#base';
 import type { CallOptions, RpcCaller, RpcStream } from '#rpc';
 
+/** An RPC call that `FakeRpc` received. */
 export interface RecordedCall {
   readonly method: string;
   readonly args: Readonly<Record<string, unknown>>;
@@ -13,12 +14,13 @@ export interface RecordedCall {
 
 type Answer = (args: never, options: CallOptions | undefined) => unknown;
 
+/** An `RpcCaller` that records calls and returns stubbed replies. A method without a stub returns the reply's zero value. */
 export class FakeRpc implements RpcCaller {
   readonly calls: RecordedCall[] = [];
   readonly streams: FakeRpcStream[] = [];
   readonly #answers = new Map<string, Answer>();
 
-  /** The function may throw, wait, or return the reply. */
+  /** Stubs a method. The handler may throw, wait, or return the reply. */
   on<M extends RpcMethod>(
     method: M,
     answer: (args: RequestOf<M>, options: CallOptions | undefined) => ReplyOf<M> | Promise<ReplyOf<M>>,
@@ -27,7 +29,7 @@ export class FakeRpc implements RpcCaller {
     return this;
   }
 
-  /** Frames that the callee sends; an endless stream: an iterable that waits. */
+  /** Stubs a streaming method with the frames that the callee sends. */
   onStream(method: StreamMethod, frames: (args: Record<string, unknown>) => AsyncIterable<unknown>): this {
     this.#answers.set(method.name, frames as Answer);
     return this;
@@ -65,6 +67,7 @@ export class FakeRpc implements RpcCaller {
   }
 }
 
+/** An RPC stream that yields stubbed frames and records those sent to it. */
 export class FakeRpcStream implements RpcStream {
   readonly sent: unknown[] = [];
   closed = false;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// A terminal that keeps what commands print.
+// A fake terminal for CLI tests.
 
-/** Has the shape of the command line's Ui. */
+/** Implements the CLI's `Ui` and records what commands print. */
 export class FakeTerminal {
   /** standard output */
   out = '';

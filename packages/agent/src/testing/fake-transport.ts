@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent's HTTP API of which a test writes down the answers.
+// A fake transport for the API client.
 
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 
+/** A stubbed HTTP response for `FakeTransport`. */
 export interface FakeAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** text as it is, everything else as JSON */
+  /** A string is sent as is, and anything else as JSON. */
   readonly body?: unknown;
 }
 
+/** An API transport that records requests and returns stubbed responses. */
 export class FakeTransport {
   readonly requests: ApiRequest[] = [];
   readonly #answers = new Map<string, (request: ApiRequest) => FakeAnswer>();
 
-  /** `GET /v1/jobs`: method and path, without the query. What nothing was written down for is a 404. */
+  /** Stubs a request such as `GET /v1/jobs`, ignoring its query. Requests without a stub get a 404. */
   on(line: string, answer: FakeAnswer | ((request: ApiRequest) => FakeAnswer)): this {
     this.#answers.set(line, typeof answer === 'function' ? answer : () => answer);
     return this;
   }
 
-  /** Bound, so that it can be handed over as it is. */
+  /** The transport function, already bound. */
   readonly send: ApiTransport = async (request) => {
     this.requests.push(request);
     const answer = this.#answers.get(`${request.method} ${request.path.split('?', 1)[0]}`);

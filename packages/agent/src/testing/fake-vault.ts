@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A vault in memory, for what needs virtual time or thousands of tasks. What real ones answer is held against them in
-// test/conformance/vault.
+// A fake Vault. The tests in test/conformance/vault check the behavior of real ones.
 
 import { AppError, type Clock, Secret } from '#base';
 import type { VaultAuth, VaultCaller, VaultRequest, VaultResponse } from '#vault';
@@ -8,9 +7,9 @@ import type { VaultAuth, VaultCaller, VaultRequest, VaultResponse } from '#vault
 interface FakeToken {
   readonly accessor: string;
   readonly policies: readonly string[];
-  /** of the entity that it belongs to */
+  /** Policies of the token's entity. */
   readonly identityPolicies?: readonly string[];
-  /** seconds that a renewal gives; 0: it does not run out */
+  /** TTL after each renewal, in seconds. 0 means it never expires. */
   readonly period: number;
   readonly renewable: boolean;
   readonly role: string;
@@ -33,20 +32,21 @@ const nothing: VaultResponse = {
 
 const rootToken = 'root-token';
 
+/** An in-memory Vault with tokens and KV secrets, for tests that need virtual time or thousands of tasks. */
 export class FakeVault implements VaultCaller {
   readonly #clock: Clock;
   readonly #tokens = new Map<string, FakeToken>();
   readonly #wrapped = new Map<string, VaultAuth>();
   #count = 0;
-  /** every call that came in, and when */
+  /** Every request, with its time. */
   readonly calls: { readonly path: string; readonly atMs: number }[] = [];
-  /** instead of answers */
+  /** If set, every request throws this error. */
   failure: AppError | undefined;
-  /** of tokens that are made for tasks, in seconds */
+  /** Period of task tokens, in seconds. */
   period = 3_600;
-  /** whether those can be renewed */
+  /** Whether task tokens are renewable. */
   renewable = true;
-  /** by path; a value is the `data` of an answer */
+  /** The `data` of each secret, by path. */
   readonly secrets = new Map<string, Readonly<Record<string, unknown>>>();
 
   constructor(clock: Clock) {
@@ -74,7 +74,7 @@ export class FakeVault implements VaultCaller {
     return made;
   }
 
-  /** Those that are good now. */
+  /** The tokens that are currently valid. */
   get tokens(): ReadonlyMap<string, FakeToken> {
     for (const [text, { expiresMs }] of this.#tokens)
       if (expiresMs <= this.#clock.nowMs()) this.#tokens.delete(text);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// A real disk on which chosen operations fail, for tests of the embedded engine.
+// Fault injection for tests of the embedded engine.
 
 import type { Disk, DiskFile } from '#engine';
 
+/** A disk operation that `FaultyDisk` can make fail. */
 export type DiskOperation = 'open' | 'write' | 'sync' | 'truncate' | 'rename' | 'remove';
 
+/** Wraps a real disk and makes selected operations fail. */
 export class FaultyDisk implements Disk {
   readonly #disk: Disk;
   readonly #faults: {

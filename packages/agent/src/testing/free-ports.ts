@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Ports for programs that must be told theirs before they listen.
+// Free ports for processes whose port must be configured before they listen.
 
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /**
- * Below those that the kernel gives to connections and to listeners without a wish (32768 and up): one of those may be taken
- * between the moment in which it was seen free and its use.
+  * The lowest port used. The range is below the kernel's ephemeral ports (32768 and up), which could be taken between the check
+  * and their use.
  */
 const lowest = 12_000;
-/** Each test process has a block of its own, so that two at the same time never want the same. */
+/** Each test process has its own block of ports, so that concurrent processes don't collide. */
 const blockSize = 50;
 const blocks = 400;
 
 const first = lowest + (process.pid % blocks) * blockSize;
 let taken = 0;
 
-/** Ports of 127.0.0.1 on which nobody listens; none is given twice before the block is used up. */
+/** Returns unused ports on 127.0.0.1. No port is returned twice until the process's block is used up. */
 export async function freePorts(count: number): Promise<number[]> {
   const free: number[] = [];
   for (let tries = 0; free.length < count; tries++) {
@@ -27,6 +27,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return free;
 }
 
+/** Returns one unused port on 127.0.0.1. */
 export async function freePort(): Promise<number> {
   const [port = 0] = await freePorts(1);
   return port;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// A memory engine whose commits can be held, made to fail, or overtaken by another server.
+// A storage engine for testing commit timing and conflicts.
 
 import { type Batch, type BatchLimits, type CommitOutcome, MemoryEngine } from '#engine';
 
+/** A memory engine whose commits can be paused, made to fail, or preempted by another server's commit. */
 export class GatedEngine extends MemoryEngine {
   override readonly limits: BatchLimits & { maxChanges: number; maxBytes: number };
-  /** sizes of the committed batches, in changes */
+  /** The number of changes in each committed batch. */
   readonly sizes: number[] = [];
   #gate: PromiseWithResolvers<void> | undefined;
 
@@ -18,7 +19,7 @@ export class GatedEngine extends MemoryEngine {
     return this.sizes.length;
   }
 
-  /** Commits wait from now on. */
+  /** Pauses commits until `release`. */
   hold(): void {
     this.#gate ??= Promise.withResolvers();
   }
@@ -27,7 +28,7 @@ export class GatedEngine extends MemoryEngine {
   release(failure?: Error): void {
     const gate = this.#gate;
     this.#gate = undefined;
-    // Nobody may be waiting.
+    // Avoid an unhandled rejection if no commit is waiting.
     gate?.promise.catch(() => {});
     if (failure) gate?.reject(failure);
     else gate?.resolve();

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
-// Connections that begin a handshake, or not even that, and never end it.
+// Connections that never complete a handshake.
 
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 
 const atOnce = 500;
 
+/** Options of `halfOpen`. */
 export interface HalfOpen {
   readonly port: number;
-  /** address of this machine that they come from */
+  /** The local source address. */
   readonly from: string;
   readonly total: number;
-  /** what every other one of them says */
+  /** Bytes that every second connection sends. The others send nothing. */
   readonly firstBytes: Uint8Array;
-  /** after each 500 of them */
+  /** Called after each 500 connections. */
   readonly between: () => Promise<void>;
 }
 
-/** Returns how many are still open; all are closed at the end of the test. */
+/** Opens loopback connections that never finish their handshake, until the test ends. Returns a function that counts the open ones. */
 export async function halfOpen(t: TestContext, options: HalfOpen): Promise<() => number> {
   const sockets: Socket[] = [];
   t.after(() => {

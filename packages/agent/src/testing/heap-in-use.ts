@@ -2,7 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Bytes of the heap that something still refers to: garbage is collected first, whenever the engine would have come to it. */
+/** Returns the bytes of live heap, after forcing garbage collection. */
 export async function heapInUse(): Promise<number> {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

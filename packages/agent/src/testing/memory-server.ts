@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A whole server over the memory engine, on a free port of the loopback. Without a client: nothing runs.
+// A complete server on the memory engine and a free loopback port, without a client.
 
 import { nullLogger, nullMetrics, Secret, systemClock, systemRandom } from '#base';
 import { MemoryEngine } from '#engine';
@@ -15,7 +15,7 @@ import {
 const second = 1_000;
 const hour = 3_600 * second;
 
-/** The same sealing key for every server of a test, so that one can restore what another has saved. */
+/** Keyring options with a fixed sealing key, so that one test server can restore another's snapshot. */
 export const testKeyring: KeyringOptions = {
   wrapping: { kind: 'given', keys: new Secret(Buffer.alloc(32, 7).toString('base64')) },
   rsa: false,
@@ -25,6 +25,7 @@ export const testKeyring: KeyringOptions = {
   issuer: '',
 };
 
+/** The default options of `memoryServer`. */
 export const memoryServerOptions: ServerOptions = {
   region: 'global',
   datacenter: 'dc1',
@@ -60,7 +61,7 @@ export const memoryServerOptions: ServerOptions = {
   keyring: testKeyring,
 };
 
-/** Not started yet. */
+/** Creates a server on the memory engine. The caller starts it. */
 export function memoryServer(
   overrides: {
     readonly options?: Partial<ServerOptions>;

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// An allocation as the scheduler makes it: first instance of the job's first group, wanted and pending.
+// Allocation factories for tests.
 
 import { type AllocatedResources, Allocation, type Job, make, type TaskGroup } from '@serai/api';
 import { must, systemRandom } from '#base';
 import { allocName, findTaskGroup } from '#model';
 import { mockJob } from './mock-job.ts';
 
+/** Field overrides for `mockAlloc`. */
 export interface MockAllocOptions extends Partial<Allocation> {
   /** index in the name, default 0 */
   readonly index?: number;
 }
 
-/** Job, namespace, name and resources follow from `Job` and `TaskGroup` unless they are given. */
+/** Returns a pending allocation of a job's first group. Namespace, name and resources derive from `Job` and `TaskGroup`. */
 export function mockAlloc(options: MockAllocOptions = {}): Allocation {
   const { index = 0, ...overrides } = options;
   const job = overrides.Job ?? mockJob();
@@ -36,7 +37,7 @@ export function mockAlloc(options: MockAllocOptions = {}): Allocation {
   });
 }
 
-/** What the group asks for, without ports. */
+/** Returns the resources that a task group requests, without ports. */
 export function mockAllocatedResources(group: TaskGroup): AllocatedResources {
   return {
     Tasks: Object.fromEntries(
@@ -55,7 +56,7 @@ export function mockAllocatedResources(group: TaskGroup): AllocatedResources {
   };
 }
 
-/** Allocations of the job's first group on the given nodes in turn, indexes 0, 1, 2, … */
+/** Returns one allocation of the job's first group for each node, with indexes from 0. */
 export function mockAllocs(
   job: Job,
   nodeIds: readonly string[],

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// A pending evaluation, as registering the job makes it.
+// Evaluation factories for tests.
 
 import { Evaluation, type Job, make } from '@serai/api';
 import { systemRandom } from '#base';
 
+/** Returns a pending evaluation, as a job registration creates it. */
 export function mockEval(overrides: Partial<Evaluation> = {}): Evaluation {
   return make(Evaluation, {
     ID: systemRandom.uuid(),

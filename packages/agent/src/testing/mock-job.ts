@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Canonical jobs: what the server stores after defaults were filled in.
+// Job factories for tests. The jobs are canonical, as the server stores them after applying defaults.
 
 import { Job, make, Resources, Task, TaskGroup, type UpdateStrategy } from '@serai/api';
 import { systemRandom } from '#base';

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A ready Linux node with room: 4000 MHz, 8192 MB memory, 100 GB disk, raw_exec and mock_driver healthy.
+// Node factories for tests.
 
 import { make, Node, NodeResources } from '@serai/api';
 import { systemRandom } from '#base';
 import { computeNodeClass } from '#model';
 
-/** ComputedClass is computed from the result unless it is given. */
+/** Returns a ready Linux node: 4000 MHz, 8192 MB memory, 100 GB disk, raw_exec and mock_driver. Computes ComputedClass unless set. */
 export function mockNode(overrides: Partial<Node> = {}): Node {
   const node = make(Node, {
     ID: systemRandom.uuid(),
@@ -61,7 +61,7 @@ function mockDriver(): NonNullable<Node['Drivers']>[string] {
   };
 }
 
-/** One eth0 network with the address `ip`. */
+/** Returns node resources of 4000 MHz, 8192 MB memory, 100 GB disk, and an eth0 network with the address `ip`. */
 export function mockNodeResources(
   overrides: Partial<NodeResources> = {},
   ip = '192.168.0.100',

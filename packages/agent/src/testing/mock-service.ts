@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// A registration as a client makes it, and the service in the job behind it.
+// Service, check and service registration factories for tests.
 
 import { type Allocation, make, Service, ServiceCheck, ServiceRegistration } from '@serai/api';
 
 const second = 1_000_000_000;
 
-/** Service `api` of the allocation's group at 127.0.0.1:8080. */
+/** Returns a registration of service `api` for the allocation's group, at 127.0.0.1:8080. */
 export function mockRegistration(
   alloc: Allocation,
   overrides: Partial<ServiceRegistration> = {},
@@ -26,7 +26,7 @@ export function mockRegistration(
   });
 }
 
-/** As canonicalized: provider nomad, port label `http`. */
+/** Returns a canonical `service` block named `api`, with provider nomad and port label `http`. */
 export function mockService(overrides: Partial<Service> = {}): Service {
   return make(Service, {
     Name: 'api',
@@ -40,7 +40,7 @@ export function mockService(overrides: Partial<Service> = {}): Service {
   });
 }
 
-/** An http check of `/`, every ten seconds. */
+/** Returns an HTTP health check of `/` that runs every ten seconds. */
 export function mockCheck(overrides: Partial<ServiceCheck> = {}): ServiceCheck {
   return make(ServiceCheck, {
     Name: 'alive',

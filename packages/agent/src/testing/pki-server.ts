@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server with a CA of its own, and machines that join it.
+// A test server with a built-in CA, and machines that join it.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -41,6 +41,7 @@ import { ConnectionPool, clientPool, type JoinChannel, joinDial, type RpcCaller,
 import type { PkiOptions, Server, StateMembers } from '#server';
 import { memoryServer, testKeyring } from './memory-server.ts';
 
+/** The TLS settings of a cluster with a built-in CA: mTLS for RPC and HTTP, with TLS 1.3. */
 export const autoTls: TlsRules = {
   rpc: 'required',
   http: true,
@@ -49,6 +50,7 @@ export const autoTls: TlsRules = {
   policy: { minVersion: 'tls13', cipherSuites: '' },
 };
 
+/** Options of `PkiServer.start`. Reuse `engine` and `directory` to simulate a restart. */
 export interface PkiServerOptions {
   readonly engine?: MemoryEngine;
   readonly directory?: string;
@@ -57,9 +59,11 @@ export interface PkiServerOptions {
   readonly clock?: Clock;
 }
 
+/** The server's reply to a join request, including the issued certificate. */
 export type JoinResult = ReplyOf<typeof Join_Claim>;
 type IssuedReply = NonNullable<JoinResult['Issued']>;
 
+/** A test server with a built-in CA that issues join tokens and certificates. */
 export class PkiServer {
   readonly engine: MemoryEngine;
   readonly directory: string;
@@ -75,7 +79,7 @@ export class PkiServer {
     this.entries = parts.entries;
   }
 
-  /** Started; ends with the test. */
+  /** Starts a server that stops with the test. */
   static async start(t: TestContext, options: PkiServerOptions = {}): Promise<PkiServer> {
     const { clock = systemClock } = options;
     const directory = options.directory ?? (await mkdtemp(join(tmpdir(), 'serai-pki-')));
@@ -112,12 +116,12 @@ export class PkiServer {
     return this.server.context.rpcAddress();
   }
 
-  /** Messages of the log with their fields, as text. */
+  /** The log entries as JSON strings. */
   get lines(): string[] {
     return this.entries.map((entry) => JSON.stringify(entry));
   }
 
-  /** As somebody in this process, an operator through the HTTP API say. */
+  /** Calls an RPC method in-process, as the HTTP API would. */
   call<M extends RpcMethod>(method: M, args: Partial<RequestOf<M>> = {}): Promise<ReplyOf<M>> {
     return this.server
       .localCaller()
@@ -128,7 +132,7 @@ export class PkiServer {
     return (await this.call(Pki_CreateJoinToken, { Role: 'client', ...args })).Token;
   }
 
-  /** A joiner's connection, verified by the pin of the token. */
+  /** Opens the connection of a joining machine, verified by the token's CA pin. */
   async channel(t: TestContext, pin: string): Promise<JoinChannel> {
     const channel = await joinDial(
       { address: this.address, trust: { pin }, region: 'global', timeoutMs: 60_000 },
@@ -139,7 +143,7 @@ export class PkiServer {
   }
 }
 
-/** A machine with its own key. */
+/** A machine with its own private key that can join a `PkiServer` and call it over mTLS. */
 export class TestMachine {
   readonly key: KeyObject = newKey();
   readonly id: string;
@@ -199,7 +203,7 @@ export class TestMachine {
     return certificateRequest(this.key, name);
   }
 
-  /** With the certificate that it has now. */
+  /** Returns the TLS setup for its current certificate. */
   setup(): TlsSetup {
     const issued = must(this.issued, 'certificate');
     const material = tlsMaterial(
@@ -213,7 +217,7 @@ export class TestMachine {
     return { material, rules: autoTls };
   }
 
-  /** Calls over its certificate; `store` is what it connects with. */
+  /** Returns an RPC caller that authenticates with its certificate, and the TLS store behind it. */
   connect(t: TestContext, server: PkiServer): { readonly rpc: RpcCaller; readonly store: TlsStore } {
     const store = new TlsStore(this.setup(), { clock: systemClock, log: nullLogger });
     const dial = secureDial({ region: 'global', timeoutMs: 5_000 }, { clock: systemClock, store });

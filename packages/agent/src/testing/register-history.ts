@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
-// Whether what several clients saw of one register can be explained by one order of their operations in which each takes
-// effect between its call and its answer (linearizability). The search is that of Wing and Gong with Lowe's memory of
-// what was tried: https://www.cs.ox.ac.uk/people/gavin.lowe/LinearizabiltyTesting/
+// A linearizability checker for a single register. It uses the Wing and Gong search with Lowe's memoization:
+// https://www.cs.ox.ac.uk/people/gavin.lowe/LinearizabiltyTesting/
 
+/** One read or write in the history that the linearizability checker examines. */
 export interface RegisterOperation {
   readonly kind: 'read' | 'write';
-  /** written, and by no other write; or what the read found, '' before the first write */
+  /** The value written, which must be unique, or the value read ('' before the first write). */
   readonly value: string;
   readonly startMs: number;
-  /** Infinity: there was no answer. It may have happened, at any later time, or not. */
+  /** Infinity if there was no response: the operation may have taken effect at any later time, or never. */
   readonly endMs: number;
-  /** for people: who did it, and where */
+  /** Identifies the client and server in failure messages. */
   readonly by: string;
 }
 
-/** States that are looked at; more mean that too many operations ran at the same time. */
+/** Maximum number of search states. Exceeding it means that too many operations were concurrent. */
 const maxStates = 200_000;
 
 interface Event {
@@ -22,13 +22,13 @@ interface Event {
   readonly isCall: boolean;
   before: Event | undefined;
   after: Event | undefined;
-  /** of a call */
+  /** The matching response, if this is a call. */
   answer: Event | undefined;
 }
 
 /**
- * undefined: there is such an order. Otherwise the operations that could not be put into one, first those that were
- * reached last.
+  * Checks that a register's history is linearizable. Returns undefined if it is, or else the operations around the furthest point
+  * that the search reached.
  */
 export function findViolation(
   history: readonly RegisterOperation[],
@@ -58,7 +58,7 @@ export function findViolation(
       event = event.after;
       continue;
     }
-    // An answer whose call has no place yet: take back the last choice.
+    // A response whose call isn't linearized yet: backtrack.
     furthest = Math.max(furthest, path.length);
     const last = path.pop();
     if (!last) return operations.slice(Math.max(0, furthest - 5), furthest + 5);
@@ -71,8 +71,8 @@ export function findViolation(
 }
 
 /**
- * An operation without an answer, as far as it matters. A read has told nobody anything. A write that nobody has seen can be
- * thought of as the last one; one that was seen had happened when the first who saw it had its answer.
+  * Bounds an operation that got no response. Such a read is dropped, and so is a write that nobody read. A write that was read
+  * took effect by the end of the first such read.
  */
 function bounded(operation: RegisterOperation, history: readonly RegisterOperation[]): RegisterOperation[] {
   const { kind, value, endMs } = operation;
@@ -83,7 +83,7 @@ function bounded(operation: RegisterOperation, history: readonly RegisterOperati
   return seenMs === Infinity ? [] : [{ ...operation, endMs: seenMs }];
 }
 
-/** The value afterwards; undefined: it can't happen now. */
+/** Returns the register's value after the operation, or undefined if the operation is impossible now. */
 function apply(operation: RegisterOperation | undefined, value: string): string | undefined {
   if (!operation) return undefined;
   if (operation.kind === 'write') return operation.value;
@@ -93,7 +93,7 @@ function apply(operation: RegisterOperation | undefined, value: string): string 
 const keyOf = (done: ReadonlySet<number>, next: number, value: string): string =>
   `${[...done, next].sort((a, b) => a - b).join()}/${value}`;
 
-/** Calls and answers in the order of time, after an empty head. */
+/** Links calls and responses in time order, after a sentinel head. */
 function eventsOf(operations: readonly RegisterOperation[]): Event {
   const events = operations.flatMap(({ startMs, endMs }, operation) => [
     { atMs: startMs, isCall: true, operation },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster in memory for the scheduler: state, an applier that commits whole plans, and the evaluations that came out.
+// The test harness of the scheduler.
 
 import {
   type Allocation,
@@ -26,9 +26,10 @@ import {
 } from '#scheduler';
 import { mockEvalOf } from './mock-eval.ts';
 
-/** 2026-01-01T00:00:00Z in Unix nanoseconds. */
+/** The scheduler harness's start time, 2026-01-01T00:00:00Z, in Unix nanoseconds. */
 export const harnessStartNs = 1_767_225_600_000_000_000;
 
+/** Runs the scheduler against in-memory state, commits its plans, and records the resulting evaluations. */
 export class SchedulerHarness implements StateView {
   readonly #nodes = new Map<string, Node>();
   readonly #allocs = new Map<string, Allocation>();
@@ -43,7 +44,7 @@ export class SchedulerHarness implements StateView {
   readonly random: Random;
   index = 1000;
   nowNs = harnessStartNs;
-  /** Nodes whose placements the applier refuses. */
+  /** IDs of nodes whose placements the plan applier rejects. */
   readonly refuse = new Set<string>();
 
   constructor(seed: number | string = 1) {
@@ -167,7 +168,7 @@ export class SchedulerHarness implements StateView {
 
   // ---- running it
 
-  /** Processes an evaluation of the job and commits what comes out. */
+  /** Processes an evaluation of the job and commits the plan. */
   evaluate(job: Job, evaluation: Partial<Evaluation> = {}, deps: Partial<SchedulerDeps> = {}): EvalOutcome {
     return this.process(mockEvalOf(job, { ID: this.random.uuid(), ...evaluation }), deps);
   }
@@ -185,7 +186,7 @@ export class SchedulerHarness implements StateView {
     return outcome;
   }
 
-  /** What would be planned; nothing is committed. */
+  /** Plans the job without committing. */
   dryRun(job: Job, evaluation: Partial<Evaluation> = {}): EvalOutcome {
     return processEvalSync(mockEvalOf(job, { ID: this.random.uuid(), ...evaluation }), {
       state: this,
@@ -195,7 +196,7 @@ export class SchedulerHarness implements StateView {
     });
   }
 
-  /** What the plan applier does: nodes where the plan no longer holds are refused, the rest is committed. */
+  /** Commits a plan like the plan applier, rejecting the nodes where it no longer fits. */
   commit(plan: Plan): PlanResult {
     const part = acceptedPart(
       plan,

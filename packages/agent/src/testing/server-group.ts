@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Several servers of one region in this process, over real connections and one engine.
+// A multi-server region for tests.
 
 import type { TestContext } from 'node:test';
 import { make, type ReplyOf, type RequestOf, type RpcMethod, type Trouble } from '@serai/api';
@@ -9,32 +9,35 @@ import type { Peer, Peers, Server, ServerOptions } from '#server';
 import { memoryServer, memoryServerOptions } from './memory-server.ts';
 import { type EngineOfMany, SharedEngines } from './shared-engines.ts';
 
+/** One server of a `ServerGroup`. */
 export interface GroupServer {
   readonly id: string;
   readonly name: string;
   readonly server: Server;
   readonly engine: EngineOfMany;
   readonly rpc: RpcCaller;
-  /** of its RPC */
+  /** Its RPC address. */
   readonly address: string;
 }
 
-/** For a condition on a loaded machine. Milliseconds. */
+/** Timeout of `eventually` in milliseconds, generous for a loaded machine. */
 const withinMs = 120_000;
 
+/** Options of a `ServerGroup`. */
 export interface ServerGroupOptions {
   readonly region?: string;
   readonly engines?: SharedEngines;
   readonly acl?: ServerOptions['acl'];
 }
 
+/** Several servers of one region in this process, with real RPC connections and one shared memory engine. */
 export class ServerGroup implements AsyncDisposable {
   readonly engines: SharedEngines;
   readonly servers: GroupServer[] = [];
   readonly region: string;
-  /** what keeps servers from their work, by name */
+  /** Injected health conditions, by server name. */
   readonly troubles = new Map<string, readonly Trouble[]>();
-  /** of other regions */
+  /** Servers of other regions. */
   readonly foreign: Peer[] = [];
   readonly #listeners = new Set<() => void>();
   readonly #gone = new Set<GroupServer>();
@@ -46,7 +49,7 @@ export class ServerGroup implements AsyncDisposable {
     this.engines = options.engines ?? new SharedEngines();
   }
 
-  /** Started; ends with the test. */
+  /** Starts `count` servers that stop with the test. */
   static async start(t: TestContext, count: number, options: ServerGroupOptions = {}): Promise<ServerGroup> {
     const group = new ServerGroup(options);
     t.after(() => group[Symbol.asyncDispose]());
@@ -74,7 +77,7 @@ export class ServerGroup implements AsyncDisposable {
     return member;
   }
 
-  /** Others see it as failed. */
+  /** Stops a server. The others see it as failed. */
   async stop(member: GroupServer): Promise<void> {
     this.#gone.add(member);
     await member.server.stop();
@@ -93,7 +96,7 @@ export class ServerGroup implements AsyncDisposable {
     };
   }
 
-  /** The one that leads now; waits for it. */
+  /** Waits for a leader and returns it. */
   async leader(): Promise<GroupServer> {
     await eventually(() => this.#leader() !== undefined, 'there is a leader');
     return must(this.#leader(), 'leader');
@@ -142,7 +145,7 @@ const noClient: RpcCaller = {
   stream: () => Promise.reject(new Error('there is no client here')),
 };
 
-/** Looks again and again. @throws when it does not come true. */
+/** Polls every 10 ms, in real time, until the condition holds. @throws after two minutes */
 export async function eventually(condition: () => boolean | Promise<boolean>, what: string): Promise<void> {
   const untilMs = systemClock.monotonicMs() + withinMs;
   while (!(await condition())) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// One memory engine that several servers write to, each over an engine of its own that can be cut off. The first
-// candidate that can be reached leads.
+// Simulates a storage engine that several servers share, with leader election and network partitions.
 
 import type { Readable } from 'node:stream';
 import { AppError, systemClock } from '#base';
@@ -14,13 +13,15 @@ import {
   type SharedEngine,
 } from '#engine';
 
+/** Fault injection options of `SharedEngines`. */
 export interface SharedEnginesOptions {
-  /** Commits reach the others this much later. */
+  /** Delay before other servers receive a commit, in milliseconds. */
   readonly lagMs?: number;
-  /** Broken on purpose: who asks what is committed hears that there is nothing new. */
+  /** Deliberately broken: `committedIndex` always returns 0, so followers appear up to date. */
   readonly lies?: boolean;
 }
 
+/** One memory engine that several test servers share, each through its own connection. The first reachable candidate leads. */
 export class SharedEngines {
   readonly store = new MemoryEngine();
   readonly options: SharedEnginesOptions;
@@ -51,7 +52,7 @@ export class SharedEngines {
     this.#tell();
   }
 
-  /** First of all that stand; undefined: the one that has waited longest. */
+  /** Makes `to` the leader, or by default the longest-waiting candidate. */
   transfer(to: string | undefined): boolean {
     const at = to === undefined ? 1 : this.#candidates.findIndex((each) => each.candidate === to);
     const [next] = at < 0 ? [] : this.#candidates.splice(at, 1);
@@ -66,6 +67,7 @@ export class SharedEngines {
   }
 }
 
+/** One server's connection to `SharedEngines`, which a test can partition and heal. */
 export class EngineOfMany implements SharedEngine {
   readonly shared = true;
   readonly #hub: SharedEngines;
@@ -84,7 +86,7 @@ export class EngineOfMany implements SharedEngine {
     return this.#hub.store.limits;
   }
 
-  /** Nothing gets through from now on, and another server is elected. `unaware`: this one still thinks that it leads. */
+  /** Partitions this server from the engine, so that another is elected. With `unaware`, it still believes that it leads. */
   cut(options: { readonly unaware?: boolean } = {}): void {
     this.#reachable = Promise.withResolvers();
     this.#link.abort();
@@ -138,7 +140,7 @@ export class EngineOfMany implements SharedEngine {
     return this.#hub.transfer(to);
   }
 
-  /** Who is cut off or closed does not lead any more. The others are slow at most. */
+  /** Does nothing: a partitioned or closed server has already lost leadership, and the others are merely slow. */
   async replaceLeader(): Promise<boolean> {
     return false;
   }

@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: MPL-2.0
-// A disk in memory that can lose its power. What was not synced is then lost, kept or torn, as the seed says; what was
-// renamed or created without a sync of the directory may be undone. It may also be slow, full, or fail.
+// The simulated disk. On power loss, unsynced writes are lost, kept or torn depending on the seed, and renames and creations
+// without a directory sync may be undone.
 
 import type { Random } from '#base';
 import type { Disk, DiskFile } from '#engine';
 import type { SimTime } from './sim-time.ts';
 
-/** Writes are torn at these borders. Bytes. */
+/** Writes are torn at multiples of this size, in bytes. */
 const sectorBytes = 512;
 
+/** Failure rates, capacity and latency of a simulated disk. */
 export interface SimDiskFaults {
-  /** chance that a sync fails; what it should have written may be lost */
+  /** Probability that a sync fails, possibly losing its data. */
   syncError: number;
-  /** chance that a write fails after a part of it */
+  /** Probability that a write fails partway. */
   writeError: number;
-  /** chance that a rename, removal or creation fails */
+  /** Probability that a rename, removal or creation fails. */
   nameError: number;
-  /** bytes on the disk beyond which writes fail; Infinity: as many as wanted */
+  /** Disk size in bytes, beyond which writes fail. */
   capacity: number;
-  /** longest time of a sync, in milliseconds */
+  /** Maximum duration of a sync, in milliseconds. */
   syncMs: number;
 }
 
+/** Simulated disk settings without failures or a size limit. */
 export const healthyDisk: SimDiskFaults = {
   syncError: 0,
   writeError: 0,
@@ -44,7 +46,7 @@ function isZero(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Bytes that grow. Zeros at the end take no memory: logs are written ahead with megabytes of them. */
+/** A growable byte buffer. Trailing zeros take no memory, because logs are preallocated with megabytes of them. */
 class Content {
   #bytes = Buffer.alloc(0);
   size = 0;
@@ -96,7 +98,7 @@ class Inode {
     for (const change of this.pending) this.durable.apply(change);
     this.pending = [];
   }
-  /** A sync that failed: the system takes the pages for written, whatever became of them. */
+  /** Simulates a failed sync: the kernel marks the pages clean, whether or not they were written. */
   loseSome(random: Random): void {
     for (const change of this.pending) if (random.int(2) === 0) this.durable.apply(change);
     this.pending = [];
@@ -121,16 +123,18 @@ interface NameChange {
   readonly apply: (names: Map<string, Inode>) => void;
 }
 
+/** Dependencies of a `SimDisk`. */
 export interface SimDiskDependencies {
   readonly time: SimTime;
   readonly random: Random;
-  /** told of each operation before it is done */
+  /** Called before each operation. */
   readonly onOperation: (what: string, path: string) => void;
 }
 
+/** An in-memory disk that simulates power loss, torn writes, latency, I/O errors and running out of space. */
 export class SimDisk {
   faults: SimDiskFaults = healthyDisk;
-  /** operations that change something */
+  /** Number of modifying operations so far. */
   operations = 0;
   /** the power fails when `operations` reaches this */
   crashAt = Number.POSITIVE_INFINITY;
@@ -146,14 +150,14 @@ export class SimDisk {
     this.#deps = dependencies;
   }
 
-  /** The disk as one life of the server sees it. */
+  /** Returns the disk for one run of the server, until its next crash. */
   mount(onCrash: () => void): Disk {
     this.#onCrash = onCrash;
     this.#epoch += 1;
     return new MountedDisk(this, this.#epoch);
   }
 
-  /** For the embedded engine: no second one in the same life. */
+  /** Takes the embedded engine's directory lock, which a crash releases. */
   lock(): { release(): void } {
     if (this.#lockedIn === this.#epoch) throw new Error('the directory is locked');
     this.#lockedIn = this.#epoch;
@@ -164,13 +168,13 @@ export class SimDisk {
     };
   }
 
-  /** The power fails: whoever has it mounted never hears of it again. */
+  /** Simulates a power loss. Operations on the current mount never complete. */
   powerLoss(): void {
     const { random } = this.#deps;
     this.#epoch += 1;
     this.#lockedIn = undefined;
     this.crashAt = Number.POSITIVE_INFINITY;
-    // Journaled names: a beginning of what was done is kept.
+    // Directory changes are journaled, so a prefix of them survives.
     const kept = random.int(this.#nameChanges.length + 1);
     for (const change of this.#nameChanges.slice(0, kept)) change.apply(this.#durableNames);
     this.#nameChanges = [];
@@ -192,7 +196,7 @@ export class SimDisk {
     return this.#epoch === epoch;
   }
 
-  /** What happens around each operation: delay, power loss before or after it, and to the dead nothing. */
+  /** Runs an operation with its delay and a possible power loss before or after it. On a stale mount it never completes. */
   async operate<T>(
     epoch: number,
     operation: { readonly what: string; readonly path: string; readonly delayMs?: number },
@@ -207,7 +211,7 @@ export class SimDisk {
     onOperation(what, path);
     this.operations += 1;
     if (this.operations < this.crashAt) return work();
-    // Half of the crashes come after the deed, before anybody hears of it.
+    // Half of the crashes happen after the operation but before it returns.
     if (random.int(2) === 0) {
       try {
         work();
@@ -239,7 +243,7 @@ export class SimDisk {
     const full = grows > 0 && this.usedBytes + grows > this.faults.capacity;
     const fails = full || (this.faults.writeError > 0 && random.float() < this.faults.writeError);
     const part = fails ? bytes.subarray(0, random.int(bytes.length + 1)) : bytes;
-    // Long ones are the zeros and pieces of a stream: nobody changes them afterwards.
+    // Large buffers are zeros or stream chunks that are never modified, so they need no copy.
     const bytesKept = part.length >= zeros.length ? part : Uint8Array.from(part);
     inode.change({ kind: 'write', at, bytes: bytesKept });
     if (fails) throw failure(full ? 'ENOSPC' : 'EIO', 'write');
@@ -272,7 +276,7 @@ class MountedDisk implements Disk {
   #operate<T>(what: string, path: string, work: () => T): Promise<T> {
     return this.#disk.operate(this.#epoch, { what, path }, work);
   }
-  /** Reads are no place for a crash of their own. */
+  /** Runs a read. Reads never trigger a crash. */
   async #look<T>(work: () => T): Promise<T> {
     return this.#disk.isMounted(this.#epoch) ? work() : new Promise<T>(() => {});
   }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Calls between simulated processes: encoded and decoded as on the wire, delayed, lost, delivered twice or in another
-// order, cut off by partitions. A call always ends: with the answer, or as a broken connection does.
+// The simulated network. Every call finishes, either with a reply or with a connection error.
 
 import type { ReplyOf, RequestOf, RpcMethod } from '@serai/api';
 import { AppError, type Clock, decodeMsgpack, MsgpackWriter, type Random, writeMsgpack } from '#base';
@@ -16,52 +15,56 @@ import type { SimTime } from './sim-time.ts';
 
 /** A connection whose other end is silent for this long is closed. Milliseconds. */
 const deadConnectionMs = 40_000;
-/** An address that can't be reached is given up after this long. Milliseconds. */
+/** Timeout for dialing an unreachable address, in milliseconds. */
 const dialTimeoutMs = 10_000;
 
+/** Loss rate, duplication rate and latency of a simulated network. */
 export interface SimNetworkFaults {
-  /** chance that a message takes its connection with it */
+  /** Probability that a message is lost, which breaks its connection. */
   loss: number;
-  /** chance that a request arrives twice */
+  /** Probability that a request is delivered twice. */
   twice: number;
-  /** longest time of a message, in milliseconds */
+  /** Maximum latency of a message, in milliseconds. */
   delayMs: number;
 }
 
+/** Simulated network settings without loss or duplication. */
 export const healthyNetwork: SimNetworkFaults = { loss: 0, twice: 0, delayMs: 2 };
 
-/** What the network sends to: one life of a server. */
+/** One run of a simulated server, which receives the network's calls. */
 export interface SimEndpoint {
   readonly router: Router;
-  /** number of this life */
+  /** Counts the server's runs. */
   readonly life: number;
 }
 
-/** A call that a server holds. */
+/** A call that a simulated server has received and not yet replied to. */
 export interface HeldCall {
   readonly method: string;
   readonly caller: string;
   readonly sinceMs: number;
-  /** what the caller allows it to wait */
+  /** How long the caller allows it to block. */
   readonly maxWaitMs: number;
 }
 
 interface Held extends HeldCall {
-  /** the server is gone */
+  /** Called when the server dies. */
   readonly breakOff: () => void;
-  /** the caller is gone */
+  /** Called when the caller dies. */
   readonly hangUp: () => void;
 }
 
+/** Dependencies of a `SimNetwork`. */
 export interface SimNetworkDependencies {
   readonly time: SimTime;
   readonly random: Random;
-  /** each answer, as it reaches the caller */
+  /** Called when a reply reaches its caller. */
   readonly onReply: (method: string, caller: string, reply: unknown) => void;
-  /** a handler failed with something that is no AppError */
+  /** Called when a handler throws something other than an AppError. */
   readonly onBug: (method: string, error: unknown) => void;
 }
 
+/** Carries encoded RPCs between simulated processes, with delay, loss, duplication, reordering and partitions. */
 export class SimNetwork {
   faults: SimNetworkFaults = healthyNetwork;
   calls = 0;
@@ -74,7 +77,7 @@ export class SimNetwork {
     this.#deps = dependencies;
   }
 
-  /** The server listens; undefined: it died, and every connection with it. */
+  /** Sets the listening server. Undefined means that it died, which breaks all connections. */
   listen(endpoint: SimEndpoint | undefined): void {
     this.#endpoint = endpoint;
     if (endpoint) return;
@@ -88,7 +91,7 @@ export class SimNetwork {
     for (const held of [...this.#held]) if (held.caller === name) held.hangUp();
   }
 
-  /** No message passes between this caller and the server. */
+  /** Partitions this caller from the server. */
   cut(name: string): void {
     this.#cut.add(name);
   }
@@ -103,7 +106,7 @@ export class SimNetwork {
     return [...this.#held];
   }
 
-  /** For one life of one process. */
+  /** Returns an RPC caller for one run of one process. */
   caller(name: string, clock: Clock & { readonly alive: boolean }): RpcCaller {
     return {
       call: (method, args, options) => this.#call({ name, clock, method, options }, args),
@@ -161,7 +164,7 @@ interface Letter {
   readonly reject: (error: AppError) => void;
 }
 
-/** One call on its way there and back. */
+/** The round trip of one call. */
 class Passage {
   readonly #network: SimNetwork;
   readonly #from: Sender<RpcMethod>;
@@ -270,7 +273,7 @@ class Passage {
     });
   }
 
-  /** The answer is back. */
+  /** Delivers the reply to the caller. */
   #answer(endpoint: SimEndpoint, answer: { bytes: Buffer } | { error: string }): void {
     if (this.#done || this.#isStopped(endpoint)) return;
     const { method } = this.#from;
@@ -283,7 +286,7 @@ class Passage {
     }
   }
 
-  /** What keeps a message from getting through; the caller will hear of it. */
+  /** Fails the call and returns true if the server is gone, the caller is partitioned, or the message is lost. */
   #isStopped(endpoint: SimEndpoint): boolean {
     if (this.#network.endpoint !== endpoint) this.#fail(1, connectionError('lost', 'EOF'));
     else if (this.#network.isCut(this.#from.name))
@@ -300,7 +303,7 @@ class Passage {
     });
   }
 
-  /** Once, and only for a caller that still lives. */
+  /** Settles the call once, and only if the caller is still alive. */
   #end(tell: () => void): void {
     if (this.#done) return;
     this.#done = true;

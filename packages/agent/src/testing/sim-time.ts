@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Virtual time for many processes: one queue of events in the order of their times. Each process has a clock of its own,
-// which may show another wall-clock time and stops for ever when the process dies.
+// Virtual time for simulations with many processes.
 
 import { type Clock, sleepOn, type Timer } from '#base';
 
@@ -10,15 +9,16 @@ interface Event {
   callback: (() => void) | undefined;
 }
 
+/** A discrete-event scheduler: one time-ordered queue that drives all simulated processes. */
 export class SimTime {
   #nowMs = 0;
   #number = 0;
-  /** binary heap: earliest first, of the same time in the order they were made */
+  /** A binary heap ordered by due time, then by creation. */
   readonly #heap: Event[] = [];
-  /** events that ran */
+  /** Number of events that have run. */
   ran = 0;
 
-  /** Milliseconds since the begin. */
+  /** Milliseconds since the start of the simulation. */
   get nowMs(): number {
     return this.#nowMs;
   }
@@ -34,7 +34,7 @@ export class SimTime {
     };
   }
 
-  /** Runs what is due until then; whatever only waits for resolved promises runs between two events. */
+  /** Runs all events due by `endMs`, letting promise callbacks run between them. */
   async runUntil(endMs: number): Promise<void> {
     await turn();
     for (let next = this.#heap[0]; next && next.dueMs <= endMs; next = this.#heap[0]) {
@@ -112,7 +112,7 @@ function turn(): Promise<void> {
 
 const begin = Date.UTC(2026, 0, 1);
 
-/** The clock of one life of one process. */
+/** The clock of one run of a simulated process. It may be skewed, and its timers stop when the process is killed. */
 export class ProcessClock implements Clock {
   readonly #time: SimTime;
   readonly #timers = new Set<Timer>();
@@ -133,7 +133,7 @@ export class ProcessClock implements Clock {
   get offsetMs(): number {
     return this.#offsetMs;
   }
-  /** Somebody sets the clock of the machine. */
+  /** Sets the wall clock's skew. */
   setOffset(offsetMs: number): void {
     this.#offsetMs = offsetMs;
   }
@@ -178,7 +178,7 @@ export class ProcessClock implements Clock {
     return sleepOn(this, delayMs, signal);
   }
 
-  /** The process dies: nothing that it waits for ever happens. */
+  /** Kills the process: its timers never fire. */
   kill(): void {
     this.#alive = false;
     for (const timer of [...this.#timers]) timer.cancel();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A CA for tests, and certificates of every kind that a peer could show.
+// A certificate authority for tests.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { systemClock, systemRandom } from '#base';
@@ -20,6 +20,7 @@ import {
   tlsMaterial,
 } from '#pki';
 
+/** A certificate and private key issued by a `TestCa`. */
 export interface TestCertificate {
   readonly texts: TlsFileContents;
   readonly certificatePem: string;
@@ -27,12 +28,13 @@ export interface TestCertificate {
   readonly key: KeyObject;
 }
 
+/** The role, names, validity and key type of a test certificate. */
 export interface TestCertificateOptions {
   readonly role?: Role;
   readonly region?: string;
-  /** instead of the role name */
+  /** DNS names to use instead of the role's name. */
   readonly names?: readonly string[];
-  /** with an identity of Serai's CA */
+  /** Adds an identity URI for this subject, as Serai's CA does. */
   readonly holder?: string;
   /** milliseconds from now */
   readonly notBeforeMs?: number;
@@ -44,6 +46,7 @@ const hourMs = 3_600_000;
 /** Made once per process: RSA keys take long. */
 const rsaKey: { value?: KeyObject } = {};
 
+/** TLS settings that require mTLS for RPC and HTTP and verify server hostnames. */
 export const strictTls: TlsRules = {
   rpc: 'required',
   http: true,
@@ -52,6 +55,7 @@ export const strictTls: TlsRules = {
   policy: { minVersion: 'tls12', cipherSuites: '' },
 };
 
+/** A CA that issues any certificate that a peer could present, including expired or misnamed ones. */
 export class TestCa {
   readonly clusterId = systemRandom.uuid();
   readonly issuer: Issuer;
@@ -65,7 +69,7 @@ export class TestCa {
     return new TestCa(await createRoot({ clusterId: systemRandom.uuid(), region }, dependencies));
   }
 
-  /** A CA whose certificate this one signed. */
+  /** Creates an intermediate CA signed by this one. */
   async below(region = 'global'): Promise<TestCa> {
     const dependencies = { clock: systemClock, random: systemRandom };
     const names = { clusterId: this.clusterId, region };

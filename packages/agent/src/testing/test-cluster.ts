@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A server on virtual time with fake nodes: what happens in an hour takes a moment, and always happens the same way.
+// A deterministic single-server cluster for tests.
 
 import type { TestContext } from 'node:test';
 import {
@@ -26,9 +26,10 @@ import { memoryServer } from './memory-server.ts';
 import { mockNode } from './mock-node.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
-/** Rounds after which a cluster that is never at rest is an error. */
+/** Maximum number of rounds before `settle` fails. */
 const maxRounds = 2_000;
 
+/** Server options, dependencies, clock and random seed of a `TestCluster`. */
 export interface TestClusterOptions {
   readonly options?: Partial<ServerOptions>;
   readonly dependencies?: Partial<Omit<ServerDependencies, 'clock'>>;
@@ -36,10 +37,11 @@ export interface TestClusterOptions {
   readonly seed?: number | string;
 }
 
+/** A real server with fake nodes on virtual time, so that hours pass instantly and deterministically. */
 export class TestCluster {
   readonly clock: VirtualClock;
   readonly nodes: FakeNode[] = [];
-  /** calls the server that runs now */
+  /** Calls the current server, including after a restart. */
   readonly rpc: RpcCaller = {
     call: (method, args, options) => this.#caller.call(method, args, options),
     stream: (method, args, options) => this.#caller.stream(method, args, options),
@@ -56,7 +58,7 @@ export class TestCluster {
     this.#caller = this.#server.localCaller();
   }
 
-  /** Started; ends with the test. */
+  /** Starts a cluster that stops with the test. */
   static async start(t: TestContext, overrides: TestClusterOptions = {}): Promise<TestCluster> {
     const cluster = new TestCluster(overrides);
     t.after(() => cluster.stop());
@@ -70,7 +72,7 @@ export class TestCluster {
 
   #make(engine: MemoryEngine): Server {
     const { options, dependencies, seed = 1 } = this.#overrides;
-    // Another seed after a restart: ids must not come twice.
+    // Use a new seed after a restart, so that IDs don't repeat.
     const random = seededRandom(`${seed}/${this.#restarts}`);
     return memoryServer({
       options: { ...options },
@@ -78,7 +80,7 @@ export class TestCluster {
     });
   }
 
-  /** The server dies and another one takes over what it had stored. Nodes find the new one. */
+  /** Replaces the server with a new one that has its stored state. Nodes reconnect to it. */
   async restart(): Promise<void> {
     const engine = new MemoryEngine();
     await engine.restore(this.#server.context.engine.snapshot());
@@ -102,7 +104,7 @@ export class TestCluster {
     return this.rpc.call(method, make(method.request, { Region: 'global', ...args }) as RequestOf<M>);
   }
 
-  /** A ready node. */
+  /** Adds a ready fake node. */
   async addNode(
     overrides: Partial<Node> = {},
     options: Omit<FakeNodeOptions, 'node'> = {},
@@ -116,7 +118,7 @@ export class TestCluster {
     return node;
   }
 
-  /** The same in each run: the order of nodes decides ties. */
+  /** Deterministic node IDs, because node order breaks scheduling ties. */
   #identity(): Partial<Node> {
     const random = seededRandom(`${this.#overrides.seed ?? 1}/node/${this.nodes.length}`);
     return { ID: random.uuid(), SecretID: random.uuid(), Name: `node-${this.nodes.length}` };
@@ -136,7 +138,7 @@ export class TestCluster {
     return this.call(Job_Register, { Job: job, Namespace: job.Namespace, ...more });
   }
 
-  /** Registers a job and lets everything happen that needs no time. */
+  /** Registers a job and settles the cluster without advancing time. */
   async run(job: Job, more: Partial<RequestOf<typeof Job_Register>> = {}): Promise<Job> {
     await this.register(job, more);
     await this.settle();
@@ -163,7 +165,7 @@ export class TestCluster {
       .allocsByJob('default', jobId)
       .toSorted((a, b) => a.CreateIndex - b.CreateIndex || (a.Name < b.Name ? -1 : 1));
   }
-  /** Those that should run and have not ended. */
+  /** Returns a job's allocations that should run and aren't terminal. */
   live(jobId: string): Allocation[] {
     return this.allocs(jobId).filter(
       (alloc) => alloc.DesiredStatus === 'run' && ['pending', 'running'].includes(alloc.ClientStatus),
@@ -188,7 +190,7 @@ export class TestCluster {
     );
   }
 
-  /** Lets servers and nodes work until nobody has anything to do at this time. */
+  /** Runs the server and nodes until they are idle, without advancing time. */
   async settle(): Promise<void> {
     const { broker, writes, store } = this.server.context;
     for (let round = 0, calm = 0; round < maxRounds; round++) {

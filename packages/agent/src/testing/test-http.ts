@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// An HttpServer on a free port of the loopback with fakes behind it, and a way to ask it.
+// The HTTP API for tests, on a free loopback port with fake dependencies.
 
 import { Agent, request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import type { TestContext } from 'node:test';
@@ -9,6 +9,7 @@ import { type HttpDependencies, type HttpOptions, HttpServer, nomadApi, openAuth
 import { FakeAgentInfo } from './fake-agent-info.ts';
 import { FakeRpc } from './fake-rpc.ts';
 
+/** A fully read response from the test HTTP server. */
 export interface HttpAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -16,20 +17,23 @@ export interface HttpAnswer {
   readonly text: string;
 }
 
+/** Headers and body of a request to the test HTTP server. */
 export interface AskOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
 }
 
+/** A running HTTP API with the fakes behind it. */
 export interface TestHttp {
   readonly server: HttpServer;
   readonly rpc: FakeRpc;
   readonly agent: FakeAgentInfo;
   readonly port: number;
-  /** `GET /v1/jobs` */
+  /** Sends a request such as `GET /v1/jobs`. */
   ask(line: string, options?: AskOptions): Promise<HttpAnswer>;
 }
 
+/** Starts the HTTP API on a free loopback port, backed by a fake RPC caller and agent. It stops with the test. */
 export async function testHttp(
   t: TestContext,
   overrides: {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
-// State without engine and write loop: each write is a batch of its own, at once. Rows are frozen.
+// A state store for tests.
 
 import { type RowChange, type StateSnapshot, StateStore, type TableName, Tx } from '#state';
 import { VirtualClock } from './virtual-clock.ts';
 
-/** To compare states by: `deepEqual` does not see into their tables. */
+/** Returns all rows of a snapshot as plain arrays, because `deepEqual` can't look inside its tables. */
 export function rowsOf({ tables }: StateSnapshot): unknown {
   return Object.entries(tables).map(([name, { rows }]) => [name, [...rows.entries()]]);
 }
 
+/** A state store without an engine or write loop. Each write is applied immediately as its own batch, and rows are frozen. */
 export class TestState {
   readonly store: StateStore;
 
@@ -24,7 +25,7 @@ export class TestState {
     return this.store.index;
   }
 
-  /** Runs the operation as the only one of a batch. What throws changes nothing. */
+  /** Applies one operation as its own batch. If it throws, nothing changes. */
   write<T>(operation: (tx: Tx) => T, name = 'test'): T {
     const before = this.store.snapshot();
     const tx = new Tx({
@@ -47,7 +48,7 @@ export class TestState {
     return result;
   }
 
-  /** What an operation would change, by `table/key`, without doing it. */
+  /** Returns the changes that an operation would make, keyed by `table/key`. */
   dryRun(operation: (tx: Tx) => unknown): Map<string, RowChange> {
     const before = this.store.snapshot();
     const { tables, tableIndexes } = before;

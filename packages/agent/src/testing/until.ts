@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 import { systemClock } from '#base';
 
-/** Only what never comes true waits so long; a busy machine may need much of it. Milliseconds. */
+/** Timeout of `until` in milliseconds, generous for a loaded machine. */
 const patienceMs = 120_000;
 
-/** Looks again and again, in real time, until the condition holds. @throws when that takes two minutes. */
+/** Polls every 20 ms, in real time, until the condition holds. @throws after two minutes */
 export async function until(condition: () => boolean | Promise<boolean>, what?: string): Promise<void> {
   const endMs = systemClock.monotonicMs() + patienceMs;
   while (!(await condition())) {
@@ -14,7 +14,7 @@ export async function until(condition: () => boolean | Promise<boolean>, what?: 
   }
 }
 
-/** undefined: it took longer. */
+/** Returns the promise's result, or undefined if it takes longer than `ms`. */
 export async function within<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
   const over = new AbortController();
   const late = systemClock.sleep(ms, over.signal).then(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A Clock that moves only when told to.
+// A clock for tests.
 
 import { type Clock, sleepOn, systemClock, type Timer } from '#base';
 
@@ -10,6 +10,7 @@ interface Pending {
   readonly callback: () => void;
 }
 
+/** A `Clock` that moves only when the test advances it. */
 export class VirtualClock implements Clock {
   #nowMs: number;
   /** wall clock minus monotonic clock */
@@ -47,7 +48,7 @@ export class VirtualClock implements Clock {
     return this.#pending.size;
   }
 
-  /** Somebody sets the wall clock. Timers don't notice. */
+  /** Steps the wall clock by `byMs` without affecting timers. */
   set(byMs: number): void {
     this.#stepMs += byMs;
   }

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// An agent with access rules, somebody who may do everything, and somebody who may only look.
+// An agent with ACLs enabled, for the web UI tests.
 
 import assert from 'node:assert/strict';
 import { eventually, patienceMs } from '../stage/program.ts';
 import type { Stage, TestAgent } from '../stage/stage.ts';
 
+/** An agent with ACLs enabled, and an admin and a read-only token for it. */
 export interface Guarded {
   readonly agent: TestAgent;
   readonly origin: string;
-  /** secret of a management token */
+  /** Secret ID of a management token. */
   readonly admin: string;
-  /** secret of one that may read jobs and nodes, and change nothing */
+  /** Secret ID of a token that may only read jobs and nodes. */
   readonly reader: string;
 }
 
-/** `hcl`: further configuration. */
+/** Starts an agent with ACLs enabled and creates its tokens. `hcl` is additional configuration. */
 export async function guardedAgent(stage: Stage, hcl = ''): Promise<Guarded> {
   const agent = await stage.agent({ hcl: `acl {\n  enabled = true\n}\n${hcl}` });
   const origin = `http://${agent.address}:4646`;
@@ -28,7 +29,7 @@ export async function guardedAgent(stage: Stage, hcl = ''): Promise<Guarded> {
   return { agent, origin, admin, reader };
 }
 
-/** Asks the API; a refusal is a failure. */
+/** Sends a PUT request to the API and asserts that it succeeds. */
 export async function put<T>(url: string, body: object, token = ''): Promise<T> {
   const response = await fetch(url, {
     method: 'PUT',

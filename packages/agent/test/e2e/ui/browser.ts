@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Debian's Chromium, which only talks to the agent under test. What a page complains of is kept.
+// The browser for the web UI tests: Debian's Chromium.
 
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
@@ -7,6 +7,7 @@ import { type Browser, type BrowserContext, chromium, type Page } from 'playwrig
 export const program = '/usr/bin/chromium';
 export const hasBrowser = existsSync(program);
 
+/** A browser viewport size in CSS pixels. */
 export interface View {
   readonly width: number;
   readonly height: number;
@@ -14,10 +15,11 @@ export interface View {
 export const desktop: View = { width: 1440, height: 900 };
 export const phone: View = { width: 390, height: 844 };
 
+/** A headless Chromium that records script errors, Content Security Policy violations and requests to other hosts. */
 export class TestBrowser {
   readonly #browser: Browser;
   readonly #origins: readonly string[];
-  /** errors of scripts, broken rules of the content policy, requests to other hosts */
+  /** Script errors, Content Security Policy violations and requests to other hosts. */
   readonly complaints: string[] = [];
 
   private constructor(browser: Browser, origins: readonly string[]) {
@@ -25,11 +27,11 @@ export class TestBrowser {
     this.#origins = origins;
   }
 
-  /** `others`: whom its pages may ask besides, such as a provider of logins. */
+  /** Launches the browser. `others` lists further origins that pages may contact, such as an OIDC provider. */
   static async start(origin: string, others: readonly string[] = []): Promise<TestBrowser> {
     const browser = await chromium.launch({
       executablePath: program,
-      // What it would ask its makers for has no place in a test.
+      // Keep Chromium from contacting its vendor's services.
       args: [
         '--no-sandbox',
         '--disable-gpu',
@@ -47,7 +49,7 @@ export class TestBrowser {
       baseURL: this.#origins[0] ?? '',
       reducedMotion: 'reduce',
       timezoneId: 'UTC',
-      // The browser does not know the CA of a cluster that a test has made.
+      // The browser doesn't trust a test cluster's CA.
       ignoreHTTPSErrors: true,
     });
     context.on('request', (request) => {
@@ -62,7 +64,7 @@ export class TestBrowser {
   #listen(page: Page): void {
     page.on('pageerror', (error) => this.complaints.push(`${page.url()}: ${error.stack ?? error.message}`));
     page.on('console', (message) => {
-      // Refusals and missing objects are shown by the page; the browser reports them as well.
+      // The browser also logs 403 and 404 responses, which the page already handles.
       if (message.type() === 'error' && !/Failed to load resource/.test(message.text()))
         this.complaints.push(`${page.url()}: ${message.text()}`);
     });

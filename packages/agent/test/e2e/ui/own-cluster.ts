@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// A cluster as `serai up` makes it: with a CA of its own, and a port for browsers.
+// A cluster with a built-in CA, for the web UI tests.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runProgram } from '../stage/program.ts';
 import type { Stage } from '../stage/stage.ts';
 
+/** A cluster created by `serai up`. Disposing it shuts it down. */
 export interface OwnCluster extends AsyncDisposable {
-  /** Opens the web UI signed in, once. */
+  /** A one-time sign-in link to the web UI. */
   readonly link: string;
 }
 
+/** Runs `serai up` to create a cluster with a built-in CA and a browser port. */
 export async function ownCluster(stage: Stage): Promise<OwnCluster> {
   const home = join(stage.directory, 'own');
   mkdirSync(home);

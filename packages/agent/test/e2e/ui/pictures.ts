@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pictures of the web UI with the scene of its tests, from the built program (`node scripts/bundle.mjs`).
-// `npm run pictures`: those of the guide. `npm run pictures -- DIRECTORY [path…]`: these pages in light and dark, large and small,
-// to be looked at. In a path `@web` is an allocation of the job web, `@` the node. LOOKS=two makes only two of the four, CLUSTER=own
-// takes them of a cluster of `serai up`.
+// Takes screenshots of the web UI with the tests' sample jobs. Requires a build (`node scripts/bundle.mjs`).
+// `npm run pictures` updates the guide's screenshots. `npm run pictures -- DIRECTORY [path…]` captures the given pages in light and
+// dark, on desktop and phone. In a path, `@web` stands for an allocation of the job web, and `@` for the node. LOOKS=two captures
+// only two of the four variants, and CLUSTER=own uses a cluster created by `serai up`.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ interface Look {
   readonly dark: boolean;
 }
 
-/** As most people look at it first, and its opposite. */
+/** The most common variant comes first, then its opposite. */
 const looks: readonly Look[] = [
   { name: 'desktop-light', view: desktop, dark: false },
   { name: 'phone-dark', view: phone, dark: true },
@@ -38,9 +38,9 @@ const guide: readonly (readonly [name: string, path: string, dark: boolean])[] =
   ['ui-edit', 'jobs/web@default/edit', false],
 ];
 
-/** Milliseconds until the scene has played: one job has failed, the others run. */
+/** Time for the sample jobs to start or fail, in milliseconds. */
 const sceneMs = 6000;
-/** Milliseconds for a page to be whole. */
+/** Time for a page to render, in milliseconds. */
 const drawnMs = 700;
 
 async function picture(
@@ -63,11 +63,11 @@ async function picture(
 }
 
 interface Entrance {
-  /** of the web UI */
+  /** URL of the web UI. */
   readonly link: string;
-  /** secret to sign in with, where the link does not */
+  /** Secret ID to sign in with, unless the link signs in. */
   readonly secret?: string;
-  /** `@job` and `@` in a path as ids */
+  /** Replaces `@job` and `@` in a path with IDs. */
   readonly named: (path: string) => Promise<string>;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// A small company's cluster on one machine: most of it runs, some of it does not. Tests and pictures of the web UI show it.
+// Sample jobs for the web UI's tests and screenshots: a small company's cluster with a few failures.
 
 import type { TestAgent } from '../stage/stage.ts';
 import { put } from './access.ts';
@@ -18,7 +18,7 @@ interface Spec {
   /** MHz and MiB */
   readonly cpu?: number;
   readonly memory?: number;
-  /** further lines of the job, and of its group */
+  /** Additional HCL for the job and for its group. */
   readonly job?: string;
   readonly group?: string;
 }
@@ -43,19 +43,20 @@ function hcl(id: string, spec: Spec): string {
 `;
 }
 
+/** The sample job files by job ID: healthy, crashing, unplaceable, periodic and parameterized. */
 export const jobs: Readonly<Record<string, string>> = {
   web: hcl('web', { count: 3 }),
   'shop/checkout': hcl('shop/checkout', {
     count: 2,
     group: 'network {\n port "http" {}\n}\nservice {\n name = "shop"\n provider = "nomad"\n port = "http"\n}',
   }),
-  // Ends again and again.
+  // Crashes repeatedly.
   mailer: hcl('mailer', {
     script: 'echo "cannot reach smtp.internal:25"; exit 3',
     group:
       'restart {\n attempts = 1\n delay = "1s"\n interval = "1h"\n mode = "fail"\n}\nreschedule {\n attempts = 0\n unlimited = false\n}',
   }),
-  // No machine has that much.
+  // No node has this much memory.
   search: hcl('search', { count: 2, memory: 4_000_000 }),
   'nightly-backup': hcl('nightly-backup', {
     type: 'batch',
@@ -71,13 +72,14 @@ export const jobs: Readonly<Record<string, string>> = {
   metrics: hcl('metrics', { type: 'system' }),
 };
 
-/** Submits one; resolves when the servers have it, not when it runs. `token`: where the region has access rules. */
+/** Submits a job file without waiting for it to run. `token` is required if ACLs are enabled. */
 export async function submit(agent: TestAgent, text: string, token = ''): Promise<void> {
   const api = `http://${agent.address}:4646/v1`;
   const Job = await put<object>(`${api}/jobs/parse`, { JobHCL: text }, token);
   await put(`${api}/jobs`, { Job, Submission: { Source: text, Format: 'hcl2' } }, token);
 }
 
+/** Submits all sample jobs. */
 export async function setScene(agent: TestAgent, token = ''): Promise<void> {
   await Promise.all(Object.values(jobs).map((text) => submit(agent, text, token)));
 }

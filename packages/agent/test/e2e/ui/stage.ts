@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What every check of the web UI gets: an agent with access rules and a busy scene, and one browser.
+// The shared fixture and helpers of the web UI's browser checks.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,41 +9,44 @@ import type { BrowserContext, Page } from 'playwright-core';
 import type { TestAgent } from '../stage/stage.ts';
 import type { TestBrowser, View } from './browser.ts';
 
+/** What every browser check receives: an agent with ACLs and sample jobs, tokens, and a signed-in browser. */
 export interface UiStage {
   readonly agent: TestAgent;
   readonly browser: TestBrowser;
-  /** secret of a management token */
+  /** Secret ID of a management token. */
   readonly admin: string;
-  /** secret of one that may read jobs and nodes, and change nothing */
+  /** Secret ID of a token that may only read jobs and nodes. */
   readonly reader: string;
-  /** signed in as `admin`; checks share it */
+  /** A browser context signed in as `admin`, shared by all checks. */
   readonly context: BrowserContext;
 }
 
+/** One named browser check of the web UI. */
 export interface UiCheck {
   readonly name: string;
   readonly run: (stage: UiStage, t: TestContext) => Promise<void>;
 }
 
+/** A browser tab that closes when it is disposed. */
 export interface Opened extends AsyncDisposable {
   readonly page: Page;
 }
 
-/** A page of the shared, signed-in browser. */
+/** Opens a UI path in a new tab of the shared, signed-in browser. */
 export async function open({ context }: UiStage, path: string): Promise<Opened> {
   const page = await context.newPage();
   await page.goto(`/ui/${path}`);
   return { page, [Symbol.asyncDispose]: () => page.close() };
 }
 
-/** To another page as a link goes there, which is quicker than loading all anew. */
+/** Navigates within the UI without a page load, which is faster. */
 export async function visit(page: Page, path: string): Promise<void> {
   await page.evaluate(
     `history.pushState(null, '', ${JSON.stringify(`/ui/${path}`)}); dispatchEvent(new Event('popstate'))`,
   );
 }
 
-/** Another browser profile, signed in with this secret. */
+/** Creates a separate browser context that is signed in with this secret ID. */
 export async function signedIn(
   { browser }: Pick<UiStage, 'browser'>,
   secret: string,
@@ -55,10 +58,10 @@ export async function signedIn(
   return context;
 }
 
-/** A page by its address, with a text that it shows. `kind`: the first of its kind, which everybody has to be able to use. */
+/** A page to visit and text that it must show. With `kind`, the page also gets an accessibility check under that name. */
 export type Stop = readonly [path: string, text: string | RegExp, kind?: string];
 
-/** From page to page, as links go. */
+/** Visits each page in turn and waits for its text. */
 export async function tour(page: Page, stops: readonly Stop[]): Promise<void> {
   for (const [path, text, kind] of stops) {
     await visit(page, path);
@@ -74,7 +77,7 @@ interface Violation {
   readonly nodes: readonly { readonly html: string; readonly failureSummary?: string }[];
 }
 
-/** Everybody can use the page as it stands now. Takes longer than most of a check: once for each kind of page. */
+/** Asserts that axe-core finds no accessibility violations. It is slow, so call it once per kind of page. */
 export async function accessible(page: Page, what: string): Promise<void> {
   if (!(await page.evaluate('"axe" in globalThis'))) await page.evaluate(axe);
   const found = await page.evaluate(async () => {

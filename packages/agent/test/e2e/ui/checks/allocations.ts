@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Allocations: what they do, write and keep, and a terminal beside their tasks.
+// Browser checks of the allocation pages.
 
 import assert from 'node:assert/strict';
 import { eventually, patienceMs } from '../../stage/program.ts';
@@ -17,7 +17,7 @@ async function allocationsOf({ agent, admin }: UiStage, job: string): Promise<re
   return (await response.json()) as readonly Found[];
 }
 
-/** One that runs. */
+/** Waits for a running allocation of the job and returns its ID. */
 const runningOf = (stage: UiStage, job: string): Promise<string> =>
   eventually(`${job} runs`, patienceMs, async () => {
     const found = await allocationsOf(stage, job);
@@ -31,6 +31,7 @@ const lists: readonly Stop[] = [
   ['evaluations?job=search', 'job submitted'],
 ];
 
+/** Browser checks of the region-wide lists, and of an allocation's logs, files and terminal. */
 export const allocationChecks: readonly UiCheck[] = [
   {
     name: 'lists over the whole region show what is there, and an evaluation why it placed nothing',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pages of nodes, servers, rights and what was done: readable by everybody, and their buttons do what they say.
+// Browser checks of the cluster and security pages.
 
 import assert from 'node:assert/strict';
 import { Stage } from '../../stage/stage.ts';
@@ -31,6 +31,7 @@ const nodeViews = [
   ['Events', /registered/i],
 ] as const;
 
+/** Browser checks of the node, server, access control, variable and audit pages. */
 export const clusterChecks: readonly UiCheck[] = [
   {
     name: 'pages of nodes, servers and security show what is there, and can be read by everybody',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Signing in and out, search, keyboard, a path that a proxy gives.
+// Browser checks of the application frame.
 
 import assert from 'node:assert/strict';
 import { createServer, request } from 'node:http';
@@ -10,9 +10,10 @@ import { TestBrowser } from '../browser.ts';
 import { jobs, submit } from '../scene.ts';
 import { accessible, open, signedIn, type UiCheck } from '../stage.ts';
 
-/** As they come over the wire, compressed: 150 KB. */
+/** Maximum compressed size of the first page's scripts, in bytes. */
 const maxScriptBytes = 150_000;
 
+/** Browser checks of sign-in, search, keyboard shortcuts, reverse proxies and the shared event stream. */
 export const frameChecks: readonly UiCheck[] = [
   {
     name: 'whoever is not signed in is asked to, and goes on at the page that he wanted',
@@ -50,7 +51,7 @@ export const frameChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, '');
       const { page } = opened;
-      // Who types faster than the machine is loses no letter.
+      // No keystroke is lost on a slow machine.
       const machine = await page.context().newCDPSession(page);
       await machine.send('Emulation.setCPUThrottlingRate', { rate: 20 });
       await page.getByRole('heading', { level: 1 }).waitFor();
@@ -193,7 +194,7 @@ export const frameChecks: readonly UiCheck[] = [
       const text = (jobs['import'] ?? '').replace('"import"', '"shared"');
       await submit(stage.agent, text, stage.admin);
       for (const tab of tabs) await tab.getByRole('link', { name: 'shared' }).waitFor();
-      // The one that reads for all goes: another takes its place.
+      // When the tab that reads the stream closes, another takes over.
       await tabs[0]?.close();
       await submit(stage.agent, text.replace('"shared"', '"shared-too"'), stage.admin);
       for (const tab of tabs.slice(1)) await tab.getByRole('link', { name: 'shared-too' }).waitFor();

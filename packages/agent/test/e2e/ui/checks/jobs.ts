@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Pages of jobs: each is readable by everybody, each button does what it says.
+// Browser checks of the job pages.
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
@@ -35,10 +35,11 @@ async function jobOf(
 
 const press = (page: Page, name: string): Promise<void> =>
   page.getByRole('button', { name, exact: true }).click();
-/** The button of the open dialog. */
+/** Clicks a button in the open dialog. */
 const confirm = (page: Page, name: string): Promise<void> =>
   page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
 
+/** Browser checks of the job pages' content, accessibility and actions. */
 export const jobChecks: readonly UiCheck[] = [
   {
     name: 'pages of jobs show what is there, and can be read by everybody',
@@ -75,7 +76,7 @@ export const jobChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, 'jobs/fresh@default');
       const { page } = opened;
-      // While a version is deployed its count stays.
+      // A job can't be scaled during a deployment.
       await page.getByText('healthy', { exact: true }).waitFor();
       await press(page, 'Scale');
       await page.getByLabel('New count').fill('3');

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// A job is submitted, broken, found on the first page, understood and fixed: once by keys alone, once by mouse.
+// An end-to-end user journey through the web UI.
 
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
 import { open, type UiCheck, type UiStage } from '../stage.ts';
 
-/** What somebody does the page with. */
+/** A way to operate the page: keyboard or mouse. */
 interface Hands {
-  /** a link or a button */
+  /** Activates a link or button. */
   readonly use: (page: Page, name: string) => Promise<void>;
   readonly write: (page: Page, field: string, text: string) => Promise<void>;
   readonly goHome: (page: Page) => Promise<void>;
@@ -25,10 +25,10 @@ const byMouse: Hands = {
   goHome: (page) => thing(page, 'Overview').click(),
 };
 
-/** More than anything on a page is away from the focus. */
+/** Maximum number of Tab presses to reach an element. */
 const mostSteps = 80;
 
-/** Tab by Tab, back where it stands before what has the focus now. */
+/** Presses Tab or Shift-Tab until the target has the focus. */
 async function tabTo(page: Page, target: Locator): Promise<void> {
   await target.waitFor();
   for (let step = 0; step < mostSteps; step++) {
@@ -64,7 +64,7 @@ const byKeys: Hands = {
   },
 };
 
-/** The first allocation that is not healthy ends its deployment. */
+/** A job whose deployment fails as soon as one allocation is unhealthy. */
 const jobFile = (id: string, script: string): string => `job "${id}" {
   group "a" {
     restart {
@@ -125,6 +125,7 @@ async function breakAndFix(stage: UiStage, id: string, { use, write, goHome }: H
   await isHealthy();
 }
 
+/** Browser checks that submit a job, break it, find it on the overview page and roll it back, by keyboard and by mouse. */
 export const journeyChecks: readonly UiCheck[] = [
   {
     name: 'by keys alone a job is submitted, broken, found on the first page, understood and fixed',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What people come with, and how many clicks from the first page the answer is away. ("Back to the last good one?" is a journey.)
+// Common operator questions and the clicks that answer them. Rollback is covered in journeys.ts.
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
@@ -15,7 +15,7 @@ const choose =
       .getByLabel(label, { exact: true })
       .selectOption(value)
       .then(() => {});
-/** The only node, in the picture of all. */
+/** Clicks the only node on the node map. */
 const firstNode: Step = (page) => page.locator('canvas').click({ position: { x: 60, y: 50 } });
 const write =
   (label: string, text: string): Step =>
@@ -24,7 +24,7 @@ const write =
 
 interface Question {
   readonly asked: string;
-  /** links and buttons by name, from the first page on */
+  /** Names of the links and buttons to click, starting at the overview page. */
   readonly steps: readonly Step[];
   readonly answer: string | RegExp;
 }
@@ -82,9 +82,10 @@ const questions: readonly Question[] = [
   { asked: 'Are we set up safely?', steps: ['Security'], answer: /\d+ security findings?/ },
 ];
 
-/** The most that a person should have to press for an answer. */
+/** Maximum number of clicks to answer a question. */
 const mostSteps = 4;
 
+/** Checks that common operator questions are answered within a few clicks of the overview page. */
 export const questionChecks: readonly UiCheck[] = [
   {
     name: 'the questions that people come with are answered within a few clicks',

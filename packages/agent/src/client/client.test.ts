@@ -7,13 +7,13 @@ import { readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { ClientBench, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
+import { ClientHarness, FakeDriver, fakeAlloc, fakeTask, restartPolicy } from '#testing';
 import { volumePeriodMs } from '#volumes';
 
 const second = 1_000_000_000;
 
 test('the node registers with what was detected and is ready', async (t) => {
-  const bench = await ClientBench.create(t, { datacenter: 'dc3', nodeClass: 'big', meta: { rack: 'r1' } });
+  const bench = await ClientHarness.create(t, { datacenter: 'dc3', nodeClass: 'big', meta: { rack: 'r1' } });
   await bench.until(() => bench.server.heartbeats > 0);
   const node = bench.server.nodes[0];
   assert.equal(node?.ID, bench.client.nodeId);
@@ -24,7 +24,7 @@ test('the node registers with what was detected and is ready', async (t) => {
 });
 
 test('an agent that ends leaves its tasks alone; the next one takes them over', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -40,7 +40,7 @@ test('an agent that ends leaves its tasks alone; the next one takes them over', 
 });
 
 test('a task that replaced a shared directory keeps running after an agent restart', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -56,7 +56,7 @@ test('a task that replaced a shared directory keeps running after an agent resta
 });
 
 test('an allocation whose setup fails after an agent restart stops its running tasks', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -70,7 +70,7 @@ test('an allocation whose setup fails after an agent restart stops its running t
 });
 
 test('a driver that sweeps before recovery is told which tasks to keep', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -97,7 +97,7 @@ test('a driver that sweeps before recovery is told which tasks to keep', async (
 });
 
 test('what ended while no agent ran is known with its exit code', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')], { job: { Type: 'batch' } });
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -108,7 +108,7 @@ test('what ended while no agent ran is known with its exit code', async (t) => {
 });
 
 test('what the servers stopped meanwhile is ended by the next agent', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -118,7 +118,7 @@ test('what the servers stopped meanwhile is ended by the next agent', async (t) 
 });
 
 test('a task of which nothing is left starts again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -129,7 +129,7 @@ test('a task of which nothing is left starts again', async (t) => {
 });
 
 test('a status that the servers never got is sent by the next agent', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')], { job: { Type: 'batch' } });
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -144,7 +144,7 @@ test('a status that the servers never got is sent by the next agent', async (t) 
 });
 
 test('an allocation that the servers lost sight of is reported again as it is', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -162,7 +162,7 @@ test('an allocation that the servers lost sight of is reported again as it is', 
 });
 
 test('after missed heartbeats everything is reported again: the servers wait for it', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -177,7 +177,7 @@ test('after missed heartbeats everything is reported again: the servers wait for
 });
 
 test('what ended after a state that the servers restored is reported again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -196,7 +196,7 @@ test('what ended after a state that the servers restored is reported again', asy
 });
 
 test('what the servers want again after a restore, but has ended here, is reported as ended', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -212,7 +212,7 @@ test('what the servers want again after a restore, but has ended here, is report
 });
 
 test('a corrupt state file costs one allocation its memory, the others go on', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const good = fakeAlloc([fakeTask('good')]);
   const bad = fakeAlloc([fakeTask('bad')]);
   bench.server.put(good);
@@ -229,7 +229,7 @@ test('a corrupt state file costs one allocation its memory, the others go on', a
 });
 
 test('a dev agent ends its tasks and removes their files when told so', async (t) => {
-  const bench = await ClientBench.create(t, { destroyAllocsOnStop: true });
+  const bench = await ClientHarness.create(t, { destroyAllocsOnStop: true });
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -239,7 +239,7 @@ test('a dev agent ends its tasks and removes their files when told so', async (t
 });
 
 test('a client that was told to end its tasks starts them anew in its next life', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -254,7 +254,7 @@ test('a client that was told to end its tasks starts them anew in its next life'
 });
 
 test('ended allocations over the limit are removed, oldest first, and do not start again', async (t) => {
-  const bench = await ClientBench.create(t, {
+  const bench = await ClientHarness.create(t, {
     gc: {
       intervalMs: 60_000,
       diskUsagePercent: 90,
@@ -282,7 +282,7 @@ test('ended allocations over the limit are removed, oldest first, and do not sta
 });
 
 test('what the servers know as ended is not started by an agent that lost its memory', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   bench.server.put(fakeAlloc([fakeTask('old')], { alloc: { ClientStatus: 'complete' } }));
   bench.server.put(fakeAlloc([fakeTask('new')]));
   await bench.until(() => bench.tasks.has('new'));
@@ -291,7 +291,7 @@ test('what the servers know as ended is not started by an agent that lost its me
 });
 
 test('a group that wants it is stopped when the servers are silent', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const timid = fakeAlloc([fakeTask('timid')], { group: { StopAfterClientDisconnect: 20 * second } });
   const brave = fakeAlloc([fakeTask('brave')]);
   bench.server.put(timid);
@@ -310,7 +310,7 @@ test('a group that wants it is stopped when the servers are silent', async (t) =
 });
 
 test('an update in place reaches the next start of a task, not the running one', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { Env: { V: '1' }, RestartPolicy: restartPolicy() })]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -326,7 +326,7 @@ test('an update in place reaches the next start of a task, not the running one',
 });
 
 test("gauges carry Nomad's names and the node's labels", async (t) => {
-  const bench = await ClientBench.create(t, { publishNodeMetrics: true, publishAllocationMetrics: true });
+  const bench = await ClientHarness.create(t, { publishNodeMetrics: true, publishAllocationMetrics: true });
   const alloc = fakeAlloc([fakeTask('web')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -351,7 +351,7 @@ test("gauges carry Nomad's names and the node's labels", async (t) => {
 
 test('a host volume is offered while its path is there', async (t) => {
   const hostVolumes = { data: { path: '/srv/data', readOnly: true } };
-  const bench = await ClientBench.create(t, { hostVolumes });
+  const bench = await ClientHarness.create(t, { hostVolumes });
   const offered = (): string[] => Object.keys(bench.server.nodes.at(-1)?.HostVolumes ?? {});
   await bench.until(() => bench.server.heartbeats > 0);
   assert.deepEqual(bench.server.nodes[0]?.HostVolumes?.['data'], {

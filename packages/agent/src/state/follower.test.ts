@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { AllocMetric, make } from '@serai/api';
 import { AppError, nullLogger, nullMetrics } from '#base';
-import { GatedEngine, mockAlloc, mockEval, rowsOf, VirtualClock } from '#testing';
+import { GatedEngine, mockAlloc, mockEval, snapshotRows, VirtualClock } from '#testing';
 import { StateFollower } from './follower.ts';
 import { StateStore } from './store.ts';
 import { encodeJson, encodeRow, storedKey } from './tables/codec.ts';
@@ -37,7 +37,7 @@ test('a follower has what the leader wrote', async (t) => {
   const { leader, follower, put } = await pair(t);
   for (const id of ['a', 'b', 'c']) await put(id);
   await follower.snapshotAt(3);
-  assert.deepEqual(rowsOf(follower.snapshot()), rowsOf(leader.snapshot()));
+  assert.deepEqual(snapshotRows(follower.snapshot()), snapshotRows(leader.snapshot()));
   assert.deepEqual(follower.snapshot().tableIndexes, leader.snapshot().tableIndexes);
 });
 
@@ -157,7 +157,7 @@ test('allocations of different batches share their equal parts on a follower', a
     await writes.write('put', (tx) => tx.put('allocs', alloc));
   }
   const state = await follower.snapshotAt(2);
-  assert.deepEqual(rowsOf(state), rowsOf(leader.snapshot()));
+  assert.deepEqual(snapshotRows(state), snapshotRows(leader.snapshot()));
   const [a, b] = [state.alloc('a'), state.alloc('b')];
   assert.ok(a?.AllocatedResources && b);
   assert.equal(a.AllocatedResources, b.AllocatedResources);

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import type { Evaluation } from '@serai/api';
 import fc from 'fast-check';
 import { AppError, nullLogger, nullMetrics } from '#base';
-import { GatedEngine, mockEval, mockJob, rowsOf, VirtualClock } from '#testing';
+import { GatedEngine, mockEval, mockJob, snapshotRows, VirtualClock } from '#testing';
 import { upsertJob } from './operations/job/job.ts';
 import { StateStore } from './store.ts';
 import type { Tx } from './tx.ts';
@@ -431,7 +431,7 @@ describe('write loop, any sequence', () => {
         );
         const again = new StateStore({}, { clock: new VirtualClock() });
         await again.load(await engine.open());
-        assert.deepEqual(rowsOf(again.snapshot()), rowsOf(store.snapshot()));
+        assert.deepEqual(snapshotRows(again.snapshot()), snapshotRows(store.snapshot()));
         assert.deepEqual(again.snapshot().tableIndexes, store.snapshot().tableIndexes);
         assert.equal(again.index, store.index);
       }),

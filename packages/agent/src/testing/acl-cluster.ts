@@ -8,7 +8,7 @@ import { TestCluster } from './test-cluster.ts';
 import { testHttp } from './test-http.ts';
 
 /** An HTTP response from an `AclCluster`. */
-export interface AclAnswer {
+export interface AclTestResponse {
   readonly status: number;
   readonly text: string;
   /** The X-Request-Id header, by which a denial can be explained. */
@@ -24,7 +24,7 @@ export interface AclCluster {
   /** Secret ID of the bootstrap token. */
   readonly root: string;
   /** Sends a request such as `GET /v1/jobs`. `as` is a token's secret ID, or '' for none. */
-  ask(as: string, line: string, body?: object): Promise<AclAnswer>;
+  ask(as: string, line: string, body?: object): Promise<AclTestResponse>;
   /** Sends a request and returns its parsed body. @throws unless the status is 200 */
   value<T>(as: string, line: string, body?: object): Promise<T>;
   /** Creates a client token with these policies. */

@@ -23,7 +23,7 @@ export interface FakeOutcome {
 }
 
 /** The default outcome on a fake node: running and healthy. */
-export const runsWell: FakeOutcome = { status: 'running', healthy: true };
+export const healthyOutcome: FakeOutcome = { status: 'running', healthy: true };
 
 /** Options of a `FakeNode`. */
 export interface FakeNodeOptions {
@@ -52,7 +52,7 @@ export class FakeNode {
 
   constructor(options: FakeNodeOptions, dependencies: { rpc: RpcCaller; clock: Clock }) {
     this.node = options.node;
-    this.outcome = options.outcome ?? (() => runsWell);
+    this.outcome = options.outcome ?? (() => healthyOutcome);
     this.#rpc = dependencies.rpc;
     this.#clock = dependencies.clock;
   }

@@ -4,7 +4,7 @@
 import type { ApiRequest, ApiResponse, ApiTransport } from '@serai/api';
 
 /** A stubbed HTTP response for `FakeTransport`. */
-export interface FakeAnswer {
+export interface FakeHttpResponse {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   /** A string is sent as is, and anything else as JSON. */
@@ -14,10 +14,10 @@ export interface FakeAnswer {
 /** An API transport that records requests and returns stubbed responses. */
 export class FakeTransport {
   readonly requests: ApiRequest[] = [];
-  readonly #answers = new Map<string, (request: ApiRequest) => FakeAnswer>();
+  readonly #answers = new Map<string, (request: ApiRequest) => FakeHttpResponse>();
 
   /** Stubs a request such as `GET /v1/jobs`, ignoring its query. Requests without a stub get a 404. */
-  on(line: string, answer: FakeAnswer | ((request: ApiRequest) => FakeAnswer)): this {
+  on(line: string, answer: FakeHttpResponse | ((request: ApiRequest) => FakeHttpResponse)): this {
     this.#answers.set(line, typeof answer === 'function' ? answer : () => answer);
     return this;
   }
@@ -30,7 +30,7 @@ export class FakeTransport {
   };
 }
 
-function response(answer: FakeAnswer): ApiResponse {
+function response(answer: FakeHttpResponse): ApiResponse {
   const { status = 200, headers = {}, body = '' } = answer;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   return {

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /**
-  * The lowest port used. The range is below the kernel's ephemeral ports (32768 and up), which could be taken between the check
-  * and their use.
+ * The lowest port used. The range is below the kernel's ephemeral ports (32768 and up), which could be taken between the check
+ * and their use.
  */
 const lowest = 12_000;
 /** Each test process has its own block of ports, so that concurrent processes don't collide. */

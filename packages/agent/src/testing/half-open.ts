@@ -6,8 +6,8 @@ import type { TestContext } from 'node:test';
 
 const atOnce = 500;
 
-/** Options of `halfOpen`. */
-export interface HalfOpen {
+/** Options of `openHalfOpenConnections`. */
+export interface HalfOpenOptions {
   readonly port: number;
   /** The local source address. */
   readonly from: string;
@@ -19,7 +19,10 @@ export interface HalfOpen {
 }
 
 /** Opens loopback connections that never finish their handshake, until the test ends. Returns a function that counts the open ones. */
-export async function halfOpen(t: TestContext, options: HalfOpen): Promise<() => number> {
+export async function openHalfOpenConnections(
+  t: TestContext,
+  options: HalfOpenOptions,
+): Promise<() => number> {
   const sockets: Socket[] = [];
   t.after(() => {
     for (const socket of sockets) socket.destroy();

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { findViolation, type RegisterOperation } from './register-history.ts';
+import { findLinearizabilityViolation, type RegisterOperation } from './register-history.ts';
 
 const write = (value: string, startMs: number, endMs: number): RegisterOperation => ({
   kind: 'write',
@@ -46,7 +46,7 @@ describe('a history of a register', () => {
   ];
   for (const [name, fine, history] of cases) {
     test(`${fine ? 'has an order' : 'has none'}: ${name}`, () => {
-      assert.equal(findViolation(history) === undefined, fine);
+      assert.equal(findLinearizabilityViolation(history) === undefined, fine);
     });
   }
 
@@ -64,7 +64,7 @@ describe('a history of a register', () => {
           const [startMs, endMs] = [i - early - 0.1, i + late + 0.1];
           return isWrite ? write(value, startMs, endMs) : read(value, startMs, endMs);
         });
-        assert.equal(findViolation(history), undefined);
+        assert.equal(findLinearizabilityViolation(history), undefined);
       }),
     );
   });

@@ -27,10 +27,10 @@ interface Event {
 }
 
 /**
-  * Checks that a register's history is linearizable. Returns undefined if it is, or else the operations around the furthest point
-  * that the search reached.
+ * Checks that a register's history is linearizable. Returns undefined if it is, or else the operations around the furthest point
+ * that the search reached.
  */
-export function findViolation(
+export function findLinearizabilityViolation(
   history: readonly RegisterOperation[],
 ): readonly RegisterOperation[] | undefined {
   const operations = history.flatMap((operation) => bounded(operation, history));
@@ -71,8 +71,8 @@ export function findViolation(
 }
 
 /**
-  * Bounds an operation that got no response. Such a read is dropped, and so is a write that nobody read. A write that was read
-  * took effect by the end of the first such read.
+ * Bounds an operation that got no response. Such a read is dropped, and so is a write that nobody read. A write that was read
+ * took effect by the end of the first such read.
  */
 function bounded(operation: RegisterOperation, history: readonly RegisterOperation[]): RegisterOperation[] {
   const { kind, value, endMs } = operation;

@@ -7,14 +7,14 @@ import { must, systemClock, systemRandom } from '#base';
 import type { RpcCaller } from '#rpc';
 import type { Peer, Peers, Server, ServerOptions } from '#server';
 import { memoryServer, memoryServerOptions } from './memory-server.ts';
-import { type EngineOfMany, SharedEngines } from './shared-engines.ts';
+import { type SharedEngineConnection, SharedEngines } from './shared-engines.ts';
 
 /** One server of a `ServerGroup`. */
 export interface GroupServer {
   readonly id: string;
   readonly name: string;
   readonly server: Server;
-  readonly engine: EngineOfMany;
+  readonly engine: SharedEngineConnection;
   readonly rpc: RpcCaller;
   /** Its RPC address. */
   readonly address: string;
@@ -116,7 +116,7 @@ export class ServerGroup implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const member of this.servers) member.engine.mend();
+    for (const member of this.servers) member.engine.heal();
     await Promise.all(this.servers.map(({ server }) => server.stop()));
   }
 

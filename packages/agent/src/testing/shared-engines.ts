@@ -25,27 +25,27 @@ export interface SharedEnginesOptions {
 export class SharedEngines {
   readonly store = new MemoryEngine();
   readonly options: SharedEnginesOptions;
-  readonly #candidates: EngineOfMany[] = [];
+  readonly #candidates: SharedEngineConnection[] = [];
 
   constructor(options: SharedEnginesOptions = {}) {
     this.options = options;
   }
 
-  engine(): EngineOfMany {
-    return new EngineOfMany(this);
+  engine(): SharedEngineConnection {
+    return new SharedEngineConnection(this);
   }
 
-  get leader(): EngineOfMany | undefined {
+  get leader(): SharedEngineConnection | undefined {
     return this.#candidates[0];
   }
 
-  stand(engine: EngineOfMany): void {
+  stand(engine: SharedEngineConnection): void {
     if (this.#candidates.includes(engine)) return;
     this.#candidates.push(engine);
     this.#tell();
   }
 
-  withdraw(engine: EngineOfMany): void {
+  withdraw(engine: SharedEngineConnection): void {
     const at = this.#candidates.indexOf(engine);
     if (at < 0) return;
     this.#candidates.splice(at, 1);
@@ -68,7 +68,7 @@ export class SharedEngines {
 }
 
 /** One server's connection to `SharedEngines`, which a test can partition and heal. */
-export class EngineOfMany implements SharedEngine {
+export class SharedEngineConnection implements SharedEngine {
   readonly shared = true;
   readonly #hub: SharedEngines;
   readonly #closed = new AbortController();
@@ -94,7 +94,7 @@ export class EngineOfMany implements SharedEngine {
     if (!options.unaware) this.wake();
   }
 
-  mend(): void {
+  heal(): void {
     this.#link = new AbortController();
     this.#reachable.resolve();
     this.#hub.stand(this);

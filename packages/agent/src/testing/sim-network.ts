@@ -39,7 +39,7 @@ export interface SimEndpoint {
 }
 
 /** A call that a simulated server has received and not yet replied to. */
-export interface HeldCall {
+export interface InFlightCall {
   readonly method: string;
   readonly caller: string;
   readonly sinceMs: number;
@@ -47,7 +47,7 @@ export interface HeldCall {
   readonly maxWaitMs: number;
 }
 
-interface Held extends HeldCall {
+interface Held extends InFlightCall {
   /** Called when the server dies. */
   readonly breakOff: () => void;
   /** Called when the caller dies. */
@@ -102,7 +102,7 @@ export class SimNetwork {
   isCut(name: string): boolean {
     return this.#cut.has(name);
   }
-  held(): readonly HeldCall[] {
+  held(): readonly InFlightCall[] {
     return [...this.#held];
   }
 

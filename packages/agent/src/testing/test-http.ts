@@ -10,7 +10,7 @@ import { FakeAgentInfo } from './fake-agent-info.ts';
 import { FakeRpc } from './fake-rpc.ts';
 
 /** A fully read response from the test HTTP server. */
-export interface HttpAnswer {
+export interface TestHttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -18,7 +18,7 @@ export interface HttpAnswer {
 }
 
 /** Headers and body of a request to the test HTTP server. */
-export interface AskOptions {
+export interface TestRequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
 }
@@ -30,7 +30,7 @@ export interface TestHttp {
   readonly agent: FakeAgentInfo;
   readonly port: number;
   /** Sends a request such as `GET /v1/jobs`. */
-  ask(line: string, options?: AskOptions): Promise<HttpAnswer>;
+  ask(line: string, options?: TestRequestOptions): Promise<TestHttpResponse>;
 }
 
 /** Starts the HTTP API on a free loopback port, backed by a fake RPC caller and agent. It stops with the test. */
@@ -71,8 +71,8 @@ export async function testHttp(
 function ask(
   target: { readonly sockets: Agent; readonly port: number },
   line: string,
-  options: AskOptions,
-): Promise<HttpAnswer> {
+  options: TestRequestOptions,
+): Promise<TestHttpResponse> {
   const [method = 'GET', path = '/'] = line.split(' ');
   return new Promise((resolve, reject) => {
     const request = httpRequest(

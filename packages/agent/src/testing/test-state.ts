@@ -5,7 +5,7 @@ import { type RowChange, type StateSnapshot, StateStore, type TableName, Tx } fr
 import { VirtualClock } from './virtual-clock.ts';
 
 /** Returns all rows of a snapshot as plain arrays, because `deepEqual` can't look inside its tables. */
-export function rowsOf({ tables }: StateSnapshot): unknown {
+export function snapshotRows({ tables }: StateSnapshot): unknown {
   return Object.entries(tables).map(([name, { rows }]) => [name, [...rows.entries()]]);
 }
 

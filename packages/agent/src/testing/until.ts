@@ -2,11 +2,11 @@
 import { systemClock } from '#base';
 
 /** Timeout of `until` in milliseconds, generous for a loaded machine. */
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 /** Polls every 20 ms, in real time, until the condition holds. @throws after two minutes */
 export async function until(condition: () => boolean | Promise<boolean>, what?: string): Promise<void> {
-  const endMs = systemClock.monotonicMs() + patienceMs;
+  const endMs = systemClock.monotonicMs() + timeoutMs;
   while (!(await condition())) {
     if (systemClock.monotonicMs() > endMs)
       throw new Error(`never came true: ${what ?? condition.toString()}`);

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiRequest } from '@serai/api';
-import { type FakeAnswer, FakeTerminal, FakeTransport, VirtualClock } from '#testing';
+import { type FakeHttpResponse, FakeTerminal, FakeTransport, VirtualClock } from '#testing';
 import { maxBusyRetries, withRateLimitRetries } from './rate-limit-retry.ts';
 
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
 
 /** Waits take no time, and are written down. */
-function setup(answer: () => FakeAnswer): {
+function setup(answer: () => FakeHttpResponse): {
   readonly send: (request: ApiRequest) => Promise<number>;
   readonly transport: FakeTransport;
   readonly waits: number[];
@@ -26,7 +26,7 @@ function setup(answer: () => FakeAnswer): {
 }
 
 test('a request is sent again after as long as the agent says, and the user is told once', async () => {
-  const answers: FakeAnswer[] = [
+  const answers: FakeHttpResponse[] = [
     { status: 429, headers: { 'retry-after': '3' } },
     { status: 429, headers: { 'retry-after': '1' } },
   ];

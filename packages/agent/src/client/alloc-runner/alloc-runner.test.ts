@@ -7,13 +7,13 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '#base';
-import { ClientBench, fakeAlloc, fakeTask, mockUpdate, restartPolicy } from '#testing';
+import { ClientHarness, fakeAlloc, fakeTask, mockUpdate, restartPolicy } from '#testing';
 
 const second = 1_000_000_000;
 const hook = (Hook: string, Sidecar = false) => ({ Lifecycle: { Hook, Sidecar } });
 
 test('a task starts, is reported as running, and ends when the servers say so', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { KillSignal: 'SIGTERM', KillTimeout: 7 * second })]);
   bench.server.put(alloc);
   const running = await bench.untilStatus(alloc.ID, 'running');
@@ -29,7 +29,7 @@ test('a task starts, is reported as running, and ends when the servers say so', 
 });
 
 test('the driver gets the interpolated configuration, a complete environment and the paths', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([
     fakeTask('web', {
       Config: { args: ['${NOMAD_TASK_NAME}', '${attr.kernel.name}'] },
@@ -47,7 +47,7 @@ test('the driver gets the interpolated configuration, a complete environment and
 });
 
 test('lifecycle: prestart, main, poststart, then sidecars end and poststop runs', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc(
     [
       fakeTask('clean', hook('poststop')),
@@ -77,7 +77,7 @@ test('lifecycle: prestart, main, poststart, then sidecars end and poststop runs'
 });
 
 test('a failed prestart keeps the main task from ever starting', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('init', hook('prestart')), fakeTask('web')]);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('init'));
@@ -90,7 +90,7 @@ test('a failed prestart keeps the main task from ever starting', async (t) => {
 });
 
 test('a failure ends the siblings, the end of the leader ends its followers', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const failing = fakeAlloc([fakeTask('a'), fakeTask('b')]);
   bench.server.put(failing);
   await bench.untilStatus(failing.ID, 'running');
@@ -107,7 +107,7 @@ test('a failure ends the siblings, the end of the leader ends its followers', as
 });
 
 test('a task that fails is started again by its policy, with events that say so', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { RestartPolicy: restartPolicy() })]);
   bench.server.put(alloc);
   for (const start of [1, 2, 3]) {
@@ -129,7 +129,7 @@ test('a task that fails is started again by its policy, with events that say so'
 });
 
 test('a start that can not work is an error on the task; one that may is tried again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const bad = fakeAlloc([fakeTask('web', { Config: { bad: 1 }, RestartPolicy: restartPolicy() })]);
   bench.server.put(bad);
   await bench.untilStatus(bad.ID, 'failed');
@@ -144,7 +144,7 @@ test('a start that can not work is an error on the task; one that may is tried a
 });
 
 test('an unknown or denied driver fails the task, whatever the servers placed', async (t) => {
-  const bench = await ClientBench.create(t, { options: { 'driver.denylist': 'fake' } });
+  const bench = await ClientHarness.create(t, { options: { 'driver.denylist': 'fake' } });
   const denied = fakeAlloc([fakeTask('web')]);
   const unknown = fakeAlloc([fakeTask('web', { Driver: 'nope' })]);
   bench.server.put(denied);
@@ -156,7 +156,7 @@ test('an unknown or denied driver fails the task, whatever the servers placed', 
 });
 
 test('a stop during the restart delay ends the task without another start', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([
     fakeTask('web', { RestartPolicy: restartPolicy({ Delay: 3_600 * second, Interval: 86_400 * second }) }),
   ]);
@@ -170,7 +170,7 @@ test('a stop during the restart delay ends the task without another start', asyn
 });
 
 test('shutdown delays of group and task come before the signal, and can be left out', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const make = (skip: boolean) =>
     fakeAlloc([fakeTask('web', { ShutdownDelay: 2 * second })], {
       group: { ShutdownDelay: 3 * second },
@@ -205,7 +205,7 @@ test('shutdown delays of group and task come before the signal, and can be left 
 });
 
 test('kill_timeout is cut down to what the client allows', async (t) => {
-  const bench = await ClientBench.create(t, { maxKillTimeoutMs: 1_000 });
+  const bench = await ClientHarness.create(t, { maxKillTimeoutMs: 1_000 });
   const alloc = fakeAlloc([fakeTask('web', { KillTimeout: 60 * second })]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -215,7 +215,7 @@ test('kill_timeout is cut down to what the client allows', async (t) => {
 });
 
 test('health: told once after min_healthy_time, or as unhealthy with a reason', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const group = { Update: mockUpdate({ MinHealthyTime: 5 * second, HealthyDeadline: 60 * second }) };
   const good = fakeAlloc([fakeTask('web')], { group, alloc: { DeploymentID: 'd1' } });
   bench.server.put(good);
@@ -230,7 +230,7 @@ test('health: told once after min_healthy_time, or as unhealthy with a reason', 
 });
 
 test('a sticky disk moves to the successor, after the predecessor has ended', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const group = { EphemeralDisk: { Sticky: true, SizeMB: 10, Migrate: false } };
   const first = fakeAlloc([fakeTask('web')], { group });
   bench.server.put(first);
@@ -250,7 +250,7 @@ test('a sticky disk moves to the successor, after the predecessor has ended', as
 });
 
 test('a successor that is stopped while it waits ends without having run', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const first = fakeAlloc([fakeTask('web')]);
   bench.server.put(first);
   await bench.untilStatus(first.ID, 'running');
@@ -263,7 +263,7 @@ test('a successor that is stopped while it waits ends without having run', async
 });
 
 test('an allocation that can not be set up fails with the reason', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('secrets')]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'failed');
@@ -274,7 +274,7 @@ test('an allocation that can not be set up fails with the reason', async (t) => 
 });
 
 test('what the servers forget is ended and all traces go', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc([fakeTask('web', { ShutdownDelay: 3_600 * second })]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');

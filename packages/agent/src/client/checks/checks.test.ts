@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import type { FakeExec } from '#testing';
 import {
-  ClientBench,
+  ClientHarness,
   fakeAlloc,
   fakeTask,
   mockCheck,
@@ -48,16 +48,16 @@ function withChecks(
 }
 
 /** Scripts that were started, oldest first. */
-const scripts = (bench: ClientBench): readonly FakeExec[] => bench.tasks.of('web').execs;
+const scripts = (bench: ClientHarness): readonly FakeExec[] => bench.tasks.of('web').execs;
 
 /** Ends every script as it is started. */
 class Answers {
-  readonly #bench: ClientBench;
+  readonly #bench: ClientHarness;
   exitCode: number;
   output = 'said\n';
   #seen = new Set<FakeExec>();
 
-  constructor(bench: ClientBench, exitCode: number) {
+  constructor(bench: ClientHarness, exitCode: number) {
     this.#bench = bench;
     this.exitCode = exitCode;
   }
@@ -79,15 +79,15 @@ class Answers {
   }
 }
 
-async function results(bench: ClientBench, alloc: Allocation): Promise<CheckQueryResult[]> {
+async function results(bench: ClientHarness, alloc: Allocation): Promise<CheckQueryResult[]> {
   const { Results } = await bench.call(Allocations_Checks, { AllocID: alloc.ID });
   return Object.values(Results ?? {});
 }
-const healthy = (bench: ClientBench, alloc: Allocation): boolean | null | undefined =>
+const healthy = (bench: ClientHarness, alloc: Allocation): boolean | null | undefined =>
   bench.server.last(alloc.ID)?.DeploymentStatus?.Healthy;
 
 test('a check waits, runs at its interval in the task, and tells what it found', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script({ Args: ['${NOMAD_TASK_NAME}-x', '${NOMAD_GROUP_NAME}'] })]);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && scripts(bench).length === 1);
@@ -115,7 +115,7 @@ test('a check waits, runs at its interval in the task, and tells what it found',
 });
 
 test('initial_status counts until the first result; on_update ignore is readiness', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([
     script({ Name: 'a', InitialStatus: 'passing' }),
     script({ Name: 'b', InitialStatus: 'critical', OnUpdate: 'ignore' }),
@@ -130,7 +130,7 @@ test('initial_status counts until the first result; on_update ignore is readines
 });
 
 test('checks end with the allocation: a script that runs is killed, nothing more is started', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()]);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && scripts(bench).length === 1);
@@ -143,7 +143,7 @@ test('checks end with the allocation: a script that runs is killed, nothing more
 });
 
 test('a script that takes too long is killed and counts as a failure', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script({ Timeout: second })]);
   bench.server.put(alloc);
   await bench.until(() => bench.tasks.has('web') && scripts(bench)[0]?.killed === true);
@@ -152,7 +152,7 @@ test('a script that takes too long is killed and counts as a failure', async (t)
 });
 
 test('a deployment waits for the checks, and for min_healthy_time after they passed', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()], { update: {} });
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -167,7 +167,7 @@ test('a deployment waits for the checks, and for min_healthy_time after they pas
 });
 
 test('checks that never pass make the allocation unhealthy at the deadline', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()], { update: { HealthyDeadline: 8 * second } });
   bench.server.put(alloc);
   const answers = new Answers(bench, 2);
@@ -183,7 +183,7 @@ test('what deployments do not wait for: readiness checks, warnings that are igno
     { checks: [script()], exitCode: 2, update: { HealthCheck: 'task_states' } },
   ];
   for (const { checks, exitCode, update } of cases) {
-    const bench = await ClientBench.create(t);
+    const bench = await ClientHarness.create(t);
     const alloc = withChecks(checks, { update });
     bench.server.put(alloc);
     const answers = new Answers(bench, exitCode);
@@ -192,7 +192,7 @@ test('what deployments do not wait for: readiness checks, warnings that are igno
 });
 
 test('check_restart starts the task again, by its restart policy, until that is used up', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const CheckRestart = { Limit: 2, Grace: 3 * second, IgnoreWarnings: false };
   const alloc = withChecks([script({ CheckRestart })], { attempts: 1 });
   bench.server.put(alloc);
@@ -213,7 +213,7 @@ test('check_restart leaves a task alone that recovers, or whose warnings are ign
     [0, false],
     [1, true],
   ] as const) {
-    const bench = await ClientBench.create(t);
+    const bench = await ClientHarness.create(t);
     const CheckRestart = { Limit: 2, Grace: 0, IgnoreWarnings };
     bench.server.put(withChecks([script({ CheckRestart })]));
     await bench.until(() => bench.tasks.has('web'));
@@ -224,7 +224,7 @@ test('check_restart leaves a task alone that recovers, or whose warnings are ign
 });
 
 test('an update of something else does not begin a check anew, a changed check is another one', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()]);
   bench.server.put(alloc);
   const answers = new Answers(bench, 0);

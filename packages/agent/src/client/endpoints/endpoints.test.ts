@@ -22,10 +22,10 @@ import {
 } from '@serai/api';
 import { AppError, nullLogger } from '#base';
 import { LocalCaller, type RpcStream } from '#rpc';
-import { ClientBench, fakeAlloc, fakeTask } from '#testing';
+import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
 
 async function setUp(t: TestContext, tasks = [fakeTask('web')]) {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = fakeAlloc(tasks);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { Allocations_Exec, make, type StreamErrWrapper, TaskAction } from '@serai/api';
 import { nullLogger } from '#base';
 import { LocalCaller, type RpcStream } from '#rpc';
-import { ClientBench, type FakeExec, fakeAlloc, fakeTask } from '#testing';
+import { ClientHarness, type FakeExec, fakeAlloc, fakeTask } from '#testing';
 import type { ClientOptions } from '../options.ts';
 import { maxExecSessions } from './exec.ts';
 import { maxExecFrameBytes } from './exec-session.ts';
@@ -15,7 +15,7 @@ import { maxExecFrameBytes } from './exec-session.ts';
 const user = userInfo().username;
 
 async function setUp(t: TestContext, options: Partial<ClientOptions> = {}) {
-  const bench = await ClientBench.create(t, options);
+  const bench = await ClientHarness.create(t, options);
   const actions = [make(TaskAction, { Name: 'migrate', Command: '/bin/migrate', Args: ['--now'] })];
   const alloc = fakeAlloc([fakeTask('web', { Actions: actions, User: user, Env: { GREETING: 'hello' } })]);
   bench.server.put(alloc);

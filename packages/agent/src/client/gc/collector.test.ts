@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError, Notifier, nullLogger } from '#base';
-import { ClientBench, fakeAlloc, fakeTask } from '#testing';
+import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
 import { OrphanReaper } from '../orphans.ts';
 
-async function endedAllocs(bench: ClientBench, names: readonly string[]): Promise<string[]> {
+async function endedAllocs(bench: ClientHarness, names: readonly string[]): Promise<string[]> {
   const ids: string[] = [];
   for (const name of names) {
     const alloc = fakeAlloc([fakeTask(name)], { job: { Type: 'batch' } });
@@ -22,7 +22,7 @@ async function endedAllocs(bench: ClientBench, names: readonly string[]): Promis
 }
 
 test('a full disk takes ended allocations, oldest first, until there is room again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const ids = await endedAllocs(bench, ['a', 'b', 'c']);
   const running = fakeAlloc([fakeTask('d')]);
   bench.server.put(running);
@@ -39,7 +39,7 @@ test('a full disk takes ended allocations, oldest first, until there is room aga
 });
 
 test('a disk that stays full never costs a running allocation, and ends', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   await endedAllocs(bench, ['a']);
   const running = fakeAlloc([fakeTask('d')]);
   bench.server.put(running);

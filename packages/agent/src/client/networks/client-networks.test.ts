@@ -10,7 +10,7 @@ import {
   make,
   NetworkResource,
 } from '@serai/api';
-import { ClientBench, FakeNetworkMachine, fakeAlloc, fakeTask, restartPolicy } from '#testing';
+import { ClientHarness, FakeNetworkMachine, fakeAlloc, fakeTask, restartPolicy } from '#testing';
 import { clientDefaults } from '../options.ts';
 
 const isLeft = ({ namespaces, leases, rules }: FakeNetworkMachine): boolean =>
@@ -19,7 +19,7 @@ const isLeft = ({ namespaces, leases, rules }: FakeNetworkMachine): boolean =>
 async function setUp(t: TestContext) {
   const machine = await FakeNetworkMachine.create(t);
   const networks = { ...clientDefaults.networks, cniPath: machine.cniPath, cniConfigDir: machine.cniPath };
-  const bench = await ClientBench.create(t, { networks }, machine);
+  const bench = await ClientHarness.create(t, { networks }, machine);
   const ports = [make(AllocatedPortMapping, { Label: 'http', Value: 8080, To: 80, HostIP: '192.0.2.1' })];
   const alloc = fakeAlloc([fakeTask('web', { RestartPolicy: restartPolicy() }), fakeTask('log')], {
     group: { Networks: [make(NetworkResource, { Mode: 'bridge' })] },

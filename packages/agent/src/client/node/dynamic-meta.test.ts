@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NodeMeta_Apply, NodeMeta_Read } from '@serai/api';
-import { ClientBench } from '#testing';
+import { ClientHarness } from '#testing';
 import { DynamicMeta, maxDynamicKeys } from './dynamic-meta.ts';
 
 async function file(t: TestContext): Promise<string> {
@@ -66,7 +66,7 @@ test('bad changes are refused and change nothing', async (t) => {
 });
 
 test('the node registers again with it, also after a restart of the agent', async (t) => {
-  const bench = await ClientBench.create(t, { meta: { rack: 'r1' } });
+  const bench = await ClientHarness.create(t, { meta: { rack: 'r1' } });
   await bench.until(() => bench.server.heartbeats > 0);
   const answer = await bench.call(NodeMeta_Apply, {
     NodeID: bench.client.nodeId,

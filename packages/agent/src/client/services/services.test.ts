@@ -12,7 +12,7 @@ import {
   type ServiceRegistration,
 } from '@serai/api';
 import { AppError } from '#base';
-import { ClientBench, fakeAlloc, fakeTask, mockCheck, mockService } from '#testing';
+import { ClientHarness, fakeAlloc, fakeTask, mockCheck, mockService } from '#testing';
 
 const second = 1_000_000_000;
 const hook = (Hook: string, Sidecar = false) => ({ Lifecycle: { Hook, Sidecar } });
@@ -30,14 +30,14 @@ function served(alloc: Allocation): Allocation {
 const ofGroup = (services: readonly Service[], tasks = [fakeTask('web')]): Allocation =>
   served(fakeAlloc(tasks, { group: { Services: services } }));
 
-const registered = (bench: ClientBench): ServiceRegistration[] => [...bench.server.services.values()];
-const names = (bench: ClientBench): string[] =>
+const registered = (bench: ClientHarness): ServiceRegistration[] => [...bench.server.services.values()];
+const names = (bench: ClientHarness): string[] =>
   registered(bench)
     .map(({ ServiceName }) => ServiceName)
     .sort();
 
 test('a service is registered once its group runs, with address, tags and names filled in', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([
     mockService({ Name: 'api-${NOMAD_ALLOC_INDEX}', Tags: ['v=${NOMAD_META_elb_check_type}', 'a'] }),
   ]);
@@ -67,7 +67,7 @@ test('a service is registered once its group runs, with address, tags and names 
 });
 
 test('a group waits for all its lasting tasks, a service of a task for that one', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const tasks = [
     fakeTask('init', hook('prestart')),
     fakeTask('web', { Services: [mockService({ Name: 'own' })] }),
@@ -83,7 +83,7 @@ test('a group waits for all its lasting tasks, a service of a task for that one'
 });
 
 test('services go before the tasks are told to end, and stay away', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup(
     [mockService()],
     [fakeTask('web', { Services: [mockService({ Name: 'own' })], ShutdownDelay: 5 * second })],
@@ -98,7 +98,7 @@ test('services go before the tasks are told to end, and stay away', async (t) =>
 });
 
 test('servers that do not answer hold a stop up for a moment only', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
   await bench.until(() => names(bench).length === 1);
@@ -111,7 +111,7 @@ test('servers that do not answer hold a stop up for a moment only', async (t) =>
 });
 
 test('a restart of a task takes its own service away and brings it back; that of the group stays', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup(
     [mockService({ Name: 'group' })],
     [fakeTask('web', { Services: [mockService({ Name: 'own' })] }), fakeTask('other')],
@@ -125,7 +125,7 @@ test('a restart of a task takes its own service away and brings it back; that of
 });
 
 test('an update in place changes services without starting anything again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService(), mockService({ Name: 'old' })]);
   bench.server.put(alloc);
   await bench.until(() => names(bench).length === 2);
@@ -140,7 +140,7 @@ test('an update in place changes services without starting anything again', asyn
 });
 
 test('a canary has its own tags until it is promoted', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = {
     ...ofGroup([mockService({ Tags: ['live'], CanaryTags: ['canary'] })]),
     DeploymentID: 'd1',
@@ -155,7 +155,7 @@ test('a canary has its own tags until it is promoted', async (t) => {
 });
 
 test('a restart of the agent leaves services alone: nothing is taken back meanwhile', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
   await bench.until(() => names(bench).length === 1);
@@ -171,7 +171,7 @@ test('a restart of the agent leaves services alone: nothing is taken back meanwh
 });
 
 test('servers that lost sight of the node are told everything again', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   bench.server.put(ofGroup([mockService()]));
   await bench.until(() => names(bench).length === 1);
   bench.server.services.clear();
@@ -182,7 +182,7 @@ test('servers that lost sight of the node are told everything again', async (t) 
 });
 
 test('a node that was purged registers again, and its services as well', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   bench.server.put(ofGroup([mockService()]));
   await bench.until(() => names(bench).length === 1);
   bench.server.services.clear();
@@ -191,7 +191,7 @@ test('a node that was purged registers again, and its services as well', async (
 });
 
 test('a failed registration is tried again; one that is refused does not stop the others', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   bench.server.failures.set('ServiceRegistration.Upsert', [
     new AppError('unavailable', 'no servers'),
     new AppError('invalid', 'one of them is wrong'),
@@ -203,7 +203,7 @@ test('a failed registration is tried again; one that is refused does not stop th
 });
 
 test('what ends by itself offers nothing any more', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService()]);
   bench.server.put(alloc);
   await bench.until(() => names(bench).length === 1);
@@ -213,7 +213,7 @@ test('what ends by itself offers nothing any more', async (t) => {
 });
 
 test('services of Consul are none of ours: the task runs without them', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService({ Provider: 'consul' })]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'running');
@@ -222,7 +222,7 @@ test('services of Consul are none of ours: the task runs without them', async (t
 });
 
 test('a region with a catalog hears of them, too, and that a check has not passed yet', async (t) => {
-  const bench = await ClientBench.create(t, { catalog: true });
+  const bench = await ClientHarness.create(t, { catalog: true });
   const check = mockCheck({ Name: 'up', Type: 'tcp', Interval: second, Timeout: second });
   const service = mockService({ Provider: 'consul', Address: '127.0.0.1', PortLabel: '1', Checks: [check] });
   bench.server.put(ofGroup([service]));
@@ -232,7 +232,7 @@ test('a region with a catalog hears of them, too, and that a check has not passe
 });
 
 test('a service that can not be offered fails the allocation before its tasks start', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const alloc = ofGroup([mockService({ AddressMode: 'alloc' })]);
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'failed');
@@ -245,7 +245,7 @@ test('a service that can not be offered fails the allocation before its tasks st
 });
 
 test('a container is offered at its own address, which is another one after a restart', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   let last = 1;
   bench.driver.network = async () => ({ address: `10.5.0.${++last}`, advertised: last > 2, ports: {} });
   const Services = [mockService({ Name: 'own', AddressMode: 'driver' }), mockService({ Name: 'auto' })];
@@ -262,7 +262,7 @@ test('a container is offered at its own address, which is another one after a re
 });
 
 test('a container without an address of its own offers what does not need one, and says so', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   bench.driver.network = async () => 'it is on the network of the host';
   const Services = [mockService({ Name: 'own', AddressMode: 'driver' }), mockService({ Name: 'auto' })];
   const alloc = served(fakeAlloc([fakeTask('web', { Services })]));
@@ -278,7 +278,7 @@ test('a container without an address of its own offers what does not need one, a
 });
 
 test('a driver without networks can not offer an address of its own', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const Services = [mockService({ AddressMode: 'driver' })];
   const alloc = served(fakeAlloc([fakeTask('web', { Services })]));
   bench.server.put(alloc);

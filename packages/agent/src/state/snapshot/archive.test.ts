@@ -9,7 +9,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import tar from 'tar-stream';
 import { nullLogger, nullMetrics } from '#base';
-import { GatedEngine, mockAlloc, mockJob, mockNode, rowsOf, VirtualClock } from '#testing';
+import { GatedEngine, mockAlloc, mockJob, mockNode, snapshotRows, VirtualClock } from '#testing';
 import { upsertJob } from '../operations/job/job.ts';
 import { upsertPlanResults } from '../operations/plan.ts';
 import { StateStore } from '../store.ts';
@@ -161,7 +161,7 @@ describe('snapshot files', () => {
     assert.ok(from.store.snapshot().job('default', 'last'));
     const again = new StateStore({}, { clock: new VirtualClock() });
     await again.load(await from.engine.open());
-    assert.deepEqual(rowsOf(again.snapshot()), rowsOf(from.store.snapshot()));
+    assert.deepEqual(snapshotRows(again.snapshot()), snapshotRows(from.store.snapshot()));
   });
 
   test('can be inspected: rows and bytes of each table', async (t) => {

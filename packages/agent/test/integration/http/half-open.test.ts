@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { test } from 'node:test';
 import { nullLogger, systemClock } from '#base';
 import { TlsStore } from '#pki';
-import { halfOpen, strictTls, TestCa, testHttp, until } from '#testing';
+import { openHalfOpenConnections, strictTls, TestCa, testHttp, until } from '#testing';
 
 test('10,000 half-open handshakes from one address leave others served', async (t) => {
   const ca = await TestCa.create();
@@ -32,7 +32,7 @@ test('10,000 half-open handshakes from one address leave others served', async (
     response.resume();
     return response.statusCode;
   };
-  const stillOpen = await halfOpen(t, {
+  const stillOpen = await openHalfOpenConnections(t, {
     port,
     from: '127.0.0.1',
     total: 10_000,

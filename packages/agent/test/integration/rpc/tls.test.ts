@@ -9,7 +9,7 @@ import { make, Status_Leader } from '@serai/api';
 import { LogHub, nullLogger, nullMetrics, systemClock } from '#base';
 import { type PeerIdentity, type TlsRules, type TlsSetup, TlsStore } from '#pki';
 import { ConnectionPool, clientPool, parseAddress, Router, RpcListener, secureDial } from '#rpc';
-import { halfOpen, strictTls, TestCa, type TestCertificateOptions, until } from '#testing';
+import { openHalfOpenConnections, strictTls, TestCa, type TestCertificateOptions, until } from '#testing';
 
 const ca = await TestCa.create();
 const otherCa = await TestCa.create();
@@ -208,7 +208,7 @@ test('places under the limit per address come back, also after failed handshakes
 test('10,000 half-open handshakes from one address leave others served', async (t) => {
   const stage = await serve(t, await ca.setup(), { handshakeTimeoutMs: 5_000 });
   const { pool } = caller(t, await ca.setup({ role: 'client' }));
-  const stillOpen = await halfOpen(t, {
+  const stillOpen = await openHalfOpenConnections(t, {
     port: parseAddress(stage.listener.address).port,
     from: '127.0.0.2',
     total: 10_000,

@@ -8,7 +8,7 @@ import { make, Namespace, Namespace_GetNamespace, Namespace_UpsertNamespaces } f
 import { seededRandom, systemClock } from '#base';
 import {
   eventually,
-  findViolation,
+  findLinearizabilityViolation,
   type GroupServer,
   type RegisterOperation,
   ServerGroup,
@@ -69,7 +69,7 @@ async function play(
     const leader = await group.leader();
     leader.engine.cut({ unaware: i % 2 === 0 });
     await systemClock.sleep(pauseMs);
-    leader.engine.mend();
+    leader.engine.heal();
     await systemClock.sleep(pauseMs);
   }
   const answered = (): number =>
@@ -101,7 +101,7 @@ async function threeServers(t: TestContext, engines: SharedEngines): Promise<Ser
 }
 
 const violations = (histories: Map<string, RegisterOperation[]>): unknown[] =>
-  [...histories.values()].flatMap((history) => findViolation(history) ?? []);
+  [...histories.values()].flatMap((history) => findLinearizabilityViolation(history) ?? []);
 
 test('reads and writes through three servers have one order while leaders come and go', async (t) => {
   const group = await threeServers(t, new SharedEngines({ lagMs }));

@@ -96,7 +96,7 @@ describe('three servers', { concurrency: true }, () => {
     assert.ok(first);
     await register(group, first, 'after');
     answered.push('after');
-    old.engine.mend();
+    old.engine.heal();
     await late;
     await eventually(() => !old.server.context.isLeader(), 'the old leader steps down');
     for (const server of group.servers) assert.deepEqual(await jobsAt(group, server), answered.toSorted());
@@ -237,7 +237,7 @@ describe('three servers', { concurrency: true }, () => {
       await eventually(() => !cut.server.context.isLeader(), 'it knows that it does not lead');
       await register(group, cut, `passed-${cut.name}`);
       assert.deepEqual(await jobsAt(group, cut), await jobsAt(group, await group.leader()));
-      cut.engine.mend();
+      cut.engine.heal();
     }
   });
 

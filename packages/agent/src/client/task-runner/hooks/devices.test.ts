@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedResources, AllocatedTaskResources, make, Template } from '@serai/api';
-import { ClientBench, fakeAlloc, fakeTask } from '#testing';
+import { ClientHarness, fakeAlloc, fakeTask } from '#testing';
 
 test('a template can read the variable that selects a task’s GPU, but not change it', async (t) => {
-  const bench = await ClientBench.create(t);
+  const bench = await ClientHarness.create(t);
   const gpu = { vendor: 'nvidia', type: 'gpu', name: 'T4', busId: '', attributes: {}, nodes: [] };
   bench.devices.push({ ...gpu, id: 'GPU-1', env: { NVIDIA_VISIBLE_DEVICES: 'GPU-1' } });
   const template = make(Template, {

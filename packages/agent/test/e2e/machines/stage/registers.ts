@@ -4,7 +4,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#base';
-import { findViolation, type RegisterOperation } from '#testing';
+import { findLinearizabilityViolation, type RegisterOperation } from '#testing';
 import type { Api } from './api.ts';
 
 /** Operations on one register before the next one is taken: its history stays quick to check. */
@@ -81,7 +81,7 @@ export class RegisterUsers {
     let unchecked = 0;
     for (const history of all) {
       try {
-        violations.push(...(findViolation(history) ?? []));
+        violations.push(...(findLinearizabilityViolation(history) ?? []));
       } catch {
         unchecked += history.length;
       }

@@ -34,7 +34,7 @@ import { VirtualClock } from './virtual-clock.ts';
 const second = 1_000_000_000;
 
 /** Runs a real client against fake servers, a fake driver and a fake host, on virtual time. Files are real and temporary. */
-export class ClientBench {
+export class ClientHarness {
   readonly clock = new VirtualClock();
   readonly server = new FakeNodeServer();
   readonly host = new FakeHost();
@@ -64,9 +64,9 @@ export class ClientBench {
     t: TestContext,
     options: Partial<ClientOptions> = {},
     networkHost?: NetworkHost,
-  ): Promise<ClientBench> {
+  ): Promise<ClientHarness> {
     const dir = await mkdtemp(join(tmpdir(), 'serai-bench-'));
-    const bench = new ClientBench(dir, options, networkHost);
+    const bench = new ClientHarness(dir, options, networkHost);
     t.after(async () => {
       await bench.client.stop();
       // A state file may still be being written.

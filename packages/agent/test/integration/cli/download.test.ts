@@ -107,7 +107,7 @@ test('other kinds of sources are refused by their name', async () => {
     ['ftp://host/web.nomad.hcl', /"ftp:\/\/" are not supported/],
     ['github.com/org/repo//web.nomad.hcl', /not a supported URL/],
     ['https://host/x?archive=zip', /option "archive"/],
-    ['https://', /no URL/],
+    ['https://', /not a supported URL/],
   ] as const) {
     assert.ok(isRemoteSource(source), source);
     await assert.rejects(get(source), reason);

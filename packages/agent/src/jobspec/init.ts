@@ -30,29 +30,29 @@ export const shortExample = `job "example" {
 `;
 
 /** The commented example job. */
-export const fullExample = `# A job says what shall run; the cluster finds out where. This one runs a small
-# loop in a shell. Every block that is commented out shows something you may want
-# to use later; take the "#" away and change the values.
+export const fullExample = `# A job declares what to run, and the cluster decides where. This one runs a small
+# shell loop. The commented-out blocks show optional features: to use one,
+# remove the "#" and adjust the values.
 #
 # Submit it with:   serai job run example.nomad.hcl
-# Look before:      serai job plan example.nomad.hcl
-# See how it does:  serai job status example
+# Preview changes:  serai job plan example.nomad.hcl
+# Check its status: serai job status example
 
 job "example" {
 
-  # "service" runs until you stop it, "batch" until its tasks have ended well,
-  # "system" once on every machine, "sysbatch" once on every machine to the end.
+  # "service" runs until you stop it, "batch" until its tasks succeed,
+  # "system" runs on every node, and "sysbatch" runs to completion on every node.
   # type = "service"
 
-  # Machines that may be used. "*" (the default) takes all of them; names may
+  # The datacenters to use. "*" (the default) matches all of them; names may
   # contain "*", as in "eu-*".
   # datacenters = ["*"]
 
   # Jobs with a higher priority are placed first. 1 to 100.
   # priority = 50
 
-  # Machines that lack this are never used. Affinities and spreads are the
-  # softer forms: "rather there", "evenly over these".
+  # Nodes that don't meet a constraint are never used. Affinities and spreads
+  # express preferences instead of requirements.
   # constraint {
   #   attribute = "\${attr.kernel.name}"
   #   value     = "linux"
@@ -60,19 +60,19 @@ job "example" {
 
   # How a new version replaces the running one.
   update {
-    # Allocations that are replaced at the same time.
+    # How many allocations are replaced at a time.
     max_parallel = 1
 
-    # An allocation must be well for this long before the next one is replaced.
+    # An allocation must be healthy for this long before the next one is replaced.
     min_healthy_time = "10s"
 
-    # It has this long to become well, or the update has failed.
+    # The update fails if an allocation isn't healthy within this time.
     healthy_deadline = "3m"
 
-    # The whole update has failed when nothing moved on for this long.
+    # The update fails if it makes no progress for this long.
     progress_deadline = "10m"
 
-    # Go back to the last version that worked when an update fails.
+    # Revert to the last stable version when an update fails.
     auto_revert = false
 
     # Allocations of the new version that run beside the old ones until you
@@ -80,19 +80,19 @@ job "example" {
     canary = 0
   }
 
-  # Tasks of a group always run together on one machine.
+  # Tasks of a group always run together on one node.
   group "hello" {
 
-    # How many of these run in the cluster.
+    # The number of instances of this group.
     count = 1
 
     # The network that the group's tasks share. A port without "static" gets a
-    # free number of the machine; tasks find it in NOMAD_PORT_http.
+    # free port on the node, which tasks read from NOMAD_PORT_http.
     network {
       port "http" {}
     }
 
-    # Tells others where the group can be reached, and checks that it can.
+    # Registers the group for service discovery and checks its health.
     # service {
     #   name     = "hello"
     #   port     = "http"
@@ -105,9 +105,9 @@ job "example" {
     #   }
     # }
 
-    # What to do on this machine when a task ends with an error. When the
-    # attempts are used up, "fail" gives up here (and may be placed elsewhere),
-    # "delay" starts counting anew.
+    # How to restart a failed task on the same node. When the
+    # attempts are used up, "fail" gives up (the group may be rescheduled), and
+    # "delay" waits for the next interval.
     restart {
       attempts = 2
       interval = "30m"
@@ -115,16 +115,16 @@ job "example" {
       mode     = "fail"
     }
 
-    # Room for files and logs, in MB. "sticky" keeps the files for the next
-    # version on this machine, "migrate" takes them along to another one.
+    # Disk space for files and logs, in MB. "sticky" keeps the files for the next
+    # version on the same node, and "migrate" copies them to another node.
     ephemeral_disk {
       size = 300
     }
 
-    # One program.
+    # A task runs one process or container.
     task "loop" {
 
-      # What runs it: "docker", "exec", "raw_exec", "java", "qemu", …
+      # The task driver: "docker", "exec", "raw_exec", "java", "qemu", …
       driver = "exec"
 
       # Settings for the driver; each driver has its own.
@@ -133,7 +133,7 @@ job "example" {
         args    = ["-c", "while true; do echo port $NOMAD_PORT_http is mine; sleep 5; done"]
       }
 
-      # Gives the task a token that proves what it is.
+      # Gives the task a workload identity token.
       # identity {
       #   env  = true
       #   file = true
@@ -153,7 +153,7 @@ job "example" {
       #   }
       # }
 
-      # A file that is filled in before the task starts, and again whenever a
+      # A file that is rendered before the task starts, and again whenever a
       # value in it changes.
       # template {
       #   data        = "---\\nkey: {{ env \\"NOMAD_ALLOC_ID\\" }}"
@@ -162,7 +162,7 @@ job "example" {
       #   change_signal = "SIGHUP"
       # }
 
-      # What the task may use: MHz and MB.
+      # The task's resources: CPU in MHz and memory in MB.
       resources {
         cpu    = 50
         memory = 32

@@ -19,7 +19,7 @@ export const isCompacted = (error: unknown): boolean =>
 export const isTooLong = (error: unknown): boolean =>
   error instanceof GrpcError &&
   error.grpc === grpcStatus.resourceExhausted &&
-  /too long|larger than max/.test(error.message);
+  /response is too large|larger than max/.test(error.message);
 
 /** Whether etcd rejected a write because its database has reached its quota. */
 export const isOutOfSpace = (error: unknown): boolean =>

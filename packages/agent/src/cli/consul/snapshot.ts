@@ -101,7 +101,7 @@ async function inspectConsulSnapshot(path: string): Promise<SnapshotInfo | undef
       continue;
     }
     const chunks: Uint8Array[] = [];
-    for await (const chunk of entry) chunks.push(chunk);
+    for await (const chunk of entry) chunks.push(chunk as Uint8Array);
     const meta = JSON.parse(Buffer.concat(chunks).toString('utf8')) as Partial<SnapshotInfo>;
     if (typeof meta.Index !== 'number') throw new AppError('invalid', 'meta.json has no index');
     const { ID = '', Size = 0, Index, Term = 0, Version = 0 } = meta;

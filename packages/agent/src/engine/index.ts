@@ -11,7 +11,7 @@ export * from './embedded/embedded-engine.ts';
 export { BoltFile } from './etcd/database/bolt-file.ts';
 export { etcdDatabaseSnapshot, readEtcdDatabaseState } from './etcd/database/stored-state.ts';
 export * from './etcd/etcd-engine.ts';
-export { etcdPeerSocket, type PeerMember } from './etcd/managed/etcd-arguments.ts';
+export { etcdPeerSocket, type PeerCertificate, type PeerMember } from './etcd/managed/etcd-arguments.ts';
 export * from './etcd/managed/managed-etcd.ts';
 export {
   type EtcdMembership,

@@ -7,7 +7,8 @@ import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from './contract.ts';
 import { EmbeddedEngine } from './embedded/embedded-engine.ts';
 import { EtcdEngine } from './etcd/etcd-engine.ts';
-import { type EtcdBootstrap, ManagedEtcd, type PeerCertificate } from './etcd/managed/managed-etcd.ts';
+import type { PeerCertificate } from './etcd/managed/etcd-arguments.ts';
+import { type EtcdBootstrap, ManagedEtcd } from './etcd/managed/managed-etcd.ts';
 import type { TunnelPeers } from './etcd/managed/tunneled-peers.ts';
 import { managedRequestLimits, type RequestLimits } from './etcd/request-limits.ts';
 

@@ -2,6 +2,7 @@
 // The command line of a managed etcd. Clients connect through a socket in its private directory. It uses the network only
 // for peers, and only once it has any.
 
+import type { Secret } from '#base';
 import { managedRequestLimits } from '../request-limits.ts';
 
 /** Names of the files in a managed etcd's directory. */
@@ -98,4 +99,13 @@ function isOlderVersion(version: string, other: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const [otherMajor = 0, otherMinor = 0] = other.split('.').map(Number);
   return major < otherMajor || (major === otherMajor && minor < otherMinor);
+}
+
+/** The CA, certificate and key, as PEM, with which this server's etcd authenticates to its peers. */
+export interface PeerCertificate {
+  readonly caPem: string;
+  readonly certificatePem: string;
+  readonly keyPem: Secret;
+  /** Set if the region's certificates use another domain than `<region>.nomad`. */
+  readonly alias?: { readonly domain: string } | undefined;
 }

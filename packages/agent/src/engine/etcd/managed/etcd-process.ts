@@ -2,7 +2,7 @@
 // The process of a managed etcd. It outlives a killed agent and so keeps its vote. The next agent finds it by PID and
 // start time, and adopts or stops it.
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -170,5 +170,16 @@ function notStarted(binary: string, error: Error): AppError {
     'invalid',
     `can't start etcd ("${binary}"): ${error.message}. Install it (Debian: etcd-server, then "systemctl disable --now etcd") or set server.state.etcd_binary`,
     { cause: error },
+  );
+}
+
+/** Returns the `major.minor` version of an etcd binary. @throws AppError `invalid` if it cannot be run */
+export function etcdVersion(binary: string): string {
+  const { stdout, error } = spawnSync(binary, ['--version'], { encoding: 'utf8', timeout: 10_000 });
+  const version = /etcd Version: (\d+\.\d+)/.exec(stdout ?? '')?.[1];
+  if (version !== undefined) return version;
+  throw new AppError(
+    'invalid',
+    `can't use "${binary}" as etcd${error ? `: ${error.message}` : ''}. Install it (Debian: etcd-server, then "systemctl disable --now etcd") or set server.state.etcd_binary`,
   );
 }

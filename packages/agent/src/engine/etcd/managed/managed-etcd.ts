@@ -2,7 +2,6 @@
 // An etcd that this agent starts, monitors, maintains and stops. With a single server it has no network port. When a
 // second server joins, its peer port opens, for the region's servers only.
 
-import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { chmod, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +14,6 @@ import {
   type Metrics,
   makeDurableDirectory,
   type Random,
-  type Secret,
   TaskSet,
   writeFileAtomic,
 } from '#base';
@@ -23,10 +21,11 @@ import { GrpcError } from '#grpc';
 import { EtcdClient } from '../client/etcd-client.ts';
 import { isTransientEtcdError } from '../client/etcd-errors.ts';
 import type { EtcdStatus } from '../wire/cluster.ts';
+import type { PeerCertificate } from './etcd-arguments.ts';
 import { etcdArguments, lonePeerUrl, managedFiles, type PeerMember } from './etcd-arguments.ts';
 import { EtcdLog } from './etcd-log.ts';
 import { EtcdMembers } from './etcd-members.ts';
-import { EtcdProcess } from './etcd-process.ts';
+import { EtcdProcess, etcdVersion } from './etcd-process.ts';
 import { colocateLeaders, type LeaderColocationDependencies } from './leader-colocation.ts';
 import { EtcdMaintenance } from './maintenance.ts';
 import {
@@ -39,15 +38,6 @@ import {
 import { checkPeerPort, peerPortAdvice } from './peer-port.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { PeerRoutes, type TunnelPeers, tunneledAddress } from './tunneled-peers.ts';
-
-/** The CA, certificate and key, as PEM, with which this server's etcd authenticates to its peers. */
-export interface PeerCertificate {
-  readonly caPem: string;
-  readonly certificatePem: string;
-  readonly keyPem: Secret;
-  /** Set if the region's certificates use another domain than `<region>.nomad`. */
-  readonly alias?: { readonly domain: string } | undefined;
-}
 
 /**
  * How a managed etcd is bootstrapped on its first start: alone, together with other new members, or by joining a
@@ -172,7 +162,7 @@ export class ManagedEtcd {
     await makeDurableDirectory(directory, 0o700);
     // Anyone who can enter the directory can read and write all state.
     await chmod(directory, 0o700);
-    this.#version = versionOf(binary);
+    this.#version = etcdVersion(binary);
     this.#member = await this.#loadMember(first);
     this.client.setEndpoints([this.endpoint]);
     await this.#output.start();
@@ -198,7 +188,7 @@ export class ManagedEtcd {
     if (!(await stat(this.#path(managedFiles.data)).catch(() => undefined))) {
       throw new AppError('not-found', `there is no etcd state in "${directory}"`);
     }
-    this.#version = versionOf(binary);
+    this.#version = etcdVersion(binary);
     this.client.setEndpoints([this.endpoint]);
     try {
       await this.#saveMember(firstMember({ kind: 'alone' }, this.#options));
@@ -498,14 +488,4 @@ function firstMember(first: EtcdBootstrap, { name, peerUrl }: ManagedEtcdOptions
     );
   }
   return { peerUrl, members, joins: kind === 'join', token: kind === 'together' ? first.token : '' };
-}
-
-function versionOf(binary: string): string {
-  const { stdout, error } = spawnSync(binary, ['--version'], { encoding: 'utf8', timeout: 10_000 });
-  const version = /etcd Version: (\d+\.\d+)/.exec(stdout ?? '')?.[1];
-  if (version !== undefined) return version;
-  throw new AppError(
-    'invalid',
-    `can't use "${binary}" as etcd${error ? `: ${error.message}` : ''}. Install it (Debian: etcd-server, then "systemctl disable --now etcd") or set server.state.etcd_binary`,
-  );
 }

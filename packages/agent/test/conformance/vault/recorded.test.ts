@@ -93,7 +93,7 @@ test('what passes is asked again: a node that lags, a limit, a change of the act
   const error = await lookUpSelf(sealed.vault, token).catch((each: unknown) => AppError.from(each));
   assert.ok(error instanceof AppError);
   assert.deepEqual([error.code, sealed.asked.length], ['unavailable', 3]);
-  assert.match(error.message, /answered 503 to "auth\/token\/lookup-self": Vault is sealed/);
+  assert.match(error.message, /returned 503 for "auth\/token\/lookup-self": Vault is sealed/);
 });
 
 test('the version of OpenBao is one of its own, and nothing is derived from it', async (t) => {
@@ -155,6 +155,6 @@ test('no path leads out of the API, and no error shows a token', async (t) => {
   const error = await vault
     .call({ path: 'secret/x?version=1', token })
     .catch((each: unknown) => String(each));
-  assert.match(String(error), /answered 403 to "secret\/x": permission denied/);
+  assert.match(String(error), /returned 403 for "secret\/x": permission denied/);
   assert.doesNotMatch(String(error), /hvs/);
 });

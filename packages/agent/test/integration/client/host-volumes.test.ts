@@ -87,7 +87,7 @@ test('mkdir makes a folder, once, and deletes it', async (t) => {
   );
   await assert.rejects(
     volumes.put(order({ ID: ids[1] ?? '', Name: 'x', Parameters: { mode: 'rwx' } })),
-    /write "0755"/,
+    /such as "0755"/,
   );
   await volumes.delete(ids[0] ?? '');
   assert.ok(!existsSync(path));

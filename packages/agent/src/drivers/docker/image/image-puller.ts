@@ -11,7 +11,7 @@ import { PullProgress } from './pull-progress.ts';
 /** Interval in milliseconds between progress events of a pull. It is long because a task keeps only ten events. */
 const progressIntervalMs = 120_000;
 /** Longest interval in milliseconds between checks for a stalled pull. */
-const lookMs = 10_000;
+const stallCheckIntervalMs = 10_000;
 
 export interface PullRequest {
   readonly image: ImageReference;
@@ -118,7 +118,7 @@ export class ImagePuller {
     const timers = [
       clock.after(timeoutMs, () => end(`it took longer than image_pull_timeout, ${timeoutMs / 1000} s`)),
       clock.every(progressIntervalMs, () => report(`Downloading image: ${progress.text}`)),
-      clock.every(Math.max(50, Math.min(stallTimeoutMs / 4, lookMs)), () => {
+      clock.every(Math.max(50, Math.min(stallTimeoutMs / 4, stallCheckIntervalMs)), () => {
         const silentMs = clock.monotonicMs() - lastActivityMs;
         if (stallTimeoutMs > 0 && silentMs > stallTimeoutMs && !progress.isFetched)
           end(`no progress within pull_activity_timeout, ${stallTimeoutMs / 1000} s`);

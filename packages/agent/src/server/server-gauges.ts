@@ -13,10 +13,10 @@ type Gauge = Series & { readonly value: number };
 export type ServerGauges = Pick<MetricsSnapshot, 'gauges' | 'table'>;
 
 /** Maximum number of task groups that get job summary gauges. */
-export const maxSummaryGauges = 20_000;
+const maxSummaryGauges = 20_000;
 
 /** Inputs for computing a server's gauges. */
-export interface GaugeOptions {
+interface GaugeOptions {
   /** Whether this server is the leader. Followers only report their own gauges. */
   readonly leads: boolean;
   /** Whether to include dispatched and periodic child jobs. */

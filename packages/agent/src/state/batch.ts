@@ -42,7 +42,7 @@ interface Written extends StoredChange {
 }
 
 /** The starting tables and size limits of a new batch. */
-export interface OpenBatchOptions {
+interface OpenBatchOptions {
   readonly index: number;
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;

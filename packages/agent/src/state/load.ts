@@ -22,7 +22,7 @@ import { type Edit, newEdit } from './tree/tree.ts';
 const sharedValues = 200_000;
 
 /** The tables loaded from an engine, with the index of each table's last change. */
-export interface LoadedTables {
+interface LoadedTables {
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;
 }

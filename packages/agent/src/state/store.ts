@@ -46,7 +46,7 @@ export class StateSnapshot extends StateReader {
 }
 
 /** The tables after a commit of the write loop, with the changes that produced them. */
-export interface CommittedTables {
+interface CommittedTables {
   readonly index: number;
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;
@@ -55,7 +55,7 @@ export interface CommittedTables {
 }
 
 /** A read that waits until its result changes after a given index. */
-export interface BlockingQuery<T> {
+interface BlockingQuery<T> {
   /** Responds once the result's index is greater than this. 0 responds immediately. */
   readonly minIndex: number;
   /** Maximum wait in milliseconds, after which the current result is returned. */
@@ -67,7 +67,7 @@ export interface BlockingQuery<T> {
 }
 
 /** Settings of the in-memory state store. */
-export interface StateStoreOptions {
+interface StateStoreOptions {
   /** Freezes every row, deeply. For tests. */
   readonly freezeRows?: boolean;
 }

@@ -27,7 +27,7 @@ export class DeferOperation extends Error {
 }
 
 /** The index and tables from which a write transaction starts. */
-export interface TxBase {
+interface TxBase {
   readonly index: number;
   readonly tables: TableSet;
   readonly tableIndexes: TableIndexes;

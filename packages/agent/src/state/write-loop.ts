@@ -19,7 +19,7 @@ import type { Tx } from './tx.ts';
 export type Operation<T> = (tx: Tx) => T;
 
 /** A committed state operation's return value and index. */
-export interface WriteResult<T> {
+interface WriteResult<T> {
   /** The index of the write's batch, or the latest index if nothing was written. */
   readonly index: number;
   readonly result: T;
@@ -34,7 +34,7 @@ export interface WriteLoopOptions {
 }
 
 /** Services that the write loop needs. */
-export interface WriteLoopDependencies {
+interface WriteLoopDependencies {
   readonly engine: Pick<StateEngine, 'commit' | 'limits'>;
   readonly store: StateStore;
   readonly clock: Clock;
@@ -45,9 +45,9 @@ export interface WriteLoopDependencies {
 }
 
 /** Default maximum number of writes queued for the write loop. Further ones fail with a `limit` error. */
-export const defaultMaxQueued = 8192;
+const defaultMaxQueued = 8192;
 /** Default number of changed rows at which a batch is closed and the next one begins. */
-export const defaultTargetChanges = 1000;
+const defaultTargetChanges = 1000;
 /** Rows written before the write loop yields to the event loop, about 5 ms of work. */
 const rowsPerTurn = 200;
 /**

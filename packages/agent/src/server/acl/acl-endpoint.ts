@@ -8,7 +8,7 @@ import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 
 /** Maximum number of ACL objects, such as policies, tokens or roles, in one request. */
-export const maxAclObjectsPerRequest = 100;
+const maxAclObjectsPerRequest = 100;
 
 /** Defines an endpoint that fails with "ACL support disabled" when ACLs are off. */
 export function aclEndpoint<M extends RpcMethod>(

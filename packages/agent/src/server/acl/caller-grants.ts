@@ -7,7 +7,7 @@ import { anonymousId } from '../authz/caller.ts';
 import type { ServerCall } from '../core/endpoint.ts';
 
 /** The caller's own token, roles and policies. */
-export interface CallerGrants {
+interface CallerGrants {
   readonly management: boolean;
   /** Undefined if the caller presented no ACL token. */
   readonly token: AclTokenRow | undefined;

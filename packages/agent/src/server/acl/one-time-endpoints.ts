@@ -11,7 +11,7 @@ import { callerGrants, permissionDeniedError } from './caller-grants.ts';
 import { currentRoles, toApiToken } from './token.ts';
 
 /** Lifetime of a one-time token, in milliseconds. */
-export const oneTimeTokenTtlMs = 600_000;
+const oneTimeTokenTtlMs = 600_000;
 
 /** Returns the RPC endpoints that create and exchange one-time tokens. */
 export function oneTimeTokenEndpoints(context: CoreContext): readonly Endpoint[] {

@@ -28,7 +28,7 @@ import { aclEndpoint } from './acl-endpoint.ts';
 import { callerGrants, permissionDeniedError } from './caller-grants.ts';
 
 /** Maximum lifetime of a web UI session, in milliseconds. */
-export const sessionTtlMs = 12 * 3_600_000;
+const sessionTtlMs = 12 * 3_600_000;
 const secretBytes = 32;
 /** Maximum stored length of a session's user agent and address, in characters. */
 const maxBrowser = 200;

@@ -11,7 +11,7 @@ import type { AclOptions } from '../core/options.ts';
 import { tokenSecretPurpose } from '../keyring/sealed-fields.ts';
 
 /** Services needed to create an ACL token. */
-export interface TokenDependencies {
+interface TokenDependencies {
   readonly keyring: Sealer;
   readonly options: { readonly acl: AclOptions };
   readonly clock: Clock;
@@ -19,7 +19,7 @@ export interface TokenDependencies {
 }
 
 /** A validated ACL token row, with its secret if the token is new. */
-export interface AdmittedToken {
+interface AdmittedToken {
   readonly row: NewAclToken;
   /** Empty when an existing token is updated. */
   readonly secret: string;

@@ -23,7 +23,7 @@ export function parseSentinelPolicy(row: SentinelPolicy): Policy {
 }
 
 /** The job submission that Sentinel policies evaluate. */
-export interface SentinelSubmission {
+interface SentinelSubmission {
   readonly job: Job;
   readonly state: StateReader;
   readonly submitter: Submitter;

@@ -14,7 +14,7 @@ import {
 import type { StateReader } from '#state';
 
 /** Maximum number of cached compiled ACLs. The oldest is evicted first. */
-export const maxCompiledAcls = 1_000;
+const maxCompiledAcls = 1_000;
 
 /** Compiles sets of stored policies into ACLs and caches them until a policy changes. */
 export class AclCache {

@@ -16,7 +16,7 @@ import { anonymousId, type Caller } from './caller.ts';
 import type { IncomingCall } from './incoming-call.ts';
 
 /** Lookups that add job and catalog token details to an audit record. */
-export interface AuditSources {
+interface AuditSources {
   readonly store: Pick<StateStore, 'snapshot'>;
   readonly catalogTokenResolver: {
     resolve(token: string): { readonly accessorId: string; readonly management: boolean };

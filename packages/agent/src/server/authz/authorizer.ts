@@ -10,7 +10,7 @@ import { nodeAcl } from './node-acl.ts';
 import { TokenHasher } from './token-hash.ts';
 
 /** Maximum number of cached resolved tokens. The oldest is evicted first. */
-export const maxCachedCallers = 10_000;
+const maxCachedCallers = 10_000;
 
 /** Looks up callers and their ACLs in the state. */
 export interface CallerLookup {
@@ -32,10 +32,10 @@ export interface VerifiedWorkload {
   readonly expiresMs: number | undefined;
 }
 /** Verifies a workload identity JWT. Returns undefined if it is invalid or expired. */
-export type VerifyWorkload = (token: string) => VerifiedWorkload | undefined;
+type VerifyWorkload = (token: string) => VerifiedWorkload | undefined;
 
 /** Services that the `RegionAuthorizer` needs. */
-export interface AuthorizerDependencies {
+interface AuthorizerDependencies {
   readonly store: StateStore;
   readonly clock: Clock;
   /** Undefined when ACLs are disabled. */

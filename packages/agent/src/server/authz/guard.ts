@@ -12,7 +12,7 @@ import { type DenialLog, permissionDenied } from './denials.ts';
 import { isCheckedByHandler, missingPermission, permissionsUsed } from './requirement.ts';
 
 /** The call that an `AccessGuard` authorizes. */
-export interface GuardedCall {
+interface GuardedCall {
   readonly method: Pick<RpcMethod, 'name' | 'access'>;
   /** The request's token, or ''. */
   readonly token: string;

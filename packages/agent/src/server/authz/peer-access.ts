@@ -16,7 +16,7 @@ export interface PeerCall extends Pick<IncomingCall, 'method' | 'args'> {
 }
 
 /** The region and node lookups needed to authorize an RPC peer. */
-export interface PeerLookups {
+interface PeerLookups {
   /** This server's region. */
   readonly region: string;
   /** Returns a registered node's SecretID. */

@@ -7,7 +7,7 @@ import type { RpcContext } from '#rpc';
 import type { Caller } from './caller.ts';
 
 /** Settings of the per-token RPC rate limit. A `perToken` of 0 disables it. */
-export interface TokenRateOptions {
+interface TokenRateOptions {
   readonly perToken: number;
   readonly exemptManagement: boolean;
 }

@@ -10,7 +10,7 @@ import type { StateMembers } from './state-members.ts';
 type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
 /** The server counts that decide whether autopilot may remove a failed server. */
-export interface ServerCounts {
+interface ServerCounts {
   /** All members, including failed ones. */
   readonly total: number;
   readonly alive: number;

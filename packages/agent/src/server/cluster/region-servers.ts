@@ -29,7 +29,7 @@ import { routingTargetOf } from './routing-target.ts';
 import type { ServerCalls } from './server-calls.ts';
 
 /** How long a call waits for a leader, in milliseconds. */
-export const leaderHoldMs = 5_000;
+const leaderHoldMs = 5_000;
 /** How long a forwarded call waits for a leader, in milliseconds. The sender retries by itself. */
 const forwardedHoldMs = 500;
 /** Interval for polling for a leader, in milliseconds. */
@@ -42,7 +42,7 @@ const silentStateMs = 250;
 const nodeLookupTimeoutMs = 3_000;
 
 /** Services that `RegionServers` needs. */
-export interface RegionServersDependencies {
+interface RegionServersDependencies {
   readonly engine: Engine;
   readonly store: StateStore;
   readonly nodes: NodeConnections;

@@ -17,7 +17,7 @@ import {
 const dialTimeoutMs = 3_000;
 
 /** Services needed to connect to other servers. */
-export interface ServerCallsDependencies {
+interface ServerCallsDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;

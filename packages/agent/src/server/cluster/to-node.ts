@@ -11,7 +11,7 @@ import type { ClusterContext } from './context.ts';
 type Context = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
 
 /** An RPC call to deliver to a client node. */
-export interface NodeCall<M> {
+interface NodeCall<M> {
   readonly nodeId: string;
   /** The method to call on another server. */
   readonly from: M;

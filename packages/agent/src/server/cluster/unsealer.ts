@@ -11,7 +11,7 @@ import type { Peer } from './peers.ts';
 import type { ServerCalls } from './server-calls.ts';
 
 /** Services that `Unsealer` needs. */
-export interface UnsealerDependencies {
+interface UnsealerDependencies {
   readonly store: StateStore;
   readonly calls: ServerCalls;
   readonly livePeers: () => readonly Peer[];

@@ -111,7 +111,7 @@ function isCanarying(group: DeploymentState): boolean {
 }
 
 /** A deployment to mark as failed, and the status description to give it. */
-export interface DeploymentFailure {
+interface DeploymentFailure {
   readonly deployment: Deployment;
   readonly description: string;
 }

@@ -43,7 +43,7 @@ interface Done {
 }
 
 /** Maximum number of allocations whose health one request may set. */
-export const maxHealthIds = 4_096;
+const maxHealthIds = 4_096;
 
 /** Returns the RPC endpoints that fail, pause, promote and unblock deployments and set allocation health. */
 export function deploymentWriteEndpoints(context: CoreContext): readonly Endpoint[] {

@@ -5,7 +5,7 @@
 import type { Evaluation } from '@serai/api';
 
 /** Counts of blocked evaluations, and of those whose constraints escape node classes. */
-export interface BlockedStats {
+interface BlockedStats {
   readonly blocked: number;
   readonly escaped: number;
 }

@@ -44,7 +44,7 @@ export interface EvalDelivery {
 }
 
 /** The number of evaluations in each state of the broker. */
-export interface BrokerStats {
+interface BrokerStats {
   readonly ready: number;
   readonly unacked: number;
   readonly pending: number;

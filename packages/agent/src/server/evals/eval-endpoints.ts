@@ -20,7 +20,7 @@ import { allocListStub } from '../lists/alloc-stub.ts';
 import { evalOrders, idOf } from '../lists/orders.ts';
 
 /** Maximum number of evaluation IDs in one delete request. */
-export const maxDeletedEvals = 7281;
+const maxDeletedEvals = 7281;
 
 /** Evaluations deleted by one write. */
 const deletesPerWrite = 1_000;

@@ -18,7 +18,7 @@ export const maxBehindBatches = 8192;
 export const maxBehindEvents = 100_000;
 
 /** Settings of the event stream broker. */
-export interface EventBrokerOptions {
+interface EventBrokerOptions {
   /** Number of commits buffered for subscribers that request an earlier index. */
   readonly bufferSize: number;
 }

@@ -9,9 +9,9 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint
 import { namespaceOf } from '../core/query.ts';
 
 /** Maximum length of a job version tag's name, in characters. */
-export const maxTagNameLength = 128;
+const maxTagNameLength = 128;
 /** Maximum length of a job version tag's description, in characters. */
-export const maxTagDescriptionLength = 1_000;
+const maxTagDescriptionLength = 1_000;
 
 /** Returns the Job.TagVersion endpoint, which tags and untags job versions. */
 export function jobTagEndpoints(context: CoreContext): readonly Endpoint[] {

@@ -101,7 +101,7 @@ function keptSubmission(
 }
 
 /** The inputs of the `registerJob` operation. */
-export interface JobRegistration {
+interface JobRegistration {
   /** A job that has passed admission. */
   readonly job: Job;
   readonly submission: JobSubmission | null;
@@ -113,7 +113,7 @@ export interface JobRegistration {
 }
 
 /** State operation that stores a job, unless its specification is unchanged, and creates an evaluation. */
-export function registerJob(
+function registerJob(
   tx: Tx,
   of: JobRegistration,
   stamp: Stamp,

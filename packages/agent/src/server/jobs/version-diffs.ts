@@ -6,12 +6,12 @@ import { AppError, runCooperatively, Semaphore, type SlicedWork } from '#base';
 import { diffInSlices, jobBytes } from '#model';
 
 /** Maximum total size in bytes of the job versions in one response. Requests for more get a 400. */
-export const maxHistoryBytes = 128 * 1024 * 1024;
+const maxHistoryBytes = 128 * 1024 * 1024;
 /**
  * Maximum total size in bytes of the job versions that one request compares, counting both sides of each diff. Requests
  * for more get a 400.
  */
-export const maxComparedBytes = 32 * 1024 * 1024;
+const maxComparedBytes = 32 * 1024 * 1024;
 /** Comparisons above this size run one at a time. */
 const largeComparisonBytes = 1024 * 1024;
 

@@ -7,7 +7,7 @@ import { rootKeyIdOf, type Sealer } from '#secrets';
 import type { CaRow, StateReader, TableName, TableRows, Tx, VariableRow } from '#state';
 
 /** Describes a stored field that is encrypted with a root key. */
-export interface SealedField<N extends TableName = TableName> {
+interface SealedField<N extends TableName = TableName> {
   readonly table: N;
   /** Returns the ciphertext, or '' if the row has none. */
   readonly read: (row: TableRows[N]) => string;
@@ -35,7 +35,7 @@ export const tokenSecretPurpose = (accessorId: string): string => `ACL token ${a
 export const clientSecretPurpose = (method: string): string => `OIDC client secret of ${method}`;
 
 /** Every stored field that is encrypted with a root key. */
-export const sealedFields: readonly SealedField[] = [
+const sealedFields: readonly SealedField[] = [
   field<'variables'>({
     table: 'variables',
     read: (row) => row.Sealed,

@@ -28,13 +28,13 @@ import type { VerifiedWorkload as ProvenWorkload } from '../authz/authorizer.ts'
 import type { KeyringContext } from './context.ts';
 
 /** Maximum number of workload identities in one signing request. */
-export const maxIdentitiesPerRequest = 1_000;
+const maxIdentitiesPerRequest = 1_000;
 
 type Wanted = NonNullable<RequestOf<typeof Alloc_SignIdentities>['Identities']>[number];
 type SignReply = ReplyOf<typeof Alloc_SignIdentities>;
 
 /** The result of verifying a workload identity JWT. */
-export type WorkloadCheck =
+type WorkloadCheck =
   | { readonly kind: 'valid'; readonly claims: WorkloadClaims; readonly alloc: Allocation }
   /** `reason` is for the log only */
   | { readonly kind: 'refused'; readonly reason: string };

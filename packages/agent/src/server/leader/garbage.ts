@@ -170,7 +170,7 @@ function cutoffFor(type: string, cutoffs: GcCutoffs): number {
 }
 
 /** Whether an allocation is terminal, old enough, and no longer relevant to the scheduler. */
-export function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: number): boolean {
+function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.job(alloc.Namespace, alloc.JobID);
   if (!job || job.Stop || job.CreateIndex !== alloc.Job?.CreateIndex) return true;

@@ -19,7 +19,7 @@ const backoffMs = 100;
 export const failedFollowUpMs = 60_000;
 
 /** One scheduler worker as `/v1/agent/schedulers` reports it. */
-export type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
+type WorkerStatus = NonNullable<SchedulerWorkers['schedulers']>[number];
 
 /** A scheduler worker: dequeues evaluations, runs the scheduler and submits its plans. */
 export class SchedulerWorker {

@@ -31,10 +31,10 @@ import { evalFields, nodeResponse } from './node-response.ts';
 import { markAllocsLost, unconfirmedStoppedAllocs } from './node-status.ts';
 
 /** The `Subsystem` of node events about drains. */
-export const drainSubsystem = 'Drain';
+const drainSubsystem = 'Drain';
 
 /** Maximum number of nodes that one request may purge. */
-export const maxDeregisteredNodes = 1_000;
+const maxDeregisteredNodes = 1_000;
 
 /** Returns the RPC endpoints that evaluate, drain and purge nodes and set their eligibility. */
 export function nodeOperationEndpoints(context: NodeContext): readonly Endpoint[] {

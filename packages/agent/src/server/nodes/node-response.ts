@@ -5,7 +5,7 @@ import { type Evaluation, make, type NodeServerInfo, NodeUpdateResponse } from '
 import type { NodeContext } from './context.ts';
 
 /** The outcome of a node update, from which its response is built. */
-export interface NodeUpdateOutcome {
+interface NodeUpdateOutcome {
   /** 0: nothing changed */
   readonly index: number;
   /** 0: no heartbeat is expected */

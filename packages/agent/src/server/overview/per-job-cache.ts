@@ -24,7 +24,7 @@ interface OfJob {
 }
 
 /** Computes the value to cache for a job, or undefined if there is nothing to cache. */
-export type ComputeJobValue<T> = (state: StateSnapshot, job: Job) => T | undefined;
+type ComputeJobValue<T> = (state: StateSnapshot, job: Job) => T | undefined;
 
 /** Caches one computed value per job and recomputes it only after a commit touches that job. */
 export class PerJobCache<T> {

@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { liveCertSubjects, type StateReader } from '#state';
 
 /** Maximum number of DNS names, and of IP addresses, in one certificate. */
-export const maxSubjectAltNames = 32;
+const maxSubjectAltNames = 32;
 /** A DNS name without wildcards, at most 253 characters. */
 const dnsName =
   /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*$/;
@@ -21,7 +21,7 @@ export interface SubjectAltNames {
 export const noAltNames: SubjectAltNames = { dnsNames: [], ipAddresses: [] };
 
 /** Validates requested subject alternative names. @throws AppError if the CA must not sign them */
-export function validateAltNames(wanted: SubjectAltNames): void {
+function validateAltNames(wanted: SubjectAltNames): void {
   const { dnsNames, ipAddresses } = wanted;
   if (dnsNames.length > maxSubjectAltNames || ipAddresses.length > maxSubjectAltNames) {
     throw new AppError('invalid', `a certificate can have at most ${maxSubjectAltNames} names and addresses`);
@@ -43,7 +43,7 @@ export function validateAltNames(wanted: SubjectAltNames): void {
 }
 
 /** An agent's request for subject alternative names. */
-export interface AltNamesRequest {
+interface AltNamesRequest {
   /** `<role>/<holder>` */
   readonly holderId: string;
   readonly nowMs: number;

@@ -13,14 +13,14 @@ import { caKeyPurpose } from '../keyring/sealed-fields.ts';
 const idDigits = 32;
 
 /** Returns a CA's ID: the first digits of its public key's SHA-256. */
-export function caId(certificatePem: string): string {
+function caId(certificatePem: string): string {
   const [certificate] = readCertificates(certificatePem, 'the CA certificate');
   if (!certificate) throw new AppError('invalid', 'there is no certificate');
   return keyIdOf(certificate).slice(0, idDigits);
 }
 
 /** The metadata needed to build a stored CA row. */
-export interface CaRowMetadata {
+interface CaRowMetadata {
   readonly kind: 'root' | 'signing';
   /** The ID of its root. Undefined for a root. */
   readonly rootId?: string;

@@ -24,7 +24,7 @@ import { crossSignedPems, trustBundle } from './trust-bundle.ts';
 export type Issued = Static<typeof IssuedCertificate>;
 
 /** A request to issue a leaf certificate to an agent or the CLI. */
-export interface LeafCertificateRequest {
+interface LeafCertificateRequest {
   readonly role: Role;
   readonly holder: string;
   readonly publicKey: KeyObject;
@@ -38,7 +38,7 @@ export interface LeafCertificateRequest {
 }
 
 /** A request for a certificate that this server issues to itself without recording it. */
-export interface SelfIssueRequest {
+interface SelfIssueRequest {
   readonly publicKey: KeyObject;
   readonly names: SubjectAltNames;
   readonly lifetimeMs: number;

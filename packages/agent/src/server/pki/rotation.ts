@@ -42,7 +42,7 @@ export function subjectsOnOldRoots(state: StateReader, nowMs: number): string[] 
 }
 
 /** The result of a CA rotation step: the active root's ID and the commit index. */
-export interface CaRotationResult {
+interface CaRotationResult {
   readonly rootId: string;
   readonly index: number;
 }

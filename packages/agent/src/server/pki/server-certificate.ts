@@ -27,7 +27,7 @@ import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.t
 import { crossSignedPems } from './trust-bundle.ts';
 
 /** File names of a server's own certificate, key and CA bundle. Clients use the same names. */
-export const serverCertificateFiles = {
+const serverCertificateFiles = {
   ca: 'ca.pem',
   certificate: 'certificate.pem',
   key: 'key.pem',

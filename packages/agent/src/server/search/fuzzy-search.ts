@@ -8,10 +8,10 @@ import type { SearchContext } from './search-contexts.ts';
 import type { SearchFilter } from './visibility.ts';
 
 /** Maximum number of rows per context that a fuzzy search scans. Beyond it the result is marked as truncated. */
-export const maxFuzzyRows = 20_000;
+const maxFuzzyRows = 20_000;
 
 /** The configured size limits of a fuzzy search. */
-export interface FuzzyLimits {
+interface FuzzyLimits {
   /** Maximum number of matching objects per context. */
   readonly limitQuery: number;
   /** Maximum number of results per context. */
@@ -25,7 +25,7 @@ export interface FuzzyResults {
 }
 
 /** The text, contexts and scope of a fuzzy search. */
-export interface FuzzyQuery {
+interface FuzzyQuery {
   readonly contexts: readonly SearchContext[];
   readonly text: string;
   /** `*` for all */

@@ -8,16 +8,16 @@ import type { SearchFilter, SearchObject } from './visibility.ts';
 /** Maximum number of IDs per context in a prefix search. Beyond it the result is marked as truncated. */
 export const maxPrefixMatches = 20;
 /** Maximum number of rows per context that a prefix search scans, including those that the caller may not see. */
-export const maxPrefixRows = 50_000;
+const maxPrefixRows = 50_000;
 
 /** The IDs that a prefix search found in one context. */
-export interface PrefixMatches {
+interface PrefixMatches {
   readonly ids: readonly string[];
   readonly truncated: boolean;
 }
 
 /** The prefix and scope of a prefix search. */
-export interface PrefixQuery {
+interface PrefixQuery {
   readonly prefix: string;
   /** `*` for all */
   readonly namespace: string;

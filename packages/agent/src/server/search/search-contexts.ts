@@ -4,7 +4,7 @@
 import { AppError } from '#base';
 
 /** The search context name that selects every kind of object. */
-export const allContexts = 'all';
+const allContexts = 'all';
 
 /** The kinds of objects that can be searched, in search order. */
 export const searchContexts = [

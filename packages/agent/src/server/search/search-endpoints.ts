@@ -14,7 +14,7 @@ import { parseSearchContexts, type SearchContext } from './search-contexts.ts';
 import { searchableContexts, searchFilterFor } from './visibility.ts';
 
 /** Maximum length of a search term, in characters. Longer ones get a 400. */
-export const maxSearchText = 512;
+const maxSearchText = 512;
 
 /** Returns the RPC endpoints for prefix and fuzzy search. */
 export function searchEndpoints(context: SearchEndpointContext): readonly Endpoint[] {

@@ -7,7 +7,7 @@ import type { ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
 
 /** A parsed `choose` parameter: how many service instances to select, and the hash key. */
-export interface InstanceChoice {
+interface InstanceChoice {
   readonly count: number;
   readonly key: string;
 }

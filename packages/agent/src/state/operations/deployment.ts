@@ -47,7 +47,7 @@ export function writeDeploymentStatus(tx: Tx, update: DeploymentStatusUpdate): v
 }
 
 /** A job and evaluations to write in the same commit as a deployment update. */
-export interface DeploymentFollowUp {
+interface DeploymentFollowUp {
   /** The job version that an auto-revert rolls back to. */
   readonly job?: Job;
   readonly evals?: readonly Evaluation[];
@@ -68,7 +68,7 @@ function followUp(tx: Tx, { job, evals }: DeploymentFollowUp): void {
 }
 
 /** The allocations of a deployment to mark as healthy or unhealthy. */
-export interface AllocHealth extends DeploymentFollowUp {
+interface AllocHealth extends DeploymentFollowUp {
   readonly deploymentId: string;
   readonly healthy: readonly string[];
   readonly unhealthy: readonly string[];
@@ -113,7 +113,7 @@ function setHealth(
 }
 
 /** A request to promote a deployment's canaries. */
-export interface Promotion {
+interface Promotion {
   readonly deploymentId: string;
   /** undefined: all groups that have canaries */
   readonly groups?: readonly string[];

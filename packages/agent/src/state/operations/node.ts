@@ -16,12 +16,12 @@ import { upsertEvals } from './evaluation.ts';
 import { deleteServicesOfNode } from './service.ts';
 
 /** Maximum number of events kept per node. The oldest are dropped first, except for the registration event. */
-export const maxNodeEvents = 10;
+const maxNodeEvents = 10;
 
 const clusterSubsystem = 'Cluster';
 
 /** The inputs of `upsertNode`. */
-export interface UpsertNode {
+interface UpsertNode {
   /** The node as the client sent it. Server-owned fields are taken from the stored row. */
   readonly node: Node;
   readonly evals?: readonly Evaluation[];
@@ -113,7 +113,7 @@ function withEvent(events: Node['Events'], event: NodeEvent): NodeEvent[] {
 }
 
 /** A node's new status, with an event and evaluations for the same commit. */
-export interface NodeStatusUpdate {
+interface NodeStatusUpdate {
   readonly nodeId: string;
   readonly status: string;
   readonly description?: string;
@@ -145,7 +145,7 @@ export function updateNodeStatus(tx: Tx, update: NodeStatusUpdate): Node {
 }
 
 /** A node's new scheduling eligibility, with an event and evaluations for the same commit. */
-export interface NodeEligibilityUpdate {
+interface NodeEligibilityUpdate {
   readonly nodeId: string;
   readonly eligibility: string;
   readonly event?: NodeEventInput;
@@ -170,7 +170,7 @@ export function updateNodeEligibility(tx: Tx, update: NodeEligibilityUpdate): No
 }
 
 /** A change that starts, updates, completes or cancels a node's drain. */
-export interface NodeDrainUpdate {
+interface NodeDrainUpdate {
   readonly nodeId: string;
   /** null: no drain (any more) */
   readonly drain: DrainStrategy | null;

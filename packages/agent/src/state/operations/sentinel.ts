@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import type { Tx } from '../tx.ts';
 
 /** Maximum number of Sentinel policies in a region, each of which is evaluated for every job. Creating more fails. */
-export const maxSentinelPolicies = 1_000;
+const maxSentinelPolicies = 1_000;
 
 /** Creates or updates Sentinel policies. */
 export function upsertSentinelPolicies(tx: Tx, policies: readonly SentinelPolicy[]): void {

@@ -38,7 +38,7 @@ function putChecks(tx: Tx, ID: string, Checks: readonly ServiceCheckState[]): vo
 }
 
 /** The namespace and ID that identify a service registration. */
-export interface ServiceRegistrationName {
+interface ServiceRegistrationName {
   readonly namespace: string;
   readonly id: string;
 }

@@ -6,7 +6,7 @@ import { silentNodesKey } from '../tables/keys.ts';
 import type { Tx } from '../tx.ts';
 
 /** Milliseconds since the last heartbeat, by node ID. */
-export type HeartbeatGaps = Readonly<Record<string, number>>;
+type HeartbeatGaps = Readonly<Record<string, number>>;
 
 /** Returns how long each overdue node has been silent, in milliseconds by node ID. */
 export const silentNodes = (state: StateReader): HeartbeatGaps =>

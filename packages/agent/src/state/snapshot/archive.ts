@@ -35,12 +35,12 @@ const maxSmallBytes = 64 * 1024;
  * Maximum decompressed size in bytes of a snapshot's state.bin. Larger ones are rejected, so that a small archive can't
  * fill the disk.
  */
-export const maxStateBytes = 16 * 1024 * 1024 * 1024;
+const maxStateBytes = 16 * 1024 * 1024 * 1024;
 
 const fileMode = 0o600;
 
 /** A file in a temporary directory of its own. Call `discard` when done with it. */
-export interface SpooledFile {
+interface SpooledFile {
   readonly path: string;
   readonly size: number;
   /** hex */
@@ -50,7 +50,7 @@ export interface SpooledFile {
 }
 
 /** Options for writing a stream to a temporary file. */
-export interface SpoolOptions {
+interface SpoolOptions {
   readonly transforms?: readonly Transform[];
   /** Aborts the write, for a source that doesn't report its own errors. */
   readonly signal?: AbortSignal;

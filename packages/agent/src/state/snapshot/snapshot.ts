@@ -13,16 +13,16 @@ import type { WriteLoop } from '../write-loop.ts';
 import { type OpenedArchive, openArchive, packArchive, type SnapshotMeta, spool } from './archive.ts';
 
 /** Decodes an engine's snapshot stream; every engine has it as `readSnapshot`. */
-export type ReadRows = (from: Readable) => Promise<StoredRows>;
+type ReadRows = (from: Readable) => Promise<StoredRows>;
 
 /** Options for writing, inspecting or restoring a snapshot archive. */
-export interface ArchiveOptions {
+interface ArchiveOptions {
   /** The parent of the private temporary directory. Defaults to the system's. */
   readonly directory?: string;
 }
 
 /** A finished snapshot archive, ready to be streamed. */
-export interface WrittenArchive {
+interface WrittenArchive {
   readonly index: number;
   readonly sizeBytes: number;
   /** `sha-256=<base64>` of the body, for the Digest header */
@@ -66,7 +66,7 @@ export interface TableSize {
 }
 
 /** A snapshot's metadata and table sizes, as `operator snapshot inspect` prints them. */
-export interface SnapshotInspection extends SnapshotMeta {
+interface SnapshotInspection extends SnapshotMeta {
   readonly tables: readonly TableSize[];
 }
 

@@ -60,7 +60,7 @@ export function cachingJobSerializer(): (job: Job) => string {
 }
 
 /** Finds the version row an allocation refers to. */
-export type FindJobVersion = (key: string) => JobVersion | undefined;
+type FindJobVersion = (key: string) => JobVersion | undefined;
 
 /** Decodes a stored row. `find` resolves an allocation's job version. */
 export function decodeRow<N extends TableName>(

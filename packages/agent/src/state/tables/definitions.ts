@@ -59,7 +59,7 @@ import type { TableName, TableRows } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
 /** How a table derives a row's primary key and secondary index values. */
-export interface TableDefinition<R> {
+interface TableDefinition<R> {
   readonly key: (row: R) => string;
   /** Value under which the row is found; undefined: not in this index. */
   readonly indexes: Readonly<Record<string, (row: R) => string | undefined>>;
@@ -80,7 +80,7 @@ function reachedByMesh({ Service: service }: CatalogServiceRow): string | undefi
 }
 
 /** The primary key and secondary indexes of every table. */
-export const tableDefinitions = {
+const tableDefinitions = {
   namespaces: named,
   nodePools: named,
   quotaSpecs: named,
@@ -330,7 +330,7 @@ export function definitionOf<N extends TableName>(table: N): TableDefinition<Tab
 }
 
 /** A secondary index with the name of its blocking query watch group. */
-export interface IndexEntry<R> extends IndexDefinition<R> {
+interface IndexEntry<R> extends IndexDefinition<R> {
   readonly watchGroup: string;
 }
 

@@ -105,7 +105,7 @@ export interface GossipRotationRow {
 }
 
 /** The single row that lists nodes with overdue heartbeats, so that the next leader does not restart their timers. */
-export interface SilentNodesRow {
+interface SilentNodesRow {
   /** By node ID: milliseconds without a heartbeat while there was a leader. */
   readonly Silent: Readonly<Record<string, number>>;
   readonly CreateIndex: number;

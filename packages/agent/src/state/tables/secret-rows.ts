@@ -4,7 +4,7 @@
 import type { RootKeyMeta, VariableMetadata } from '@serai/api';
 
 /** The public part of a signing key. */
-export interface PublicKeyRow {
+interface PublicKeyRow {
   /** `kid` of its tokens */
   readonly id: string;
   readonly algorithm: 'EdDSA' | 'RS256';

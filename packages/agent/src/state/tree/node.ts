@@ -13,7 +13,7 @@ export function newEdit(): Edit {
 }
 
 /** A B+tree node's keys and their ranks. */
-export interface NodeKeys {
+interface NodeKeys {
   keys: string[];
   /** see `keyRank` */
   ranks: number[];

@@ -19,7 +19,7 @@ import type { AclContext } from '../context.ts';
 import { decideAction } from './explain-endpoint.ts';
 
 /** Maximum number of actions in one permission check. */
-export const maxActions = 200;
+const maxActions = 200;
 /** Maximum number of management tokens suggested as able to grant a missing permission. */
 const maxGrantors = 5;
 /** Maximum number of tokens listed as allowed to perform an action. */

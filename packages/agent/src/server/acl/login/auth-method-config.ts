@@ -19,7 +19,7 @@ export const signingAlgorithms: readonly string[] = [
   'EdDSA',
 ];
 /** Maximum number of entries in each list of an auth method. */
-export const maxAuthMethodEntries = 100;
+const maxAuthMethodEntries = 100;
 
 /** Returns the errors in an auth method's `Config`. A missing one is valid, since Terraform and Go clients add it later. */
 export function validateAuthMethodConfig({ Type, Config }: ACLAuthMethod): string[] {

@@ -41,7 +41,7 @@ export function bindNameError(template: string): string | undefined {
 }
 
 /** The policies and roles that binding rules grant to a login. */
-export interface LoginGrants {
+interface LoginGrants {
   readonly management: boolean;
   readonly policies: readonly string[];
   readonly roles: readonly ACLTokenRoleLink[];

@@ -13,7 +13,7 @@ const keySetTtlMs = 600_000;
 const keySetRefreshMs = 30_000;
 
 /** The URL of a JWKS document and the PEM CAs to trust when fetching it. */
-export interface JwksSource {
+interface JwksSource {
   readonly url: string;
   readonly ca: readonly string[];
 }

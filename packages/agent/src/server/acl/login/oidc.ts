@@ -11,7 +11,7 @@ import type { Claims } from './claims.ts';
 import { type FetchInit, providerFetch } from './provider-fetch.ts';
 
 /** Time allowed to complete an OIDC login at the provider, in milliseconds. */
-export const oidcLoginTimeoutMs = 600_000;
+const oidcLoginTimeoutMs = 600_000;
 /** Length of the nonce and the PKCE verifier, in bytes. */
 const nonceBytes = 32;
 /** Minimum length of a client nonce, in characters. */
@@ -20,7 +20,7 @@ const minClientNonceLength = 16;
 const purpose = 'OIDC login';
 
 /** Services that the OIDC login flow needs. */
-export interface OidcDependencies {
+interface OidcDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly sealer: Sealer;
@@ -61,7 +61,7 @@ export async function discoverOidcProvider(
 }
 
 /** The client's parameters for starting an OIDC login. */
-export interface OidcLoginStart {
+interface OidcLoginStart {
   readonly redirectUri: string;
   readonly clientNonce: string;
 }

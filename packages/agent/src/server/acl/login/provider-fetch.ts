@@ -15,7 +15,7 @@ export interface FetchInit {
   readonly body?: unknown;
 }
 /** A `fetch` function for requests to an identity provider. */
-export type ProviderFetch = (url: string, init?: FetchInit) => Promise<Response>;
+type ProviderFetch = (url: string, init?: FetchInit) => Promise<Response>;
 
 /** Whether an identity provider URL uses HTTPS, or HTTP on loopback. */
 export function isSafeProviderUrl(text: string): boolean {

@@ -11,12 +11,12 @@ import type { JwksCache } from './jwks-cache.ts';
 import { discoverOidcProvider } from './oidc.ts';
 
 /** Maximum length of a login JWT, in characters. */
-export const maxLoginTokenLength = 32_768;
+const maxLoginTokenLength = 32_768;
 /** Allowed clock skew when the auth method sets none, in nanoseconds. */
 const defaultClockSkew = 60e9;
 
 /** Services needed to verify a login JWT. */
-export interface JwtDependencies {
+interface JwtDependencies {
   readonly clock: Clock;
   readonly keySets: JwksCache;
 }

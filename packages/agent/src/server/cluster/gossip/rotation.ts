@@ -6,7 +6,7 @@ import type { KeyReport } from '#gossip';
 import type { GossipRotationRow } from '#state';
 
 /** The next action in a gossip key rotation. */
-export type RotationStep =
+type RotationStep =
   /** nothing to do, or nothing that can be done now */
   | { readonly kind: 'wait' }
   | { readonly kind: 'begin' }
@@ -19,10 +19,10 @@ export type RotationStep =
   | { readonly kind: 'done' };
 
 /** Which gossip keys the members have installed and use as primary. */
-export type MemberKeyrings = Pick<KeyReport, 'members' | 'answered' | 'problems' | 'keys' | 'primary'>;
+type MemberKeyrings = Pick<KeyReport, 'members' | 'answered' | 'problems' | 'keys' | 'primary'>;
 
 /** The timing and membership inputs of a gossip key rotation step. */
-export interface RotationTime {
+interface RotationTime {
   readonly nowNs: number;
   /** age at which a key is replaced */
   readonly afterNs: number;

@@ -24,7 +24,7 @@ const touchTimeoutMs = 250;
 /** How long a leader reuses its last successful etcd check, in milliseconds. */
 const freshMs = 150;
 /** Time without contact after which a server reports that there is no leader, in milliseconds. */
-export const leaderSilenceMs = 5_000;
+const leaderSilenceMs = 5_000;
 /** How long calls to a replaced leader may continue before they are aborted, in milliseconds. */
 const replacedLeaderGraceMs = 2_500;
 
@@ -36,7 +36,7 @@ export interface KnownLeader {
 }
 
 /** Services that `LeaderContact` needs. */
-export interface LeaderContactDependencies {
+interface LeaderContactDependencies {
   readonly engine: Pick<Engine, 'committedIndex'>;
   readonly store: StateStore;
   readonly calls: Pick<ServerCalls, 'to'>;

@@ -13,7 +13,7 @@ import { StateFollower, type StateStore, type WriteLoop } from '#state';
 import type { Unsealer } from '../unsealer.ts';
 
 /** Services that `Leadership` needs. */
-export interface LeadershipDependencies {
+interface LeadershipDependencies {
   readonly engine: Engine;
   readonly store: StateStore;
   readonly writes: WriteLoop;

@@ -14,7 +14,7 @@ const probeTimeoutMs = 1_000;
 export const etcdUnresponsiveMs = 6_000;
 
 /** Services that a server's self-check needs. */
-export interface SelfCheckDependencies {
+interface SelfCheckDependencies {
   readonly engine: Pick<Engine, 'committedIndex' | 'shared'>;
   readonly clock: Clock;
   readonly log: Logger;

@@ -5,7 +5,7 @@
 import { backoffMs } from '#base';
 
 /** Time without contact after which a leader may be replaced, in milliseconds. Lower values make busy clusters flap. */
-export const minLeaderTimeoutMs = 1_000;
+const minLeaderTimeoutMs = 1_000;
 /** Maximum leader timeout after repeated leader changes, in milliseconds. By then the lease has expired. */
 const maxLeaderTimeoutMs = 8_000;
 /** Window in which leader changes count as recent, in milliseconds. */

@@ -14,7 +14,7 @@ const takeOverMs = 2_000;
 const healthTimeoutMs = 1_000;
 
 /** Services that an automatic leadership transfer needs. */
-export interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
+interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
   readonly selfCheck: Pick<ClusterContext['selfCheck'], 'troubles'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
   readonly servers: Pick<ClusterContext['servers'], 'livePeers'> & {

@@ -20,7 +20,7 @@ const maxLaunching = 256;
 const maxOutdated = 1_024;
 
 /** Services that the periodic dispatcher needs. */
-export type PeriodicContext = Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random' | 'log'> & {
+type PeriodicContext = Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random' | 'log'> & {
   readonly options: Pick<CoreContext['options'], 'jobTrackedVersions'>;
 };
 

@@ -12,7 +12,7 @@ export const releaseIntervalMs = 10;
 export const allocsPerRelease = 400;
 
 /** A client whose allocation update is delayed by backpressure. */
-export interface WaitingClient {
+interface WaitingClient {
   /** Number of allocations in the pending update. */
   readonly allocs: number;
   readonly notify: () => void;

@@ -11,7 +11,7 @@ import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
 
 /** One node's status report about its allocations. */
-export interface AllocReport {
+interface AllocReport {
   readonly nodeId: string;
   readonly allocs: readonly Allocation[];
 }
@@ -85,7 +85,7 @@ export class ReportQueue {
 }
 
 /** State operation that applies clients' allocation reports and returns the rejected ones with their errors. */
-export function applyAllocReports(
+function applyAllocReports(
   tx: Tx,
   reports: readonly AllocReport[],
   stamp: Stamp,

@@ -13,12 +13,12 @@ import {
 } from './issue.ts';
 
 /** Maximum number of issues in the attention list. The totals count all of them. */
-export const maxItems = 100;
+const maxItems = 100;
 /** Maximum number of listed issues whose placement failure is analyzed. */
 const maxDetails = 25;
 
 /** The inputs for building one caller's attention list. */
-export interface AttentionInput {
+interface AttentionInput {
   readonly issues: Iterable<Issue>;
   readonly hidden: Attention['Hidden'];
   readonly nowMs: number;

@@ -6,7 +6,7 @@ import type { Peer } from '../../cluster/peers.ts';
 import type { Issue } from './issue.ts';
 
 /** The status of the region's servers, as the attention checks inspect it. */
-export interface ServersView {
+interface ServersView {
   readonly self: { readonly id: string; readonly name: string };
   /** The other live and failed servers. */
   readonly others: readonly Pick<Peer, 'id' | 'name' | 'status'>[];

@@ -16,7 +16,7 @@ const maxFields = 3;
 const describedBytes = 256 * 1024;
 
 /** The filters for the change timeline, and the recent calls to include. */
-export interface ChangesQuery {
+interface ChangesQuery {
   readonly sinceMs: number;
   /** Empty for all changes. */
   readonly jobId: string;

@@ -31,7 +31,7 @@ function toApiCall(call: LoggedCall, agent: string): RecentCall {
 }
 
 /** The recent API calls of all servers in the region. */
-export interface RegionCalls {
+interface RegionCalls {
   /** newest first */
   readonly calls: readonly RecentCall[];
   /** Names of the servers that did not respond. */

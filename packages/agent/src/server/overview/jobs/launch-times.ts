@@ -6,13 +6,13 @@ import { AppError } from '#base';
 import { cronSpecs, nextCronTime } from '#model';
 
 /** Maximum number of launch times returned per job. */
-export const maxLaunchTimes = 100;
+const maxLaunchTimes = 100;
 /** Maximum period of a launch times query, in days. */
-export const maxLaunchDays = 62;
+const maxLaunchDays = 62;
 const dayMs = 86_400_000;
 
 /** The period of a launch times query, in Unix milliseconds. */
-export interface LaunchPeriod {
+interface LaunchPeriod {
   readonly fromMs: number;
   readonly untilMs: number;
 }

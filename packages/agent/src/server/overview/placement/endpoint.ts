@@ -10,7 +10,7 @@ import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { groupPlacement } from './group-placement.ts';
 
 /** Maximum number of additional allocations that a placement query may test. */
-export const maxAdditionalAllocs = 1_000;
+const maxAdditionalAllocs = 1_000;
 
 /** Returns the Job.Placement endpoint, which explains unplaced allocations and reports spare capacity. */
 export function placementEndpoint(context: CoreContext): Endpoint {

@@ -23,7 +23,7 @@ import { trustBundle, trustIndex } from '../trust-bundle.ts';
 import { requirePki } from './require-pki.ts';
 
 /** Maximum lifetime of a CLI certificate, in milliseconds. */
-export const maxCliLifetimeMs = 30 * 86_400_000;
+const maxCliLifetimeMs = 30 * 86_400_000;
 /** The labels that are valid in a certificate identity. */
 const labelPattern = /^[A-Za-z0-9_.-]{1,128}$/;
 

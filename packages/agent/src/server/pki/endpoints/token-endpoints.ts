@@ -19,7 +19,7 @@ import type { PkiContext } from '../context.ts';
 import { requirePki } from './require-pki.ts';
 
 /** Maximum number of machines that can join with one join token. */
-export const maxJoinTokenUses = 1_000;
+const maxJoinTokenUses = 1_000;
 /** Maximum length of a join token's node pool and node name pattern, in characters. */
 const maxTextLength = 128;
 

@@ -7,16 +7,16 @@ import type { StateReader } from '../../reader.ts';
 import type { Tx } from '../../tx.ts';
 
 /** Maximum number of auth methods in a region. Creating more fails. */
-export const maxAuthMethods = 1_000;
+const maxAuthMethods = 1_000;
 /** Maximum number of binding rules in a region. Creating more fails. A login evaluates all rules of its auth method. */
-export const maxBindingRules = 10_000;
+const maxBindingRules = 10_000;
 
 /** Finds an ACL auth method by name. */
 export const authMethod = (state: StateReader, name: string): ACLAuthMethod | undefined =>
   state.get('aclAuthMethods', name);
 
 /** Returns the ACL auth method that is marked as the default, if any. */
-export const defaultAuthMethod = (state: StateReader): ACLAuthMethod | undefined =>
+const defaultAuthMethod = (state: StateReader): ACLAuthMethod | undefined =>
   [...state.list('aclAuthMethods')].find(({ Default }) => Default);
 
 /** Returns the binding rules of an ACL auth method. */

@@ -6,9 +6,9 @@ import type { SessionRow } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** Maximum number of browser sessions in a region. Creating more fails. */
-export const maxSessions = 10_000;
+const maxSessions = 10_000;
 /** Maximum number of browser sessions per token. A new session beyond it ends the oldest. */
-export const maxSessionsOfToken = 50;
+const maxSessionsOfToken = 50;
 
 /** Stores a web UI session, ending the token's oldest sessions if it has too many. */
 export function putBrowserSession(

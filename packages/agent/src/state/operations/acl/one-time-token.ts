@@ -7,7 +7,7 @@ import type { Tx } from '../../tx.ts';
 import { aclToken, isTokenExpired } from './token.ts';
 
 /** Maximum number of one-time tokens, each of which expires within ten minutes. Creating more fails. */
-export const maxOneTimeTokens = 10_000;
+const maxOneTimeTokens = 10_000;
 
 /** Stores a one-time token and returns its row. */
 export function putOneTimeToken(
@@ -23,7 +23,7 @@ export function putOneTimeToken(
 }
 
 /** A consumed one-time token and the ACL token that it stood for. */
-export interface OneTimeTokenExchange {
+interface OneTimeTokenExchange {
   readonly oneTime: OneTimeTokenRow;
   readonly token: AclTokenRow;
 }

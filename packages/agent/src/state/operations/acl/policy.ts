@@ -8,7 +8,7 @@ import { jobKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
 /** Maximum number of ACL policies in a region, each of which is kept compiled. Creating more fails. */
-export const maxAclPolicies = 20_000;
+const maxAclPolicies = 20_000;
 
 /** Finds an ACL policy by name. */
 export const aclPolicy = (state: StateReader, name: string): ACLPolicy | undefined =>

@@ -8,7 +8,7 @@ import type { Tx } from '../../tx.ts';
 import { aclPolicy } from './policy.ts';
 
 /** Maximum number of ACL roles in a region. Creating more fails. */
-export const maxAclRoles = 20_000;
+const maxAclRoles = 20_000;
 
 /** Finds an ACL role by ID. */
 export const aclRole = (state: StateReader, id: string): ACLRole | undefined => state.get('aclRoles', id);

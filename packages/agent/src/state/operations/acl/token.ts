@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { aclRole, aclRoleByName } from './role.ts';
 
 /** Maximum number of ACL tokens in a region. Creating more fails. */
-export const maxAclTokens = 1_000_000;
+const maxAclTokens = 1_000_000;
 /**
  * Maximum number of expired ACL tokens, and separately of one-time tokens, that one garbage collection deletes. The
  * rest waits for the next.

@@ -5,7 +5,7 @@
 import type { Allocation } from '@serai/api';
 
 /** The index and time fields that each write sets on an allocation. */
-export type AllocStamps = Pick<
+type AllocStamps = Pick<
   Allocation,
   'CreateIndex' | 'ModifyIndex' | 'AllocModifyIndex' | 'CreateTime' | 'ModifyTime'
 >;

@@ -13,7 +13,7 @@ import { deleteServicesOfAlloc } from '../service.ts';
 import { AllocWriter } from './alloc-writer.ts';
 
 /** Allocation status updates reported by clients. */
-export interface ClientUpdate {
+interface ClientUpdate {
   /** Only the fields that the client owns are used. */
   readonly allocs: readonly Allocation[];
   /** Evaluations to create in the same commit. */
@@ -91,7 +91,7 @@ function noteNodeIsBack(tx: Tx, nodeId: string): void {
 }
 
 /** New desired transitions for allocations, with evaluations for the same commit. */
-export interface TransitionUpdate {
+interface TransitionUpdate {
   /** By allocation ID. Null fields are left unchanged. */
   readonly transitions: ReadonlyMap<string, DesiredTransition>;
   readonly evals?: readonly Evaluation[];
@@ -118,7 +118,7 @@ export function updateAllocDesiredTransition(tx: Tx, update: TransitionUpdate): 
 }
 
 /** The allocations to stop, with evaluations for the same commit. */
-export interface StopAllocs {
+interface StopAllocs {
   readonly ids: readonly string[];
   /** The reason shown to users. */
   readonly description: string;

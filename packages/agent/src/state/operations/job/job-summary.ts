@@ -150,7 +150,7 @@ export function moveChild(tx: Tx, parent: { namespace: string; id: string }, mov
 }
 
 /** A child job's old and new status. */
-export interface ChildMove {
+interface ChildMove {
   /** undefined: it is new */
   readonly from: string | undefined;
   readonly to: string | undefined;

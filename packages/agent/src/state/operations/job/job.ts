@@ -138,7 +138,7 @@ export function stopJob(tx: Tx, input: StopJob): Job {
 }
 
 /** The job to purge, with evaluations for the same commit. */
-export interface DeleteJob {
+interface DeleteJob {
   readonly namespace: string;
   readonly jobId: string;
   readonly evals?: readonly Evaluation[];

@@ -10,9 +10,9 @@ import type { Tx } from '../../tx.ts';
 /**
  * Maximum number of root CAs trusted at once, each of which lengthens the chain in every handshake. Adding more fails.
  */
-export const maxTrustedRoots = 4;
+const maxTrustedRoots = 4;
 /** Maximum number of retired CAs that are still listed. Further ones are deleted. */
-export const maxRetiredCas = 16;
+const maxRetiredCas = 16;
 
 /** A CA row before it gets its indexes. */
 export type NewCaRow = Omit<CaRow, 'CreateIndex' | 'ModifyIndex'>;
@@ -55,7 +55,7 @@ export function ensureCluster(
 }
 
 /** Creates or updates a CA row. */
-export function putCa(tx: Tx, authority: NewCaRow): void {
+function putCa(tx: Tx, authority: NewCaRow): void {
   const existing = tx.get('pkiAuthorities', authority.ID);
   tx.put('pkiAuthorities', {
     ...authority,

@@ -9,7 +9,7 @@ import type { CertSubjectRow, PkiCertificateRow } from '../../tables/pki-rows.ts
 import type { Tx } from '../../tx.ts';
 
 /** A newly issued certificate, with the details to record about its subject. */
-export interface IssuedLeaf {
+interface IssuedLeaf {
   readonly certificate: Omit<PkiCertificate, 'CreateIndex' | 'ModifyIndex' | 'Revoked' | 'RevokedReason'>;
   /** If undefined, the recorded name and pool are kept. */
   readonly node?: { readonly name: string; readonly pool: string } | undefined;

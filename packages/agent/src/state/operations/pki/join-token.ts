@@ -6,7 +6,7 @@ import type { JoinTokenRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 
 /** Maximum number of join tokens. Creating more fails, since it indicates a runaway script. */
-export const maxJoinTokens = 10_000;
+const maxJoinTokens = 10_000;
 
 /** Stores a new join token and returns its row. */
 export function createJoinTokenRow(

@@ -17,7 +17,7 @@ export const rejoinWindowMs = 90 * 86_400_000;
 export const maxExpiredRows = 500;
 
 /** When and why a certificate is revoked. */
-export interface Revocation {
+interface Revocation {
   /** RFC 3339 */
   readonly at: string;
   readonly reason: string;
@@ -72,7 +72,7 @@ function markCertificate(tx: Tx, certificate: PkiCertificateRow, why: Revocation
 }
 
 /** The revoked certificate serials and subjects. */
-export interface RevocationList {
+interface RevocationList {
   readonly serials: readonly string[];
   /** `<role>/<holder>` */
   readonly holders: readonly string[];

@@ -11,7 +11,7 @@ import type { Tx } from '../../tx.ts';
  * Maximum number of root keys, including those awaiting removal. Further rotations fail, since they indicate a runaway
  * script.
  */
-export const maxRootKeys = 64;
+const maxRootKeys = 64;
 
 /** A root key row before it gets its state and indexes. */
 export type NewRootKey = Pick<

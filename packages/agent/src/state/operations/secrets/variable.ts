@@ -26,7 +26,7 @@ export const findVariable = (state: StateReader, { namespace, path }: VariableRe
   state.get('variables', variableKey(namespace, path));
 
 /** The preconditions of a variable write. */
-export interface VariableCheck {
+interface VariableCheck {
   /** The required ModifyIndex. 0 means that the variable must not exist. */
   readonly checkIndex?: number | undefined;
   /** The caller's lock ID, or '' if it holds no lock. */

@@ -212,7 +212,7 @@ describe('snapshots', () => {
     await assert.rejects(restore(cluster, [Buffer.from('hello')]), { status: 400 });
     await assert.rejects(restore(cluster, archive, { Message: 'disk full', Code: 500 }), {
       status: 400,
-      message: 'the archive broke off: disk full',
+      message: 'the archive upload was interrupted: disk full',
     });
     assert.equal(cluster.state.index, index);
     assert.equal(cluster.job('web').Version, 0);

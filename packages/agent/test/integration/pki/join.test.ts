@@ -104,7 +104,7 @@ test('a token holds for its names and its pool only', async (t) => {
   const claim = (args: object): Promise<unknown> => new TestMachine().claim(t, server, { token, args });
   await assert.rejects(claim({ NodeName: 'db-1' }), /for nodes named web-\*, not db-1/);
   await assert.rejects(claim({ NodeName: 'web-1', NodePool: 'other' }), /node pool gpu, not other/);
-  await assert.rejects(claim({ NodeName: 'web-1', Holder: 'me' }), /no UUID/);
+  await assert.rejects(claim({ NodeName: 'web-1', Holder: 'me' }), /not a UUID/);
   await claim({ NodeName: 'web-1' });
 });
 

@@ -72,8 +72,8 @@ test('worst first, and each filter narrows', () => {
 
 test('what makes no sense is refused with what would', () => {
   const ask = (of: Partial<JobPageRequest>) => () => pageOfJobs([job('a')], { ...all, ...of });
-  assert.throws(ask({ Sort: 'size' }), /there is no sort "size": name, namespace/);
-  assert.throws(ask({ Sort: 'constructor' }), /there is no sort/);
+  assert.throws(ask({ Sort: 'size' }), /unknown sort "size": use one of name, namespace/);
+  assert.throws(ask({ Sort: 'constructor' }), /unknown sort/);
   assert.throws(ask({ States: ['ill'] }), /unknown state "ill": use one of failing/);
   assert.throws(ask({ NextToken: 'x' }), /next_token is not valid/);
   assert.throws(ask({ Filter: 'Nothing == 1' }), /Nothing/);

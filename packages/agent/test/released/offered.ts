@@ -34,16 +34,17 @@ function commands(text: string): string[] {
   return [...flags, ...names];
 }
 
-/** `exit 127`, and for single commands those that their help names. */
+/** Lists the general exit codes, and those that the help of each command names. */
 function exitCodes(text: string): string[] {
   const common = [...text.matchAll(/^\| (\d+) \| /gm)].map(([, code]) => `exit ${code}`);
   let command = '';
-  const own = text.split('\n').flatMap((line) => {
-    command = /^#+ `?([a-z][a-z -]*)/.exec(line)?.[1] ?? command;
+  const own = text.split('\n\n').flatMap((paragraph) => {
+    command = /^#+ `?([a-z][a-z -]*)/.exec(paragraph)?.[1] ?? command;
     if (command === '') return [];
-    return [...line.matchAll(/(?:\bwith|exit code(?: is)?) (\d+)\b/gi)].map(
-      ([, code]) => `exit ${code} of ${command}`,
-    );
+    const sentences = paragraph.match(/\b(?:exits\s+with|exit\s+code)[^.]*/gi) ?? [];
+    return sentences
+      .flatMap((each) => each.match(/\b\d+\b/g) ?? [])
+      .map((code) => `exit ${code} of ${command}`);
   });
   return [...common, ...own];
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Stage } from './stage/stage.ts';
-import { guardedAgent } from './ui/access.ts';
+import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';
 import { allocationChecks } from './ui/checks/allocations.ts';
 import { clusterChecks } from './ui/checks/cluster.ts';
@@ -12,8 +12,8 @@ import { frameChecks } from './ui/checks/frame.ts';
 import { jobChecks } from './ui/checks/jobs.ts';
 import { journeyChecks } from './ui/checks/journeys.ts';
 import { questionChecks } from './ui/checks/questions.ts';
-import { setScene } from './ui/scene.ts';
-import { signedIn } from './ui/stage.ts';
+import { submitSampleJobs } from './ui/scene.ts';
+import { signedInContext } from './ui/stage.ts';
 
 /** UI_CHECK='search|proxy' runs only those whose names fit. */
 const wanted = new RegExp(process.env['UI_CHECK'] ?? '');
@@ -31,12 +31,12 @@ const waitMs = 30_000;
 
 test('the web UI', { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {
   const stage = new Stage(t);
-  const { agent, origin, admin, reader } = await guardedAgent(stage);
-  await setScene(agent, admin);
+  const { agent, origin, admin, reader } = await startAclAgent(stage);
+  await submitSampleJobs(agent, admin);
   await using browser = await TestBrowser.start(origin);
-  const context = await signedIn({ browser }, admin);
+  const context = await signedInContext({ browser }, admin);
   context.setDefaultTimeout(waitMs);
   for (const check of checks)
     await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
-  assert.deepEqual(browser.complaints, []);
+  assert.deepEqual(browser.errors, []);
 });

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs the request behind a button, reports the result, and refreshes the page's data.
 
-import { say } from '../design/index.ts';
-import { type Live, useLiveness } from '../live/index.ts';
-import { problemText } from './problem.tsx';
+import { showToast } from '../design/index.ts';
+import { type LiveCache, useLiveCache } from '../live/index.ts';
+import { problemMessage } from './problem.tsx';
 
 /** Runs a write request, shows `done` as a toast and refreshes live queries. Rethrows failures with a readable message. */
-export async function change<T>(live: Live, run: () => Promise<T>, done: string): Promise<T> {
+export async function change<T>(live: LiveCache, run: () => Promise<T>, done: string): Promise<T> {
   try {
     const result = await run();
-    if (done !== '') say('good', done);
+    if (done !== '') showToast('good', done);
     live.refresh();
     return result;
   } catch (error) {
-    throw new Error(problemText(error), { cause: error });
+    throw new Error(problemMessage(error), { cause: error });
   }
 }
 
 /** Functions that run a write request on behalf of a button or dialog. */
-export interface Actor {
+export interface ClusterActions {
   /** Runs the request and throws on failure, so that a dialog can show the error. */
   readonly change: <T>(run: () => Promise<T>, done: string) => Promise<T>;
   /** Runs the request and shows a failure as a toast. */
@@ -26,15 +26,15 @@ export interface Actor {
 }
 
 /** Returns the functions through which a component changes the cluster. */
-export function useActor(): Actor {
-  const live = useLiveness();
+export function useClusterActions(): ClusterActions {
+  const live = useLiveCache();
   return {
     change: (run, done) => change(live, run, done),
     act: async (run, done) => {
       try {
         await change(live, run, done);
       } catch (error) {
-        say('bad', error instanceof Error ? error.message : String(error));
+        showToast('bad', error instanceof Error ? error.message : String(error));
       }
     },
   };

@@ -10,53 +10,53 @@ const rootPath = uiRoot.pathname;
 export const apiRoot = rootPath.replace(/\/ui\/$/, '');
 
 /** URL query parameters. Empty and undefined values are omitted. */
-export type Query = Readonly<Record<string, string | undefined>>;
+export type UrlQuery = Readonly<Record<string, string | undefined>>;
 
 /** Returns the selected region from the URL, or '' for the agent's own. Every link preserves it. */
 export const region = (): string => new URLSearchParams(globalThis.location?.search).get('region') ?? '';
 
-/** Builds a link to a UI page, such as `to('jobs', { status: 'running' })`. Encode IDs with `segment`. */
-export function to(path: string, query: Query = {}): string {
+/** Builds a link to a UI page, such as `to('jobs', { status: 'running' })`. Encode IDs with `encodePathSegment`. */
+export function to(path: string, query: UrlQuery = {}): string {
   return rootPath + path + queryText({ region: region(), ...query });
 }
 
 /** Encodes an ID for use in a URL path. Slashes are kept, because proxies decode `%2F` anyway. */
-export const segment = (id: string): string => id.split('/').map(encodeURIComponent).join('/');
+export const encodePathSegment = (id: string): string => id.split('/').map(encodeURIComponent).join('/');
 
-function queryText(query: Query): string {
+function queryText(query: UrlQuery): string {
   const pairs = Object.entries(query).filter(([, value]) => value !== undefined && value !== '');
   const text = new URLSearchParams(pairs as [string, string][]).toString();
   return text === '' ? '' : `?${text}`;
 }
 
 /** Builds the URL of an API route that the browser opens or downloads directly, using its session cookie. */
-export const apiLink = (path: string, query: Query = {}): string =>
+export const apiUrl = (path: string, query: UrlQuery = {}): string =>
   apiRoot + path + queryText({ region: region(), ...query });
 
 /** Builds the WebSocket URL of an API route. */
-export function apiSocket(path: string, query: Query = {}): string {
-  const url = new URL(apiLink(path, query), location.href);
+export function apiSocketUrl(path: string, query: UrlQuery = {}): string {
+  const url = new URL(apiUrl(path, query), location.href);
   url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:';
   return url.href;
 }
 
 /** Builds links to the detail page of a job, allocation, node or evaluation. */
-export const pageOf = {
+export const linkTo = {
   job: (
     job: { readonly ID: string; readonly Namespace?: string | undefined },
     view = '',
-    query?: Query,
+    query?: UrlQuery,
   ): string =>
-    to(`jobs/${segment(job.ID)}@${job.Namespace || 'default'}${view === '' ? '' : `/${view}`}`, query),
-  allocation: (id: string, view = '', query?: Query): string =>
-    to(`allocations/${segment(id)}${view === '' ? '' : `/${view}`}`, query),
-  node: (id: string, view = '', query?: Query): string =>
-    to(`clients/${segment(id)}${view === '' ? '' : `/${view}`}`, query),
+    to(`jobs/${encodePathSegment(job.ID)}@${job.Namespace || 'default'}${view === '' ? '' : `/${view}`}`, query),
+  allocation: (id: string, view = '', query?: UrlQuery): string =>
+    to(`allocations/${encodePathSegment(id)}${view === '' ? '' : `/${view}`}`, query),
+  node: (id: string, view = '', query?: UrlQuery): string =>
+    to(`clients/${encodePathSegment(id)}${view === '' ? '' : `/${view}`}`, query),
   evaluation: (id: string): string => to('evaluations', { id }),
 } as const;
 
 /** The browser's location, relative to the UI's base path. */
-export interface Address {
+export interface UiLocation {
   /** URL-encoded path, such as `jobs/web@default`. */
   readonly path: string;
   readonly query: URLSearchParams;
@@ -65,21 +65,21 @@ export interface Address {
 const moved = new EventTarget();
 
 /** Returns the browser's location, relative to the UI's base path. */
-export function address(): Address {
+export function currentLocation(): UiLocation {
   const { pathname, search } = location;
   const path = pathname.startsWith(rootPath) ? pathname.slice(rootPath.length) : '';
   return { path: path.replace(/\/$/, ''), query: new URLSearchParams(search) };
 }
 
 /** Returns the current location and re-renders on navigation. */
-export function useAddress(): Address {
-  const [now, set] = useState(address);
+export function useLocation(): UiLocation {
+  const [now, set] = useState(currentLocation);
   useEffect(() => {
-    const look = (): void => set(address());
+    const look = (): void => set(currentLocation());
     moved.addEventListener('move', look);
     addEventListener('popstate', look);
     // Navigation may have happened before the listeners were added.
-    if (address().path !== now.path) look();
+    if (currentLocation().path !== now.path) look();
     return () => {
       moved.removeEventListener('move', look);
       removeEventListener('popstate', look);
@@ -89,7 +89,7 @@ export function useAddress(): Address {
 }
 
 /** Navigates without a page load. With `replace`, no history entry is added. */
-export function go(href: string, { replace = false, state = null as unknown } = {}): void {
+export function navigate(href: string, { replace = false, state = null as unknown } = {}): void {
   if (replace) history.replaceState(state, '', href);
   else {
     history.pushState(state, '', href);
@@ -101,7 +101,7 @@ export function go(href: string, { replace = false, state = null as unknown } = 
 
 /** Updates query parameters of the current URL. '' or undefined removes a parameter. */
 export function setQuery(
-  changes: Query,
+  changes: UrlQuery,
   options: { readonly replace?: boolean; readonly state?: unknown } = {},
 ): void {
   const query = new URLSearchParams(location.search);
@@ -110,11 +110,11 @@ export function setQuery(
     else query.set(name, value);
   }
   const text = query.toString();
-  go(location.pathname + (text === '' ? '' : `?${text}`), { replace: true, ...options });
+  navigate(location.pathname + (text === '' ? '' : `?${text}`), { replace: true, ...options });
 }
 
 /** Intercepts clicks on links within the UI and navigates without a page load. */
-export function followLinks(): void {
+export function interceptLinks(): void {
   document.addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
@@ -122,6 +122,6 @@ export function followLinks(): void {
     if (link?.target !== '' || link.hasAttribute('download')) return;
     if (link.origin !== location.origin || !link.pathname.startsWith(rootPath)) return;
     event.preventDefault();
-    if (link.href !== location.href) go(link.href);
+    if (link.href !== location.href) navigate(link.href);
   });
 }

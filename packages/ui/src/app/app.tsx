@@ -3,18 +3,18 @@
 
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import { Button, Dialog, Empty, LinkButton, Loading } from '../design/index.ts';
-import { Live, LiveContext } from '../live/index.ts';
-import { signInTexts, frameTexts as texts } from '../strings/frame.ts';
-import { address, region, to, useAddress } from './address.ts';
+import { Button, Dialog, EmptyState, LinkButton, Loading } from '../design/index.ts';
+import { LiveCache, LiveContext } from '../live/index.ts';
+import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
+import { currentLocation, region, to, useLocation } from './address.ts';
 import { FrameContext, useTitle } from './context.ts';
-import { FrameView } from './frame.tsx';
+import { AppFrame } from './frame.tsx';
 import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice } from './problem.tsx';
-import { findPage, type Match } from './router.ts';
-import { client, signOut, type Who, watchEnd } from './session/session.ts';
+import { findPage, type RouteMatch } from './router.ts';
+import { client, signOut, type CurrentUser, onSessionExpired } from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
-import type { Entry } from './session/start.ts';
+import type { InitialSession } from './session/start.ts';
 
 /** Root component: the sign-in page, or the frame with the current page. */
 export function App({
@@ -22,45 +22,45 @@ export function App({
   entry,
 }: {
   readonly pages: readonly PageEntry[];
-  readonly entry: Entry;
+  readonly entry: InitialSession;
 }): JSX.Element {
-  const [who, setWho] = useState(entry.who);
+  const [user, setUser] = useState(entry.user);
   const leave = async (): Promise<void> => {
     await signOut().catch(() => {});
     location.reload();
   };
-  if (!who) return <SignInPage onDone={setWho} reason={entry.reason} />;
+  if (!user) return <SignInPage onDone={setUser} reason={entry.reason} />;
   return (
-    <Inside
-      key={`${who.kind} ${who.id}`}
+    <SignedInApp
+      key={`${user.kind} ${user.id}`}
       pages={pages}
-      who={who}
-      onWho={setWho}
+      user={user}
+      onUserChange={setUser}
       onLeave={() => void leave()}
     />
   );
 }
 
-function Inside(props: {
+function SignedInApp(props: {
   readonly pages: readonly PageEntry[];
-  readonly who: Who;
-  readonly onWho: (who: Who) => void;
+  readonly user: CurrentUser;
+  readonly onUserChange: (user: CurrentUser) => void;
   readonly onLeave: () => void;
 }): JSX.Element {
-  const { pages, who } = props;
+  const { pages, user } = props;
   const [asking, setAsking] = useState<'ended' | 'wanted'>();
-  const { path, query } = useAddress();
-  const live = useMemo(() => new Live({ client, who: () => `${who.id} ${region()}` }), [who.id]);
+  const { path, query } = useLocation();
+  const live = useMemo(() => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }), [user.id]);
   useEffect(() => live.start(), [live]);
-  useEffect(() => (who.kind === 'user' ? watchEnd(() => setAsking('ended')) : undefined), [who.kind]);
+  useEffect(() => (user.kind === 'user' ? onSessionExpired(() => setAsking('ended')) : undefined), [user.kind]);
   const match = useMemo(() => findPage(pages, path), [pages, path]);
   return (
     <LiveContext.Provider value={live}>
-      <FrameContext.Provider value={{ who, signIn: () => setAsking('wanted') }}>
-        <FrameView
+      <FrameContext.Provider value={{ user, signIn: () => setAsking('wanted') }}>
+        <AppFrame
           pages={pages}
           current={match?.page}
-          who={who}
+          user={user}
           onSignIn={() => setAsking('wanted')}
           onSignOut={props.onLeave}
         >
@@ -69,16 +69,16 @@ function Inside(props: {
           ) : (
             <NotFound path={path} />
           )}
-        </FrameView>
+        </AppFrame>
         {asking && (
-          <Dialog title={texts.signIn} onClose={() => setAsking(undefined)}>
+          <Dialog title={strings.signIn} onClose={() => setAsking(undefined)}>
             <SignInForm
-              reason={asking === 'ended' ? signInTexts.ended : undefined}
+              reason={asking === 'ended' ? signInStrings.expired : undefined}
               onDone={(found) => {
                 setAsking(undefined);
                 // The same user stays on the page and keeps unsaved input.
-                if (found.id === who.id) live.refresh();
-                else props.onWho(found);
+                if (found.id === user.id) live.refresh();
+                else props.onUserChange(found);
               }}
             />
           </Dialog>
@@ -92,7 +92,7 @@ function LoadedPage({
   match,
   query,
 }: {
-  readonly match: Match<PageEntry>;
+  readonly match: RouteMatch<PageEntry>;
   readonly query: URLSearchParams;
 }): JSX.Element {
   const { page, params } = match;
@@ -113,11 +113,11 @@ function LoadedPage({
   // The chunk no longer exists: the agent was upgraded while this page was open.
   if (failed)
     return (
-      <Empty
-        title={texts.newVersion}
+      <EmptyState
+        title={strings.newVersion}
         actions={
           <Button kind="main" onClick={() => location.reload()}>
-            {texts.reload}
+            {strings.reload}
           </Button>
         }
       />
@@ -125,8 +125,8 @@ function LoadedPage({
   if (error)
     return (
       <>
-        <h1>{texts.broken}</h1>
-        <ProblemNotice error={error} again={() => location.reload()} whole />
+        <h1>{strings.loadFailed}</h1>
+        <ProblemNotice error={error} retry={() => location.reload()} whole />
       </>
     );
   return Page ? <Page params={params} query={query} /> : <Loading lines={6} />;
@@ -135,8 +135,8 @@ function LoadedPage({
 const loaded = new Map<string, ComponentType<PageProps>>();
 
 /** Starts loading the current page's chunk, in parallel with the session request. */
-export function loadAhead(pages: readonly PageEntry[]): void {
-  const page = findPage(pages, address().path)?.page;
+export function preloadPage(pages: readonly PageEntry[]): void {
+  const page = findPage(pages, currentLocation().path)?.page;
   page?.load().then(
     ({ Page }) => loaded.set(page.path, Page),
     // `LoadedPage` reports the failure when it renders.
@@ -145,13 +145,13 @@ export function loadAhead(pages: readonly PageEntry[]): void {
 }
 
 function NotFound({ path }: { readonly path: string }): JSX.Element {
-  useTitle(texts.notFound);
+  useTitle(strings.notFound);
   return (
     <>
-      <h1 class="unseen">{texts.notFound}</h1>
-      <Empty title={texts.notFound} actions={<LinkButton href={to('')}>{texts.home}</LinkButton>}>
-        {texts.notFoundHint(`/${path}`)}
-      </Empty>
+      <h1 class="unseen">{strings.notFound}</h1>
+      <EmptyState title={strings.notFound} actions={<LinkButton href={to('')}>{strings.home}</LinkButton>}>
+        {strings.notFoundHint(`/${path}`)}
+      </EmptyState>
     </>
   );
 }

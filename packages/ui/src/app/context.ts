@@ -3,21 +3,21 @@
 
 import { createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
-import { frameTexts } from '../strings/frame.ts';
-import type { Who } from './session/session.ts';
+import { frameStrings } from '../strings/frame.ts';
+import type { CurrentUser } from './session/session.ts';
 
 /** What the application frame provides to pages: the current user and the sign-in dialog. */
-export interface Frame {
-  readonly who: Who;
+export interface FrameState {
+  readonly user: CurrentUser;
   /** Opens the sign-in dialog over the current page. */
   readonly signIn: () => void;
 }
 
 /** Preact context that carries the current user and the sign-in action. */
-export const FrameContext = createContext<Frame | undefined>(undefined);
+export const FrameContext = createContext<FrameState | undefined>(undefined);
 
 /** Returns the current user and the sign-in action. Throws outside the application frame. */
-export function useFrame(): Frame {
+export function useFrame(): FrameState {
   const frame = useContext(FrameContext);
   if (!frame) throw new Error('useFrame requires a FrameContext provider');
   return frame;
@@ -25,7 +25,7 @@ export function useFrame(): Frame {
 
 /** Sets the window title. Pass the most specific part first, because tabs truncate it. */
 export function useTitle(...parts: readonly string[]): void {
-  const text = [...parts, frameTexts.product].filter((part) => part !== '').join(' · ');
+  const text = [...parts, frameStrings.product].filter((part) => part !== '').join(' · ');
   useEffect(() => {
     document.title = text;
   }, [text]);

@@ -4,21 +4,21 @@
 import { routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { Icon, Messages, Notice, nowMs, Select, Shape, Time, type Tone } from '../design/index.ts';
+import { Icon, Toasts, Notice, nowMs, Select, StatusIcon, Time, type Tone } from '../design/index.ts';
 import { useLive, useStreamState } from '../live/index.ts';
-import { frameTexts as texts } from '../strings/frame.ts';
-import { go, region, to, useAddress } from './address.ts';
-import { KeyHelp } from './key-help.tsx';
-import { moveInRows, type Shortcuts, useArrival, useShortcuts } from './keyboard.ts';
+import { frameStrings as strings } from '../strings/frame.ts';
+import { navigate, region, to, useLocation } from './address.ts';
+import { ShortcutsDialog } from './key-help.tsx';
+import { focusAdjacentRow, type Shortcuts, useFocusAfterNavigation, useShortcuts } from './keyboard.ts';
 import type { PageEntry } from './page.ts';
-import { Palette } from './search/palette.tsx';
-import type { Who } from './session/session.ts';
+import { SearchPalette } from './search/palette.tsx';
+import type { CurrentUser } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
 
 interface FrameProps {
   readonly pages: readonly PageEntry[];
   readonly current: PageEntry | undefined;
-  readonly who: Who;
+  readonly user: CurrentUser;
   readonly onSignIn: () => void;
   readonly onSignOut: () => void;
   readonly children: ComponentChildren;
@@ -27,26 +27,26 @@ interface FrameProps {
 type Open = 'search' | 'keys' | 'settings' | undefined;
 
 /** Renders the navigation, search, settings and toasts around the current page. */
-export function FrameView(props: FrameProps): JSX.Element {
+export function AppFrame(props: FrameProps): JSX.Element {
   const { pages, current, children } = props;
   const [open, setOpen] = useState<Open>();
   const [menu, setMenu] = useState(false);
-  const { path } = useAddress();
+  const { path } = useLocation();
   useEffect(() => setMenu(false), [path]);
-  useArrival(path);
+  useFocusAfterNavigation(path);
   useShortcuts(useMemo(() => shortcutsOf(pages, setOpen), [pages]));
   const close = (): void => setOpen(undefined);
   return (
     <div class={menu ? 'frame menu-open' : 'frame'}>
       <a class="skip" href="#content">
-        {texts.skip}
+        {strings.skip}
       </a>
       <header class="top-bar">
-        <button type="button" aria-label={texts.menu} aria-expanded={menu} onClick={() => setMenu(!menu)}>
+        <button type="button" aria-label={strings.menu} aria-expanded={menu} onClick={() => setMenu(!menu)}>
           <Icon name={menu ? 'close' : 'menu'} />
         </button>
         <Brand />
-        <button type="button" aria-label={texts.search} onClick={() => setOpen('search')}>
+        <button type="button" aria-label={strings.search} onClick={() => setOpen('search')}>
           <Icon name="search" />
         </button>
       </header>
@@ -54,7 +54,7 @@ export function FrameView(props: FrameProps): JSX.Element {
         <Brand />
         <button type="button" class="search-button" onClick={() => setOpen('search')}>
           <Icon name="search" />
-          <span>{texts.search}</span>
+          <span>{strings.search}</span>
           <kbd>Ctrl K</kbd>
         </button>
         <Regions />
@@ -65,17 +65,17 @@ export function FrameView(props: FrameProps): JSX.Element {
         <Connection />
         {children}
       </main>
-      {open === 'search' && <Palette pages={pages} onClose={close} />}
-      {open === 'keys' && <KeyHelp pages={pages} onClose={close} />}
+      {open === 'search' && <SearchPalette pages={pages} onClose={close} />}
+      {open === 'keys' && <ShortcutsDialog pages={pages} onClose={close} />}
       {open === 'settings' && <SettingsDialog onClose={close} onKeys={() => setOpen('keys')} />}
-      <Messages />
+      <Toasts />
     </div>
   );
 }
 
 function shortcutsOf(pages: readonly PageEntry[], open: (what: Open) => void): Shortcuts {
   const goes = pages.flatMap(({ path, menu }) =>
-    menu?.key === undefined ? [] : [[`g ${menu.key}`, () => go(to(path))] as const],
+    menu?.key === undefined ? [] : [[`g ${menu.key}`, () => navigate(to(path))] as const],
   );
   const search = (): void => open('search');
   return {
@@ -83,8 +83,8 @@ function shortcutsOf(pages: readonly PageEntry[], open: (what: Open) => void): S
     'ctrl+k': search,
     '/': search,
     '?': () => open('keys'),
-    j: () => moveInRows(1),
-    k: () => moveInRows(-1),
+    j: () => focusAdjacentRow(1),
+    k: () => focusAdjacentRow(-1),
   };
 }
 
@@ -94,7 +94,7 @@ function Brand(): JSX.Element {
       <svg width="20" height="20" viewBox="0 0 20 20" aria-hidden="true">
         <path d="M2 18V9a8 8 0 0 1 16 0v9h-4.5V9.5a3.5 3.5 0 0 0-7 0V18Z" />
       </svg>
-      <strong>{texts.product}</strong>
+      <strong>{strings.product}</strong>
     </a>
   );
 }
@@ -110,9 +110,9 @@ function Regions(): JSX.Element | null {
     location.assign(address);
   };
   const options = names.map((name) => ({ value: name, text: name }));
-  const current = region() === '' ? [{ value: '', text: texts.thisRegion }] : [];
+  const current = region() === '' ? [{ value: '', text: strings.thisRegion }] : [];
   return (
-    <Select label={texts.region} bare value={region()} options={[...current, ...options]} onChange={choose} />
+    <Select label={strings.region} bare value={region()} options={[...current, ...options]} onChange={choose} />
   );
 }
 
@@ -120,13 +120,13 @@ const groups = ['top', 'run', 'cluster', 'access'] as const;
 
 function Navigation({ pages, current }: Pick<FrameProps, 'pages' | 'current'>): JSX.Element {
   return (
-    <nav class="menu" aria-label={texts.navigation}>
+    <nav class="menu" aria-label={strings.navigation}>
       {groups.map((group) => {
         const entries = pages.filter(({ menu }) => menu?.group === group);
         if (entries.length === 0) return null;
         return (
           <section key={group}>
-            {group !== 'top' && <h2>{texts.groups[group]}</h2>}
+            {group !== 'top' && <h2>{strings.groups[group]}</h2>}
             {entries.map((page) => (
               <a
                 key={page.path}
@@ -154,8 +154,8 @@ function isWithin(entry: PageEntry, current: PageEntry | undefined): boolean {
 const soonMs = 3_600_000;
 
 function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.Element {
-  const { who, onSignIn, onSignOut } = props;
-  const name = who.kind === 'user' ? who.name : who.kind === 'open' ? texts.aclsOff : texts.anonymous;
+  const { user, onSignIn, onSignOut } = props;
+  const name = user.kind === 'user' ? user.name : user.kind === 'open' ? strings.aclsDisabled : strings.anonymous;
   return (
     <div class="person">
       <Liveness />
@@ -164,23 +164,23 @@ function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.El
         <span class="person-name" title={name}>
           {name}
         </span>
-        <button type="button" aria-label={texts.settings} title={texts.settings} onClick={props.onSettings}>
+        <button type="button" aria-label={strings.settings} title={strings.settings} onClick={props.onSettings}>
           <Icon name="settings" />
         </button>
       </div>
-      {who.endsAt !== undefined && who.endsAt - nowMs() < soonMs && (
+      {user.expiresAt !== undefined && user.expiresAt - nowMs() < soonMs && (
         <span>
-          {texts.tokenEnds} <Time at={who.endsAt} />
+          {strings.tokenExpires} <Time at={user.expiresAt} />
         </span>
       )}
-      {who.kind === 'user' && (
+      {user.kind === 'user' && (
         <button type="button" class="text-button" onClick={onSignOut}>
-          {texts.signOut}
+          {strings.signOut}
         </button>
       )}
-      {who.kind === 'nobody' && (
+      {user.kind === 'nobody' && (
         <button type="button" class="text-button" onClick={onSignIn}>
-          {texts.signIn}
+          {strings.signIn}
         </button>
       )}
     </div>
@@ -194,16 +194,16 @@ const tones = { open: 'good', connecting: 'busy', polling: 'good', hidden: 'off'
 
 function Liveness(): JSX.Element {
   const state = useStreamState();
-  const word = {
-    open: texts.live.on,
-    connecting: texts.live.waiting,
-    polling: texts.live.polling,
-    hidden: texts.live.hidden,
+  const label = {
+    open: strings.live.on,
+    connecting: strings.live.connecting,
+    polling: strings.live.polling,
+    hidden: strings.live.hidden,
   }[state];
   return (
     <span class="liveness" role="status">
-      <Shape tone={tones[state]} />
-      {word}
+      <StatusIcon tone={tones[state]} />
+      {label}
     </span>
   );
 }
@@ -222,5 +222,5 @@ function Connection(): JSX.Element | null {
       setLost(false);
     };
   }, [isCut]);
-  return lost ? <Notice tone="warn" title={texts.lost} /> : null;
+  return lost ? <Notice tone="warn" title={strings.disconnected} /> : null;
 }

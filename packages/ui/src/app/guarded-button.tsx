@@ -3,14 +3,14 @@
 
 import type { ComponentProps, JSX } from 'preact';
 import { Button } from '../design/index.ts';
-import { useMay } from './may.ts';
+import { usePermissions } from './may.ts';
 
-/** A button that is disabled, with an explanation, when the token lacks `right` (an action as in `useMay`). */
+/** A button that is disabled, with an explanation, when the token lacks `permission` (an action as in `usePermissions`). */
 export function GuardedButton({
-  right,
-  refused,
+  permission,
+  disabledReason,
   ...button
-}: ComponentProps<typeof Button> & { readonly right: string }): JSX.Element {
-  const missing = useMay([right]).refused(right);
-  return <Button {...button} refused={refused ?? missing} />;
+}: ComponentProps<typeof Button> & { readonly permission: string }): JSX.Element {
+  const missing = usePermissions([permission]).deniedReason(permission);
+  return <Button {...button} disabledReason={disabledReason ?? missing} />;
 }

@@ -3,23 +3,23 @@
 
 import type { JSX } from 'preact';
 import { Dialog } from '../design/index.ts';
-import { frameTexts as texts } from '../strings/frame.ts';
+import { frameStrings as strings } from '../strings/frame.ts';
 import type { PageEntry } from './page.ts';
 
 /** Dialog that lists all keyboard shortcuts. */
-export function KeyHelp(props: {
+export function ShortcutsDialog(props: {
   readonly pages: readonly PageEntry[];
   readonly onClose: () => void;
 }): JSX.Element {
   const goes = props.pages.flatMap(({ title, menu }) =>
     menu?.key === undefined ? [] : [[`g ${menu.key}`, title] as const],
   );
-  const names = texts.keyNames;
+  const names = strings.keyNames;
   return (
-    <Dialog title={texts.keyHelp} onClose={props.onClose}>
+    <Dialog title={strings.keyHelp} onClose={props.onClose}>
       <div class="key-help">
         <Keys
-          title={texts.keyGroups.anywhere}
+          title={strings.keyGroups.anywhere}
           keys={[
             ['Ctrl K', names.search],
             ['/', names.search],
@@ -28,14 +28,14 @@ export function KeyHelp(props: {
           ]}
         />
         <Keys
-          title={texts.keyGroups.lists}
+          title={strings.keyGroups.lists}
           keys={[
             ['j', names.next],
             ['k', names.previous],
             ['Enter', names.open],
           ]}
         />
-        <Keys title={texts.keyGroups.go} keys={goes} />
+        <Keys title={strings.keyGroups.go} keys={goes} />
       </div>
     </Dialog>
   );

@@ -2,7 +2,7 @@
 // Keyboard shortcuts. They only navigate or open dialogs, and never change the cluster.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { preference } from '../design/index.ts';
+import { getPreference } from '../design/index.ts';
 
 /** Handlers by key combination: `g j` is a sequence and `ctrl+k` a chord. Cmd counts as Ctrl. */
 export type Shortcuts = Readonly<Record<string, () => void>>;
@@ -18,7 +18,7 @@ export function useShortcuts(shortcuts: Shortcuts): void {
     const press = (event: KeyboardEvent): void => {
       const key = nameOf(event);
       if (key === '' || (isWriting(event) && !key.startsWith('ctrl+'))) return;
-      if (preference('keys') === 'off' && !key.startsWith('ctrl+')) return;
+      if (getPreference('keys') === 'off' && !key.startsWith('ctrl+')) return;
       const pair = event.timeStamp - firstAt < pairMs ? `${first} ${key}` : '';
       const run = shortcuts[pair] ?? shortcuts[key];
       first = run ? '' : key;
@@ -33,7 +33,7 @@ export function useShortcuts(shortcuts: Shortcuts): void {
 }
 
 /** Moves the focus to the main content after navigation, if the focused element was removed. */
-export function useArrival(path: string): void {
+export function useFocusAfterNavigation(path: string): void {
   const before = useRef(path);
   useLayoutEffect(() => {
     if (before.current === path) return;
@@ -54,7 +54,7 @@ function isWriting({ target }: KeyboardEvent): boolean {
 }
 
 /** Moves the focus to the next or previous table row link, for the `j` and `k` shortcuts. */
-export function moveInRows(step: 1 | -1): void {
+export function focusAdjacentRow(step: 1 | -1): void {
   const links = [...document.querySelectorAll<HTMLElement>('main .row-link')];
   const at = links.indexOf(document.activeElement as HTMLElement);
   const next = at < 0 ? (step > 0 ? 0 : links.length - 1) : at + step;

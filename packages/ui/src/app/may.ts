@@ -3,23 +3,23 @@
 
 import { routes } from '@serai/api';
 import { useLive } from '../live/index.ts';
-import { mayTexts as texts } from '../strings/frame.ts';
+import { permissionStrings as strings } from '../strings/frame.ts';
 
 /** The result of checking the current token against a list of ACL actions. */
-export interface May {
+export interface Permissions {
   /** Explains why the action is denied and who can grant it. Undefined if it is allowed or not checked yet. */
-  readonly refused: (action: string) => string | undefined;
+  readonly deniedReason: (action: string) => string | undefined;
 }
 
 /** Checks actions against the current token. The syntax is that of `acl explain`: `write on node`, `job.register on namespace prod`. */
-export function useMay(actions: readonly string[]): May {
+export function usePermissions(actions: readonly string[]): Permissions {
   const { value } = useLive(routes.aclExplain.may, { body: { Actions: actions } });
   return {
-    refused: (action) => {
+    deniedReason: (action) => {
       const answer = value?.Answers?.[actions.indexOf(action)];
       if (!answer || answer.Allowed) return undefined;
       const { Needed, Rule } = answer;
-      return texts.refused(Needed, Rule ? `${Rule.Policy}: ${Rule.Block}` : '', value?.Grantors ?? []);
+      return strings.denied(Needed, Rule ? `${Rule.Policy}: ${Rule.Block}` : '', value?.Grantors ?? []);
     },
   };
 }

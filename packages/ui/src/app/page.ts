@@ -17,7 +17,7 @@ export interface PageModule {
 }
 
 /** A page's entry in the navigation menu. `key` is the shortcut that follows `g`. */
-export interface MenuPlace {
+export interface MenuItem {
   readonly group: 'top' | 'run' | 'cluster' | 'access';
   readonly icon: IconName;
   readonly key?: string;
@@ -30,5 +30,5 @@ export interface PageEntry {
   readonly title: string;
   /** Loads the page's chunk. */
   readonly load: () => Promise<PageModule>;
-  readonly menu?: MenuPlace;
+  readonly menu?: MenuItem;
 }

@@ -3,9 +3,9 @@
 
 import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
-import { Button, Empty, Notice } from '../design/index.ts';
-import { designTexts } from '../strings/design.ts';
-import { problemTexts as texts } from '../strings/problems.ts';
+import { Button, EmptyState, Notice } from '../design/index.ts';
+import { designStrings } from '../strings/design.ts';
+import { problemStrings as strings } from '../strings/problems.ts';
 
 /** A user-facing description of a failed request. */
 export interface Problem {
@@ -16,11 +16,11 @@ export interface Problem {
 }
 
 /** Describes an error with a title and a hint, based on its HTTP status. */
-export function problemOf(error: unknown): Problem {
+export function describeProblem(error: unknown): Problem {
   if (!(error instanceof ApiError)) {
     const isNetwork = error instanceof TypeError;
-    if (isNetwork) return { title: texts.offline, hint: texts.offlineHint, detail: '' };
-    return { title: texts.failed, hint: '', detail: error instanceof Error ? error.message : String(error) };
+    if (isNetwork) return { title: strings.offline, hint: strings.offlineHint, detail: '' };
+    return { title: strings.failed, hint: '', detail: error instanceof Error ? error.message : String(error) };
   }
   const detail = error.text.trim();
   switch (error.status) {
@@ -28,49 +28,49 @@ export function problemOf(error: unknown): Problem {
     case 403: {
       const id = error.requestId;
       return {
-        title: texts.refused,
-        hint: id === '' ? texts.refusedHint : texts.refusedExplain(id),
+        title: strings.denied,
+        hint: id === '' ? strings.deniedHint : strings.deniedExplain(id),
         detail: '',
       };
     }
     case 404:
-      return { title: texts.missing, hint: texts.missingHint, detail: '' };
+      return { title: strings.notFound, hint: strings.notFoundHint, detail: '' };
     case 429:
-      return { title: texts.busy, hint: texts.busyHint, detail };
+      return { title: strings.rateLimited, hint: strings.rateLimitedHint, detail };
     default:
       if (/no cluster leader/i.test(detail))
-        return { title: texts.noLeader, hint: texts.noLeaderHint, detail: '' };
-      return { title: texts.failed, hint: '', detail };
+        return { title: strings.noLeader, hint: strings.noLeaderHint, detail: '' };
+      return { title: strings.failed, hint: '', detail };
   }
 }
 
 /** Formats an error as one string, for dialogs and toasts. */
-export function problemText(error: unknown): string {
-  const { title, hint, detail } = problemOf(error);
+export function problemMessage(error: unknown): string {
+  const { title, hint, detail } = describeProblem(error);
   return detail === '' ? `${title}. ${hint}`.trim() : detail;
 }
 
 interface ProblemProps {
   readonly error: unknown;
-  readonly again?: (() => void) | undefined;
+  readonly retry?: (() => void) | undefined;
   /** Replaces the whole page or list, instead of appearing above stale content. */
   readonly whole?: boolean;
 }
 
 /** Shows a failed request, with an optional retry button. */
-export function ProblemNotice({ error, again, whole }: ProblemProps): JSX.Element {
-  const { title, hint, detail } = problemOf(error);
-  const actions = again && (
-    <Button small icon="restart" onClick={again}>
-      {designTexts.retry}
+export function ProblemNotice({ error, retry, whole }: ProblemProps): JSX.Element {
+  const { title, hint, detail } = describeProblem(error);
+  const actions = retry && (
+    <Button small icon="restart" onClick={retry}>
+      {designStrings.retry}
     </Button>
   );
   const text = [hint, detail].filter((each) => each !== '').join(' ');
   if (whole)
     return (
-      <Empty title={title} actions={actions}>
+      <EmptyState title={title} actions={actions}>
         {text}
-      </Empty>
+      </EmptyState>
     );
   return (
     <Notice tone="bad" title={title} actions={actions}>

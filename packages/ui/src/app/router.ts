@@ -2,7 +2,7 @@
 // Matches URL paths against page patterns. Pure.
 
 /** A page whose pattern matched the URL, with the decoded path parameters. */
-export interface Match<P> {
+export interface RouteMatch<P> {
   readonly page: P;
   readonly params: Readonly<Record<string, string>>;
 }
@@ -14,7 +14,7 @@ export interface Match<P> {
 export function findPage<P extends { readonly path: string }>(
   pages: readonly P[],
   path: string,
-): Match<P> | undefined {
+): RouteMatch<P> | undefined {
   for (const page of pages) {
     const found = patternOf(page.path).exec(path);
     if (found) return { page, params: decoded(found.groups ?? {}) };

@@ -2,8 +2,8 @@
 // The settings dialog.
 
 import type { JSX } from 'preact';
-import { Button, Dialog, prefer, Segments, usePreference } from '../design/index.ts';
-import { frameTexts as texts } from '../strings/frame.ts';
+import { Button, Dialog, setPreference, SegmentedControl, usePreference } from '../design/index.ts';
+import { frameStrings as strings } from '../strings/frame.ts';
 
 /** Dialog for this browser's preferences: theme, time zone and keyboard shortcuts. */
 export function SettingsDialog(props: {
@@ -14,35 +14,35 @@ export function SettingsDialog(props: {
   const zone = usePreference('zone');
   const keys = usePreference('keys');
   return (
-    <Dialog title={texts.settings} onClose={props.onClose}>
+    <Dialog title={strings.settings} onClose={props.onClose}>
       <div class="settings">
-        <span>{texts.theme.label}</span>
-        <Segments
-          label={texts.theme.label}
+        <span>{strings.theme.label}</span>
+        <SegmentedControl
+          label={strings.theme.label}
           value={theme}
-          onChange={(value) => prefer('theme', value as typeof theme)}
+          onChange={(value) => setPreference('theme', value as typeof theme)}
           options={(['system', 'light', 'dark'] as const).map((value) => ({
             value,
-            text: texts.theme[value],
+            text: strings.theme[value],
           }))}
         />
-        <span>{texts.zone.label}</span>
-        <Segments
-          label={texts.zone.label}
+        <span>{strings.zone.label}</span>
+        <SegmentedControl
+          label={strings.zone.label}
           value={zone}
-          onChange={(value) => prefer('zone', value as typeof zone)}
-          options={(['local', 'utc'] as const).map((value) => ({ value, text: texts.zone[value] }))}
+          onChange={(value) => setPreference('zone', value as typeof zone)}
+          options={(['local', 'utc'] as const).map((value) => ({ value, text: strings.zone[value] }))}
         />
-        <span>{texts.keys.label}</span>
-        <Segments
-          label={texts.keys.label}
+        <span>{strings.keys.label}</span>
+        <SegmentedControl
+          label={strings.keys.label}
           value={keys}
-          onChange={(value) => prefer('keys', value as typeof keys)}
-          options={(['on', 'off'] as const).map((value) => ({ value, text: texts.keys[value] }))}
+          onChange={(value) => setPreference('keys', value as typeof keys)}
+          options={(['on', 'off'] as const).map((value) => ({ value, text: strings.keys[value] }))}
         />
       </div>
       <Button kind="quiet" onClick={props.onKeys}>
-        {texts.keyHelp}
+        {strings.keyHelp}
       </Button>
     </Dialog>
   );

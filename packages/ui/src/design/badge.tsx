@@ -40,7 +40,7 @@ const shapes: Readonly<Record<Tone, JSX.Element>> = {
 };
 
 /** A small status icon with a distinct shape and color for each tone. */
-export function Shape({ tone }: { readonly tone: Tone }): JSX.Element {
+export function StatusIcon({ tone }: { readonly tone: Tone }): JSX.Element {
   return (
     <svg class={`shape ${tone}`} width="12" height="12" viewBox="0 0 12 12" aria-hidden="true">
       {shapes[tone]}
@@ -50,7 +50,7 @@ export function Shape({ tone }: { readonly tone: Tone }): JSX.Element {
 
 interface BadgeProps {
   readonly tone: Tone;
-  readonly word: string;
+  readonly label: string;
   /** Tooltip. */
   readonly title?: string | undefined;
   /** Omits the background, for use in tables. */
@@ -58,11 +58,11 @@ interface BadgeProps {
 }
 
 /** A status icon with a label. */
-export function Badge({ tone, word, title, plain }: BadgeProps): JSX.Element {
+export function Badge({ tone, label, title, plain }: BadgeProps): JSX.Element {
   return (
     <span class={`badge ${tone}${plain ? ' plain' : ''}`} title={title}>
-      <Shape tone={tone} />
-      {word}
+      <StatusIcon tone={tone} />
+      {label}
     </span>
   );
 }

@@ -3,10 +3,10 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { designTexts as texts } from '../strings/design.ts';
+import { designStrings as strings } from '../strings/design.ts';
 import { Icon, type IconName } from './icon.tsx';
 
-interface Looks {
+interface ButtonStyle {
   /** `main` is the primary action, `danger` stops or deletes something, and `quiet` has no background. */
   readonly kind?: 'plain' | 'main' | 'danger' | 'quiet';
   readonly icon?: IconName | undefined;
@@ -14,29 +14,29 @@ interface Looks {
   readonly title?: string | undefined;
 }
 
-interface ButtonProps extends Looks {
+interface ButtonProps extends ButtonStyle {
   readonly children?: ComponentChildren;
   /** Accessible name. Required for an icon-only button. */
   readonly label?: string;
   readonly type?: 'button' | 'submit';
   /** Disables the button and shows this reason as its tooltip. It stays focusable, so that the reason can be read. */
-  readonly refused?: string | undefined;
+  readonly disabledReason?: string | undefined;
   readonly busy?: boolean;
   readonly pressed?: boolean;
   readonly onClick?: () => void;
 }
 
-const classOf = ({ kind = 'plain', small }: Looks, iconOnly: boolean): string =>
+const classOf = ({ kind = 'plain', small }: ButtonStyle, iconOnly: boolean): string =>
   `button ${kind}${small ? ' small' : ''}${iconOnly ? ' square' : ''}`;
 
 export function Button(props: ButtonProps): JSX.Element {
-  const { children, icon, label, refused, busy, onClick, pressed } = props;
-  const stopped = refused !== undefined || busy === true;
+  const { children, icon, label, disabledReason, busy, onClick, pressed } = props;
+  const stopped = disabledReason !== undefined || busy === true;
   return (
     <button
       type={props.type ?? 'button'}
       class={classOf(props, children === undefined)}
-      title={refused ?? props.title ?? label}
+      title={disabledReason ?? props.title ?? label}
       aria-label={label}
       aria-disabled={stopped}
       aria-pressed={pressed}
@@ -54,7 +54,7 @@ export function Button(props: ButtonProps): JSX.Element {
 
 /** A link styled as a button. */
 export function LinkButton(
-  props: Looks & { readonly href: string; readonly children?: ComponentChildren; readonly label?: string },
+  props: ButtonStyle & { readonly href: string; readonly children?: ComponentChildren; readonly label?: string },
 ): JSX.Element {
   return (
     <a
@@ -82,7 +82,7 @@ export function CopyButton({ text, label }: { readonly text: string; readonly la
       kind="quiet"
       small
       icon={done ? 'check' : 'copy'}
-      label={done ? texts.copied : (label ?? texts.copy)}
+      label={done ? strings.copied : (label ?? strings.copy)}
       onClick={() => void copy()}
     />
   );

@@ -2,46 +2,46 @@
 // Small charts: a stacked bar, a meter and a time series.
 
 import type { JSX } from 'preact';
-import { designTexts as texts } from '../strings/design.ts';
-import { Shape, type Tone } from './badge.tsx';
-import { countText } from './format.ts';
+import { designStrings as strings } from '../strings/design.ts';
+import { StatusIcon, type Tone } from './badge.tsx';
+import { formatCount } from './format.ts';
 
 /** One segment of a stacked bar: a status and its count. */
-export interface Part {
+export interface BarSegment {
   readonly tone: Tone;
-  readonly word: string;
+  readonly label: string;
   readonly count: number;
   readonly href?: string | undefined;
 }
 
 /** A stacked bar of counts by status, with an optional legend. */
-export function PartsBar({
+export function StackedBar({
   parts,
   words = true,
   label,
 }: {
-  readonly parts: readonly Part[];
+  readonly parts: readonly BarSegment[];
   readonly words?: boolean;
   readonly label?: string;
 }): JSX.Element {
   const some = parts.filter(({ count }) => count > 0);
-  const said = some.map(({ word, count }) => `${countText(count)} ${word}`).join(', ');
+  const summary = some.map(({ label, count }) => `${formatCount(count)} ${label}`).join(', ');
   return (
     <span class="parts">
       <span
         class="parts-bar"
         role="img"
-        aria-label={[label, said || texts.none].filter(Boolean).join(': ')}
-        title={said || undefined}
+        aria-label={[label, summary || strings.none].filter(Boolean).join(': ')}
+        title={summary || undefined}
       >
-        {some.map(({ tone, word, count }) => (
-          <span key={word} class={tone} style={{ flexGrow: String(count) }} />
+        {some.map(({ tone, label, count }) => (
+          <span key={label} class={tone} style={{ flexGrow: String(count) }} />
         ))}
       </span>
       {words && (
         <span class="parts-words">
           {some.map((part) => (
-            <PartWord key={part.word} part={part} />
+            <LegendItem key={part.label} part={part} />
           ))}
         </span>
       )}
@@ -49,11 +49,11 @@ export function PartsBar({
   );
 }
 
-function PartWord({ part }: { readonly part: Part }): JSX.Element {
+function LegendItem({ part }: { readonly part: BarSegment }): JSX.Element {
   const inner = (
     <>
-      <Shape tone={part.tone} />
-      <b>{countText(part.count)}</b> {part.word}
+      <StatusIcon tone={part.tone} />
+      <b>{formatCount(part.count)}</b> {part.label}
     </>
   );
   return part.href === undefined ? <span>{inner}</span> : <a href={part.href}>{inner}</a>;

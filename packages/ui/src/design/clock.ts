@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks';
 let aheadMs = 0;
 
 /** Updates the clock offset from a response's Date header. It has whole seconds, so offsets up to 2 seconds are ignored. */
-export function noteServerTime(date: string | null): void {
+export function updateServerTime(date: string | null): void {
   const serverMs = Date.parse(date ?? '');
   if (Number.isNaN(serverMs)) return;
   const difference = serverMs + 500 - Date.now();

@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { designTexts as texts } from '../strings/design.ts';
+import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Notice } from './notice.tsx';
 
@@ -17,16 +17,16 @@ interface DialogProps {
 
 /** A modal dialog with a title, a close button and an optional footer. */
 export function Dialog({ title, onClose, children, footer, wide }: DialogProps): JSX.Element {
-  const room = useRef<HTMLDialogElement>(null);
+  const container = useRef<HTMLDialogElement>(null);
   const heading = useId();
   useLayoutEffect(() => {
-    const dialog = room.current;
+    const dialog = container.current;
     if (!dialog?.open) dialog?.showModal();
     return () => dialog?.close();
   }, []);
   return (
     <dialog
-      ref={room}
+      ref={container}
       class={wide ? 'dialog wide' : 'dialog'}
       aria-labelledby={heading}
       onCancel={(event) => {
@@ -38,7 +38,7 @@ export function Dialog({ title, onClose, children, footer, wide }: DialogProps):
       <div class="dialog-body">
         <header>
           <h2 id={heading}>{title}</h2>
-          <Button kind="quiet" icon="close" label={texts.close} onClick={onClose} />
+          <Button kind="quiet" icon="close" label={strings.close} onClick={onClose} />
         </header>
         <div class="dialog-content">{children}</div>
         {footer !== undefined && <footer class="actions">{footer}</footer>}
@@ -55,7 +55,7 @@ interface ConfirmProps {
   readonly action: string;
   readonly danger?: boolean;
   /** Disables the confirm button while the impact is loading. */
-  readonly looking?: boolean;
+  readonly loading?: boolean;
   /** Text that the user must type to confirm an irreversible action. */
   readonly typed?: { readonly text: string; readonly label: string } | undefined;
   /** Performs the action. On failure, the dialog stays open and shows the error. */
@@ -64,7 +64,7 @@ interface ConfirmProps {
 }
 
 /** A dialog that asks for confirmation, runs the action and shows its error, if any. */
-export function Confirm(props: ConfirmProps): JSX.Element {
+export function ConfirmDialog(props: ConfirmProps): JSX.Element {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
   const [typed, setTyped] = useState('');
@@ -88,11 +88,11 @@ export function Confirm(props: ConfirmProps): JSX.Element {
       onClose={props.onClose}
       footer={
         <>
-          <Button onClick={props.onClose}>{texts.cancel}</Button>
+          <Button onClick={props.onClose}>{strings.cancel}</Button>
           <Button
             kind={props.danger ? 'danger' : 'main'}
-            busy={busy || props.looking === true}
-            refused={ready ? undefined : props.typed?.label}
+            busy={busy || props.loading === true}
+            disabledReason={ready ? undefined : props.typed?.label}
             onClick={() => void run()}
           >
             {props.action}

@@ -10,7 +10,7 @@ interface FieldProps {
   readonly onChange: (value: string) => void;
   readonly hint?: ComponentChildren;
   /** Validation error, shown instead of the hint. */
-  readonly wrong?: string | undefined;
+  readonly error?: string | undefined;
   readonly required?: boolean;
   readonly type?: 'text' | 'password' | 'number' | 'search' | 'date' | 'datetime-local';
   readonly placeholder?: string;
@@ -22,7 +22,7 @@ interface FieldProps {
 /** A labeled text input, or a textarea if `lines` is set. */
 export function Field(props: FieldProps): JSX.Element {
   const id = useId();
-  const hint = props.hint !== undefined || props.wrong !== undefined ? `${id}-hint` : undefined;
+  const hint = props.hint !== undefined || props.error !== undefined ? `${id}-hint` : undefined;
   const shared = {
     id,
     value: props.value,
@@ -30,7 +30,7 @@ export function Field(props: FieldProps): JSX.Element {
     placeholder: props.placeholder,
     spellcheck: false,
     autocomplete: 'off',
-    'aria-invalid': props.wrong !== undefined,
+    'aria-invalid': props.error !== undefined,
     'aria-describedby': hint,
     onInput: (event: { currentTarget: { value: string } }) => props.onChange(event.currentTarget.value),
   } as const;
@@ -46,8 +46,8 @@ export function Field(props: FieldProps): JSX.Element {
         <textarea {...shared} rows={props.lines} />
       )}
       {hint && (
-        <small id={hint} class={props.wrong === undefined ? 'muted' : 'wrong'}>
-          {props.wrong ?? props.hint}
+        <small id={hint} class={props.error === undefined ? 'muted' : 'wrong'}>
+          {props.error ?? props.hint}
         </small>
       )}
     </div>
@@ -88,7 +88,7 @@ export function Select({ label, value, options, onChange, bare }: ChoiceProps): 
 }
 
 /** Radio buttons styled as a segmented control, for two to four options. */
-export function Segments({ label, value, options, onChange }: ChoiceProps): JSX.Element {
+export function SegmentedControl({ label, value, options, onChange }: ChoiceProps): JSX.Element {
   const name = useId();
   return (
     <fieldset class="segments">
@@ -109,7 +109,7 @@ export function Segments({ label, value, options, onChange }: ChoiceProps): JSX.
 }
 
 /** A labeled checkbox. */
-export function Check(props: {
+export function Checkbox(props: {
   readonly label: ComponentChildren;
   readonly checked: boolean;
   readonly onChange: (checked: boolean) => void;

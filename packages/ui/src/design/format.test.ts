@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesText, exactText, middleText, nanosecondsOf, percentText, spanText, timeOf } from './format.ts';
+import { formatBytes, formatDateTime, truncateMiddle, nanosecondsToMs, formatPercent, formatDuration, parseTimestamp } from './format.ts';
 
 test('a little is not nothing', () =>
-  assert.deepEqual([0, 0.001, 0.5].map(percentText), ['0 %', '< 1 %', '50 %']));
+  assert.deepEqual([0, 0.001, 0.5].map(formatPercent), ['0 %', '< 1 %', '50 %']));
 
 test('sizes and spans are as short as they may be', () => {
-  const sizes = [0, 1023, 1024, 2_254_857_830, 5 * 2 ** 40, -2048].map(bytesText);
+  const sizes = [0, 1023, 1024, 2_254_857_830, 5 * 2 ** 40, -2048].map(formatBytes);
   assert.deepEqual(sizes, ['0 B', '1023 B', '1 KiB', '2.1 GiB', '5 TiB', '-2 KiB']);
-  const spans = [5, 999, 45_000, 200_000, 720_000, 11_400_000, 90_000_000, 1_000_000_000].map(spanText);
+  const spans = [5, 999, 45_000, 200_000, 720_000, 11_400_000, 90_000_000, 1_000_000_000].map(formatDuration);
   assert.deepEqual(spans, [
     '5 ms',
     '999 ms',
@@ -24,18 +24,18 @@ test('sizes and spans are as short as they may be', () => {
 });
 
 test('a moment is written so that everybody reads the same one', () => {
-  assert.equal(exactText(Date.parse('2026-12-23T05:37:22Z'), 'utc'), '2026-12-23 05:37:22 UTC');
-  assert.equal(exactText(Number.NaN, 'utc'), '');
+  assert.equal(formatDateTime(Date.parse('2026-12-23T05:37:22Z'), 'utc'), '2026-12-23 05:37:22 UTC');
+  assert.equal(formatDateTime(Number.NaN, 'utc'), '');
 });
 
 test('times that nobody set are none', () => {
-  assert.equal(timeOf('0001-01-01T00:00:00Z'), undefined);
-  assert.equal(timeOf(undefined), undefined);
-  assert.equal(nanosecondsOf(0), undefined);
+  assert.equal(parseTimestamp('0001-01-01T00:00:00Z'), undefined);
+  assert.equal(parseTimestamp(undefined), undefined);
+  assert.equal(nanosecondsToMs(0), undefined);
 });
 
 test('long names keep their end, where the difference is', () => {
-  assert.equal(middleText('registration-service-canary-1', 12), 'regist…ary-1');
-  assert.equal(middleText('short', 12), 'short');
-  assert.equal([...middleText('😀'.repeat(30), 9)].length, 9);
+  assert.equal(truncateMiddle('registration-service-canary-1', 12), 'regist…ary-1');
+  assert.equal(truncateMiddle('short', 12), 'short');
+  assert.equal([...truncateMiddle('😀'.repeat(30), 9)].length, 9);
 });

@@ -4,7 +4,7 @@
 const binary = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 
 /** Formats a byte count in binary units, such as `2.1 GiB`. Values below 10 get one decimal. */
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   let value = Math.abs(bytes);
   let unit = 0;
   while (value >= 1024 && unit < binary.length - 1) {
@@ -15,7 +15,7 @@ export function bytesText(bytes: number): string {
 }
 
 /** Formats a size given in MiB, such as `2.1 GiB`. */
-export const mebibytesText = (mebibytes: number): string => bytesText(mebibytes * 1024 * 1024);
+export const formatMebibytes = (mebibytes: number): string => formatBytes(mebibytes * 1024 * 1024);
 
 function short(value: number, decimals: boolean): string {
   const digits = decimals && value < 10 && !Number.isInteger(value) ? 1 : 0;
@@ -23,10 +23,10 @@ function short(value: number, decimals: boolean): string {
 }
 
 /** Formats a number with thousands separators, such as `10,342`. */
-export const countText = (count: number): string => count.toLocaleString('en');
+export const formatCount = (count: number): string => count.toLocaleString('en');
 
 /** Formats a fraction from 0 to 1 as a percentage. A tiny nonzero value becomes `< 1 %`. */
-export const percentText = (share: number): string =>
+export const formatPercent = (share: number): string =>
   share > 0 && share < 0.005 ? '< 1 %' : `${Math.round(share * 100)} %`;
 
 const steps = [
@@ -37,7 +37,7 @@ const steps = [
 ] as const;
 
 /** Formats milliseconds with at most two units: `3 d 4 h`, `12 min`, `45 s`, `20 ms`. */
-export function spanText(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
   const first = steps.findIndex(([, size]) => ms >= size);
   const [unit, size] = steps[first] ?? steps[3];
@@ -53,7 +53,7 @@ export function spanText(ms: number): string {
 export type Zone = 'local' | 'utc';
 
 /** Formats Unix milliseconds as `2026-12-23 05:37:22 UTC+1`, regardless of the locale. */
-export function exactText(ms: number, zone: Zone): string {
+export function formatDateTime(ms: number, zone: Zone): string {
   const date = new Date(ms);
   if (Number.isNaN(date.getTime())) return '';
   const offset = zone === 'utc' ? 0 : -date.getTimezoneOffset();
@@ -69,17 +69,17 @@ function zoneText(minutes: number): string {
 }
 
 /** Parses an RFC 3339 timestamp into Unix milliseconds. Returns undefined if it is invalid or Go's zero time. */
-export function timeOf(text: string | undefined): number | undefined {
+export function parseTimestamp(text: string | undefined): number | undefined {
   const ms = Date.parse(text ?? '');
   return Number.isNaN(ms) || ms <= 0 ? undefined : ms;
 }
 
 /** Converts Unix nanoseconds to milliseconds. Returns undefined for 0, which means unset. */
-export const nanosecondsOf = (ns: number | undefined): number | undefined =>
+export const nanosecondsToMs = (ns: number | undefined): number | undefined =>
   ns === undefined || ns <= 0 ? undefined : ns / 1e6;
 
 /** Shortens text with an ellipsis in the middle, because names often differ only at the end. */
-export function middleText(text: string, longest: number): string {
+export function truncateMiddle(text: string, longest: number): string {
   const letters = [...text];
   if (letters.length <= longest) return text;
   const head = Math.ceil((longest - 1) / 2);
@@ -87,4 +87,4 @@ export function middleText(text: string, longest: number): string {
 }
 
 /** Capitalizes the first letter, for sentence fragments from the API. */
-export const sentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
+export const capitalize = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

@@ -3,17 +3,17 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { designTexts as texts } from '../strings/design.ts';
+import { designStrings as strings } from '../strings/design.ts';
 
 /** One link in a page header's breadcrumb trail. */
-export interface Crumb {
+export interface Breadcrumb {
   readonly text: string;
   readonly href: string;
 }
 
 interface HeadProps {
   readonly title: ComponentChildren;
-  readonly crumbs?: readonly Crumb[];
+  readonly crumbs?: readonly Breadcrumb[];
   /** Badges and tags to the right of the title. */
   readonly marks?: ComponentChildren;
   readonly actions?: ComponentChildren;
@@ -22,11 +22,11 @@ interface HeadProps {
 }
 
 /** The page header: breadcrumbs, title, badges and action buttons. */
-export function PageHead({ title, crumbs, marks, actions, children }: HeadProps): JSX.Element {
+export function PageHeader({ title, crumbs, marks, actions, children }: HeadProps): JSX.Element {
   return (
     <header class="page-head">
       {crumbs && crumbs.length > 0 && (
-        <nav class="crumbs" aria-label={texts.crumbs}>
+        <nav class="crumbs" aria-label={strings.breadcrumbs}>
           {crumbs.map(({ text, href }) => (
             <a key={href} href={href}>
               {text}
@@ -66,13 +66,13 @@ export function Section(props: {
 }
 
 /** One name and value in a description list. */
-export type Fact = readonly [name: string, value: ComponentChildren];
+export type DescriptionItem = readonly [name: string, value: ComponentChildren];
 
 /** A list of names and values. Entries without a value are omitted. */
-export function Facts({ facts }: { readonly facts: readonly (Fact | undefined)[] }): JSX.Element {
+export function DescriptionList({ items }: { readonly items: readonly (DescriptionItem | undefined)[] }): JSX.Element {
   return (
     <dl class="facts">
-      {facts.map(
+      {items.map(
         (fact) =>
           fact !== undefined &&
           fact[1] !== undefined &&
@@ -88,7 +88,7 @@ export function Facts({ facts }: { readonly facts: readonly (Fact | undefined)[]
 }
 
 /** A prominent statistic with a label and an optional link. */
-export function Figure(props: {
+export function Statistic(props: {
   readonly value: ComponentChildren;
   readonly name: string;
   readonly href?: string;
@@ -124,14 +124,14 @@ export function Tabs(props: {
   readonly tabs: readonly Tab[];
   readonly current: string;
 }): JSX.Element {
-  const room = useRef<HTMLElement>(null);
+  const container = useRef<HTMLElement>(null);
   // Scroll the current tab into view on narrow screens.
   useLayoutEffect(() => {
-    const chosen = room.current?.querySelector<HTMLElement>('[aria-current]');
-    if (room.current && chosen) room.current.scrollLeft = chosen.offsetLeft - chosen.offsetWidth;
+    const chosen = container.current?.querySelector<HTMLElement>('[aria-current]');
+    if (container.current && chosen) container.current.scrollLeft = chosen.offsetLeft - chosen.offsetWidth;
   }, [props.current]);
   return (
-    <nav class="tabs" aria-label={props.label} ref={room}>
+    <nav class="tabs" aria-label={props.label} ref={container}>
       {props.tabs.map(({ key, text, href, count }) => (
         <a key={key} href={href} aria-current={key === props.current ? 'page' : undefined}>
           {text}

@@ -3,8 +3,8 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { designTexts as texts } from '../strings/design.ts';
-import { Shape, type Tone } from './badge.tsx';
+import { designStrings as strings } from '../strings/design.ts';
+import { StatusIcon, type Tone } from './badge.tsx';
 import { Button } from './button.tsx';
 
 interface NoticeProps {
@@ -19,7 +19,7 @@ interface NoticeProps {
 export function Notice({ tone, title, children, actions }: NoticeProps): JSX.Element {
   return (
     <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : undefined}>
-      <Shape tone={tone} />
+      <StatusIcon tone={tone} />
       <div class="notice-text">
         <strong>{title}</strong>
         {children !== undefined && <div>{children}</div>}
@@ -30,7 +30,7 @@ export function Notice({ tone, title, children, actions }: NoticeProps): JSX.Ele
 }
 
 /** Placeholder for an empty list or page, with an explanation and a next step. */
-export function Empty(props: {
+export function EmptyState(props: {
   readonly title: string;
   readonly children?: ComponentChildren;
   readonly actions?: ComponentChildren;
@@ -47,7 +47,7 @@ export function Empty(props: {
 /** Gray skeleton lines shown while content is loading. */
 export function Loading({ lines = 3 }: { readonly lines?: number }): JSX.Element {
   return (
-    <div class="loading" role="status" aria-label={texts.loading}>
+    <div class="loading" role="status" aria-label={strings.loading}>
       {Array.from({ length: lines }, (_, i) => (
         <span key={i} />
       ))}
@@ -55,47 +55,47 @@ export function Loading({ lines = 3 }: { readonly lines?: number }): JSX.Element
   );
 }
 
-interface Said {
+interface Toast {
   readonly id: number;
   readonly tone: Tone;
   readonly text: string;
 }
 
-const said = new EventTarget();
+const toastEvents = new EventTarget();
 let lastId = 0;
 /** How long a toast is shown, in milliseconds. Errors stay until they are dismissed. */
 const shownMs = 6000;
 
 /** Shows a toast with the result of an action. */
-export function say(tone: Tone, text: string): void {
+export function showToast(tone: Tone, text: string): void {
   lastId += 1;
-  said.dispatchEvent(new CustomEvent<Said>('say', { detail: { id: lastId, tone, text } }));
+  toastEvents.dispatchEvent(new CustomEvent<Toast>('say', { detail: { id: lastId, tone, text } }));
 }
 
 /** Renders the current toasts. The application frame mounts it once. */
-export function Messages(): JSX.Element {
-  const [list, setList] = useState<readonly Said[]>([]);
+export function Toasts(): JSX.Element {
+  const [list, setList] = useState<readonly Toast[]>([]);
   useEffect(() => {
     const drop = (id: number): void => setList((now) => now.filter((each) => each.id !== id));
     const add = (event: Event): void => {
-      const { detail } = event as CustomEvent<Said>;
+      const { detail } = event as CustomEvent<Toast>;
       setList((now) => [...now.slice(-3), detail]);
       if (detail.tone !== 'bad') setTimeout(() => drop(detail.id), shownMs);
     };
-    said.addEventListener('say', add);
-    return () => said.removeEventListener('say', add);
+    toastEvents.addEventListener('say', add);
+    return () => toastEvents.removeEventListener('say', add);
   }, []);
   return (
     <div class="messages" role="status">
       {list.map(({ id, tone, text }) => (
         <div key={id} class={`message ${tone}`}>
-          <Shape tone={tone} />
+          <StatusIcon tone={tone} />
           <span>{text}</span>
           <Button
             kind="quiet"
             small
             icon="close"
-            label={texts.dismiss}
+            label={strings.dismiss}
             onClick={() => setList((now) => now.filter((each) => each.id !== id))}
           />
         </div>

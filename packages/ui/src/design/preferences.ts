@@ -20,14 +20,14 @@ const prefix = 'serai.';
 const changed = new EventTarget();
 
 /** Returns a stored preference, or its default. */
-export function preference<K extends keyof Preferences>(name: K): Preferences[K] {
+export function getPreference<K extends keyof Preferences>(name: K): Preferences[K] {
   const values = allowed[name];
   const kept = localStorage.getItem(prefix + name);
   return (values.find((value) => value === kept) ?? values[0]) as Preferences[K];
 }
 
 /** Stores a preference and notifies the components that use it. */
-export function prefer<K extends keyof Preferences>(name: K, value: Preferences[K]): void {
+export function setPreference<K extends keyof Preferences>(name: K, value: Preferences[K]): void {
   localStorage.setItem(prefix + name, value);
   applyTheme();
   changed.dispatchEvent(new Event('change'));
@@ -35,9 +35,9 @@ export function prefer<K extends keyof Preferences>(name: K, value: Preferences[
 
 /** Returns a preference and re-renders when it changes, including in another tab. */
 export function usePreference<K extends keyof Preferences>(name: K): Preferences[K] {
-  const [value, set] = useState(() => preference(name));
+  const [value, set] = useState(() => getPreference(name));
   useEffect(() => {
-    const look = (): void => set(() => preference(name));
+    const look = (): void => set(() => getPreference(name));
     changed.addEventListener('change', look);
     addEventListener('storage', look);
     return () => {
@@ -50,7 +50,7 @@ export function usePreference<K extends keyof Preferences>(name: K): Preferences
 
 /** Applies the preferred color theme to the document. */
 export function applyTheme(): void {
-  const theme = preference('theme');
+  const theme = getPreference('theme');
   if (theme === 'system') delete document.documentElement.dataset['theme'];
   else document.documentElement.dataset['theme'] = theme;
 }

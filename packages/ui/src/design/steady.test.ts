@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { holdOrder } from './steady.ts';
 
 const rows = (text: string): { id: string; state: string }[] =>
-  text.split(' ').map((word) => ({ id: word[0] ?? '', state: word.slice(1) }));
+  text.split(' ').map((label) => ({ id: label[0] ?? '', state: label.slice(1) }));
 const keyOf = ({ id }: { id: string }): string => id;
 
 test('a held table shows new states in old places', () => {

@@ -2,7 +2,7 @@
 // Keeps table rows from moving while the pointer or the focus is on them.
 
 /** Table rows in their previous order, with the number of deferred changes. */
-export interface Steady<T> {
+export interface StableRows<T> {
   readonly rows: readonly T[];
   /** Number of additions, removals and moves that are not shown yet. */
   readonly held: number;
@@ -16,14 +16,14 @@ export function holdOrder<T>(
   shown: readonly T[],
   newest: readonly T[],
   keyOf: (row: T) => string,
-): Steady<T> {
+): StableRows<T> {
   const fresh = new Map(newest.map((row) => [keyOf(row), row]));
   const rows = shown.map((row) => fresh.get(keyOf(row)) ?? row);
   const known = new Set(shown.map(keyOf));
-  const gone = rows.filter((row) => !fresh.has(keyOf(row))).length;
+  const removed = rows.filter((row) => !fresh.has(keyOf(row))).length;
   const added = newest.filter((row) => !known.has(keyOf(row))).length;
   const left = newest.filter((row) => known.has(keyOf(row))).map(keyOf);
   const order = shown.map(keyOf).filter((key) => fresh.has(key));
   const moved = order.filter((key, i) => key !== left[i]).length;
-  return { rows, held: Math.max(gone, added) + moved };
+  return { rows, held: Math.max(removed, added) + moved };
 }

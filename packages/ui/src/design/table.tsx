@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, HTMLAttributes, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { designTexts as texts } from '../strings/design.ts';
+import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Icon } from './icon.tsx';
 import { holdOrder } from './steady.ts';
@@ -45,14 +45,14 @@ interface TableProps<T> {
 
 /** A data table whose rows keep their order while the pointer or the focus is on them. */
 export function Table<T>(props: TableProps<T>): JSX.Element {
-  const { rows, held, show, hold } = useSteadyRows(props);
+  const { rows, held, show, hold } = useStableRows(props);
   if (rows.length === 0 && props.empty !== undefined) return <>{props.empty}</>;
   return (
     <div class="table-room">
       {held > 0 && (
         <div class="held">
           <Button small kind="main" onClick={show}>
-            {texts.changesHeld(held)}
+            {strings.showChanges(held)}
           </Button>
         </div>
       )}
@@ -91,7 +91,7 @@ function Head<T>(props: {
       ) : (
         <button
           type="button"
-          title={texts.sortBy(column.title)}
+          title={strings.sortBy(column.title)}
           onClick={() => onSort({ by: column.sort ?? '', reverse: isSorted && !sort?.reverse })}
         >
           {column.title}
@@ -128,7 +128,7 @@ function Row<T>(props: {
   );
 }
 
-interface SteadyRows<T> {
+interface StableRowsState<T> {
   readonly rows: readonly T[];
   readonly held: number;
   readonly show: () => void;
@@ -137,7 +137,7 @@ interface SteadyRows<T> {
 }
 
 /** Rows keep their order while the pointer or the focus is among them. */
-function useSteadyRows<T>({ rows, keyOf, list }: TableProps<T>): SteadyRows<T> {
+function useStableRows<T>({ rows, keyOf, list }: TableProps<T>): StableRowsState<T> {
   const [aimed, setAimed] = useState(false);
   const shown = useRef<{ readonly list: string | undefined; readonly rows: readonly T[] }>({ list, rows });
   const isSame = shown.current.list === list && shown.current.rows.length > 0;
@@ -172,22 +172,22 @@ interface PagerProps {
 export function Pager({ first, previous, next, children }: PagerProps): JSX.Element | null {
   if (!first && !previous && !next && children === undefined) return null;
   return (
-    <nav class="pager" aria-label={texts.next}>
+    <nav class="pager" aria-label={strings.next}>
       <span class="muted">{children}</span>
       {first && (
         <Button small kind="quiet" onClick={first}>
-          {texts.first}
+          {strings.first}
         </Button>
       )}
       {(previous ?? next) && (
         <>
-          <Button small icon="left" label={texts.previous} busy={false} {...onlyWith(previous)} />
-          <Button small icon="right" label={texts.next} {...onlyWith(next)} />
+          <Button small icon="left" label={strings.previous} busy={false} {...onlyWith(previous)} />
+          <Button small icon="right" label={strings.next} {...onlyWith(next)} />
         </>
       )}
     </nav>
   );
 }
 
-const onlyWith = (click: (() => void) | undefined): { onClick: () => void } | { refused: string } =>
-  click ? { onClick: click } : { refused: texts.noRows };
+const onlyWith = (click: (() => void) | undefined): { onClick: () => void } | { disabledReason: string } =>
+  click ? { onClick: click } : { disabledReason: strings.noRows };

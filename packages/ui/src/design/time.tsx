@@ -2,9 +2,9 @@
 // Displays timestamps.
 
 import type { JSX } from 'preact';
-import { designTexts as texts } from '../strings/design.ts';
+import { designStrings as strings } from '../strings/design.ts';
 import { useNow } from './clock.ts';
-import { exactText, spanText } from './format.ts';
+import { formatDateTime, formatDuration } from './format.ts';
 import { usePreference } from './preferences.ts';
 
 interface TimeProps {
@@ -20,8 +20,8 @@ interface TimeProps {
 export function Time({ at, exact, bare }: TimeProps): JSX.Element {
   const now = useNow();
   const zone = usePreference('zone');
-  if (at === undefined) return <span class="muted">{texts.never}</span>;
-  const full = exactText(at, zone);
+  if (at === undefined) return <span class="muted">{strings.never}</span>;
+  const full = formatDateTime(at, zone);
   return (
     <time dateTime={new Date(at).toISOString()} title={full} class="time">
       {exact ? full : ageText(now - at, bare === true)}
@@ -30,8 +30,8 @@ export function Time({ at, exact, bare }: TimeProps): JSX.Element {
 }
 
 function ageText(ms: number, bare: boolean): string {
-  if (Math.abs(ms) < 5000) return texts.justNow;
-  const span = spanText(Math.abs(ms));
+  if (Math.abs(ms) < 5000) return strings.justNow;
+  const span = formatDuration(Math.abs(ms));
   if (bare) return span;
-  return ms < 0 ? texts.ahead(span) : texts.ago(span);
+  return ms < 0 ? strings.inFuture(span) : strings.ago(span);
 }

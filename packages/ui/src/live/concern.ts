@@ -4,7 +4,7 @@
 import type { LiveEvent } from './event.ts';
 
 /** Selects the events that invalidate a query. */
-export interface Concern {
+export interface EventFilter {
   readonly topics: readonly string[];
   /** Restricts the filter to events about this object. */
   readonly id?: string | undefined;
@@ -40,18 +40,18 @@ const byRoute: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the event filter for a route, or undefined if it has no events. `about` is the ID of the object that a list is limited to. */
-export function concernOf(
+export function eventFilterFor(
   name: string,
   params: Readonly<Record<string, string>> | undefined,
   about?: string,
-): Concern | undefined {
+): EventFilter | undefined {
   const found = byRoute[name] ?? topics[name.split('.')[0] ?? ''];
   // Allocation events have no key for the node.
   return found && { topics: found, id: name === 'nodes.allocations' ? undefined : (params?.['id'] ?? about) };
 }
 
 /** Whether an event matches the filter's topics and object ID. */
-export function concerns({ topics: wanted, id }: Concern, event: LiveEvent): boolean {
+export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEvent): boolean {
   if (!wanted.includes(event.topic)) return false;
   return id === undefined || event.key === id || event.keys.includes(id);
 }

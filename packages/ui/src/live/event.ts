@@ -24,7 +24,7 @@ interface Batch {
 }
 
 /** Parses one JSON message of the event stream. A heartbeat yields no events. */
-export function eventsOf(text: string): LiveEvent[] {
+export function parseEvents(text: string): LiveEvent[] {
   const { Events, Index = 0 } = JSON.parse(text) as Batch;
   return (Events ?? []).map((event) => ({
     topic: event.Topic,

@@ -2,12 +2,12 @@
 // Live queries: API responses that stay current through one event stream per browser. Imports the API client but no page.
 
 export type { LiveEvent } from './event.ts';
-export { Live } from './live.ts';
+export { LiveCache } from './live.ts';
 export {
-  type LiveAnswer,
+  type LiveResult,
   LiveContext,
   type LiveOptions,
   useLive,
-  useLiveness,
+  useLiveCache,
   useStreamState,
 } from './use-live.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ApiClient, routes } from '@serai/api';
-import { Live } from './live.ts';
+import { LiveCache } from './live.ts';
 
 test('what a page shows first is asked for once, and events are wanted from there on', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
@@ -19,22 +19,22 @@ test('what a page shows first is asked for once, and events are wanted from ther
     page.look();
     delete browser.document;
   });
-  const asked: string[] = [];
+  const requested: string[] = [];
   const answer = Promise.withResolvers<void>();
   const api = {
     request: async ({ name }: { name: string }) => {
-      asked.push(name);
+      requested.push(name);
       await answer.promise;
       return { value: [], meta: { Index: 7, NextToken: '' } };
     },
     open: async (_: unknown, { query }: { query: { index: string } }) => {
-      asked.push(`events from ${query.index}`);
+      requested.push(`events from ${query.index}`);
       return {
         textChunks: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) }),
       };
     },
   };
-  const live = new Live({ client: () => api as unknown as ApiClient, who: () => 'somebody' });
+  const live = new LiveCache({ client: () => api as unknown as ApiClient, sessionKey: () => 'somebody' });
   const pass = async (): Promise<void> => {
     for (let step = 0; step < 30; step++) {
       t.mock.timers.tick(50);
@@ -44,9 +44,9 @@ test('what a page shows first is asked for once, and events are wanted from ther
   live.follow('jobs', { route: routes.jobs.list, input: {}, everyMs: undefined, about: undefined }, () => {});
   live.start();
   await pass();
-  assert.deepEqual(asked, ['jobs.list']);
+  assert.deepEqual(requested, ['jobs.list']);
   answer.resolve();
   await pass();
   await pass();
-  assert.deepEqual(asked, ['jobs.list', 'events from 8']);
+  assert.deepEqual(requested, ['jobs.list', 'events from 8']);
 });

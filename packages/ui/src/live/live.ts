@@ -2,21 +2,21 @@
 // The cache of all live queries, and its connection to the event stream.
 
 import { type ApiClient, ApiError, type ResponseOf, type Route, type RouteInput } from '@serai/api';
-import { concernOf } from './concern.ts';
-import { Reader, type Reading } from './reader.ts';
+import { eventFilterFor } from './concern.ts';
+import { LiveQuery, type QueryState } from './reader.ts';
 import { EventFeed, type StreamState } from './stream.ts';
 
 /** How long a response stays cached after its last subscriber leaves, in milliseconds. This makes going back instant. */
-const keptMs = 60_000;
+const cacheTtlMs = 60_000;
 
-interface Kept {
-  readonly reader: Reader<unknown>;
+interface CacheEntry {
+  readonly reader: LiveQuery<unknown>;
   readonly listeners: Set<() => void>;
   drop?: ReturnType<typeof setTimeout> | undefined;
 }
 
 /** An API request whose response is kept current. */
-export interface Question<R extends Route> {
+export interface QueryRequest<R extends Route> {
   readonly route: R;
   readonly input: RouteInput<R>;
   /** see `LiveOptions` */
@@ -25,27 +25,27 @@ export interface Question<R extends Route> {
 }
 
 /** A component's handle on a live query: read its state, refetch it, or unsubscribe. */
-export interface Followed<T> {
-  readonly state: () => Reading<T>;
-  readonly again: () => void;
+export interface QuerySubscription<T> {
+  readonly state: () => QueryState<T>;
+  readonly retry: () => void;
   readonly leave: () => void;
 }
 
 /** Dependencies of the live query cache: the API client, and a key for the current user and region. */
-export interface LiveParts {
+export interface LiveCacheDependencies {
   readonly client: () => ApiClient;
-  readonly who: () => string;
+  readonly sessionKey: () => string;
 }
 
 /** Caches API responses, shares them between components, and refetches them when a matching event arrives. */
-export class Live {
-  readonly #parts: LiveParts;
-  readonly #kept = new Map<string, Kept>();
+export class LiveCache {
+  readonly #parts: LiveCacheDependencies;
+  readonly #kept = new Map<string, CacheEntry>();
   readonly #feed: EventFeed;
   readonly #watchers = new Set<() => void>();
   #state: StreamState = 'connecting';
 
-  constructor(parts: LiveParts) {
+  constructor(parts: LiveCacheDependencies) {
     this.#parts = parts;
     this.#feed = new EventFeed({
       ...parts,
@@ -55,7 +55,7 @@ export class Live {
         return read.length > 0 && read.every(({ reader }) => !reader.state.first);
       },
       onEvents: (events) => this.#each((reader) => reader.hear(events)),
-      onGap: () => this.#each((reader) => void reader.again()),
+      onGap: () => this.#each((reader) => void reader.retry()),
       onState: (state) => this.#become(state),
     });
   }
@@ -77,7 +77,7 @@ export class Live {
 
   /** Refetches all active queries, so that the result of a write shows immediately. */
   refresh(): void {
-    this.#each((reader) => void reader.again());
+    this.#each((reader) => void reader.retry());
   }
 
   watch(changed: () => void): () => void {
@@ -86,23 +86,23 @@ export class Live {
   }
 
   /** Subscribes to a query, starting it if it isn't cached. `changed` is called after each fetch. */
-  follow<R extends Route>(key: string, asked: Question<R>, changed: () => void): Followed<ResponseOf<R>> {
-    const kept = this.#kept.get(key) ?? this.#open(key, asked);
+  follow<R extends Route>(key: string, requested: QueryRequest<R>, changed: () => void): QuerySubscription<ResponseOf<R>> {
+    const kept = this.#kept.get(key) ?? this.#open(key, requested);
     clearTimeout(kept.drop);
     kept.listeners.add(changed);
     if (kept.listeners.size === 1) kept.reader.resume();
     return {
-      state: () => kept.reader.state as Reading<ResponseOf<R>>,
-      again: () => void kept.reader.again(),
+      state: () => kept.reader.state as QueryState<ResponseOf<R>>,
+      retry: () => void kept.reader.retry(),
       leave: () => this.#leave(key, kept, changed),
     };
   }
 
-  #open<R extends Route>(key: string, { route, input, everyMs, about }: Question<R>): Kept {
+  #open<R extends Route>(key: string, { route, input, everyMs, about }: QueryRequest<R>): CacheEntry {
     const listeners = new Set<() => void>();
-    const reader = new Reader<unknown>({
+    const reader = new LiveQuery<unknown>({
       read: (signal) => this.#parts.client().request(route, { ...input, signal }),
-      concern: concernOf(route.name, (input as { params?: Record<string, string> }).params, about),
+      filter: eventFilterFor(route.name, (input as { params?: Record<string, string> }).params, about),
       everyMs,
       now: () => performance.now(),
       after: (ms, run) => {
@@ -112,25 +112,25 @@ export class Live {
       changed: () => {
         for (const listener of listeners) listener();
       },
-      passes,
+      isRetryable,
     });
-    const kept: Kept = { reader, listeners };
+    const kept: CacheEntry = { reader, listeners };
     this.#kept.set(key, kept);
-    void reader.again();
+    void reader.retry();
     return kept;
   }
 
-  #leave(key: string, kept: Kept, changed: () => void): void {
+  #leave(key: string, kept: CacheEntry, changed: () => void): void {
     kept.listeners.delete(changed);
     if (kept.listeners.size > 0) return;
     kept.reader.pause();
     kept.drop = setTimeout(() => {
       kept.reader.end();
       if (this.#kept.get(key) === kept) this.#kept.delete(key);
-    }, keptMs);
+    }, cacheTtlMs);
   }
 
-  #each(run: (reader: Reader<unknown>) => void): void {
+  #each(run: (reader: LiveQuery<unknown>) => void): void {
     for (const { reader, listeners } of this.#kept.values()) if (listeners.size > 0) run(reader);
   }
 
@@ -150,6 +150,6 @@ export class Live {
 }
 
 /** Whether an error is worth retrying: a network error, a rate limit or a server error. */
-function passes(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   return !(error instanceof ApiError) || error.status === 429 || error.status >= 500;
 }

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiReply } from '@serai/api';
-import { concernOf } from './concern.ts';
+import { eventFilterFor } from './concern.ts';
 import type { LiveEvent } from './event.ts';
-import { gatherMs, leastGapMs, Reader } from './reader.ts';
+import { batchMs, minIntervalMs, LiveQuery } from './reader.ts';
 
 const meta = { Index: 10, LastContact: 0, KnownLeader: true, NextToken: '' };
 const eventOf = (key: string, index: number): LiveEvent => ({
@@ -18,20 +18,20 @@ const eventOf = (key: string, index: number): LiveEvent => ({
 });
 
 function stage(answers: readonly (number | Error)[]): {
-  reader: Reader<number>;
+  reader: LiveQuery<number>;
   reads: () => number;
   pass: (ms: number) => Promise<void>;
 } {
   let now = 0;
   let reads = 0;
   let timers: { at: number; run: () => void }[] = [];
-  const reader = new Reader<number>({
+  const reader = new LiveQuery<number>({
     read: (): Promise<ApiReply<number>> => {
       const answer = answers[Math.min(reads, answers.length - 1)] ?? 0;
       reads += 1;
       return answer instanceof Error ? Promise.reject(answer) : Promise.resolve({ value: answer, meta });
     },
-    concern: concernOf('jobs.get', { id: 'web' }),
+    filter: eventFilterFor('jobs.get', { id: 'web' }),
     everyMs: undefined,
     now: () => now,
     after: (ms, run) => {
@@ -42,7 +42,7 @@ function stage(answers: readonly (number | Error)[]): {
       };
     },
     changed: () => {},
-    passes: (error) => error instanceof Error && error.message === 'offline',
+    isRetryable: (error) => error instanceof Error && error.message === 'offline',
   });
   const pass = async (ms: number): Promise<void> => {
     now += ms;
@@ -56,20 +56,20 @@ function stage(answers: readonly (number | Error)[]): {
 
 test('it is read again for its own events only, and gathers them', async () => {
   const { reader, reads, pass } = stage([1, 2]);
-  await reader.again();
+  await reader.retry();
   reader.hear([eventOf('other', 11)]);
   reader.hear([eventOf('web', 10)]);
-  await pass(leastGapMs);
+  await pass(minIntervalMs);
   assert.equal(reads(), 1, 'events of others and those that the answer had');
   for (let i = 0; i < 50; i++) reader.hear([eventOf('web', 11 + i)]);
-  await pass(gatherMs);
+  await pass(batchMs);
   assert.equal(reads(), 2);
   assert.equal(reader.state.value, 2);
 });
 
 test('a storm of changes is read once a second', async () => {
   const { reader, reads, pass } = stage([1]);
-  await reader.again();
+  await reader.retry();
   for (let i = 0; i < 40; i++) {
     reader.hear([eventOf('web', 11 + i)]);
     await pass(100);
@@ -79,24 +79,24 @@ test('a storm of changes is read once a second', async () => {
 
 test('a failure that passes is tried again and leaves the old answer', async () => {
   const { reader, reads, pass } = stage([1, new Error('offline'), 3]);
-  await reader.again();
-  await reader.again();
+  await reader.retry();
+  await reader.retry();
   assert.equal(reader.state.value, 1);
   assert.match(String(reader.state.error), /offline/);
-  await pass(leastGapMs);
+  await pass(minIntervalMs);
   assert.deepEqual([reads(), reader.state.value, reader.state.error], [3, 3, undefined]);
 });
 
 test('a refusal is not repeated', async () => {
   const { reader, reads, pass } = stage([new Error('refused')]);
-  await reader.again();
+  await reader.retry();
   await pass(60_000);
   assert.equal(reads(), 1);
 });
 
 test('nothing is read while the page is hidden, and all at once when it is back', async () => {
   const { reader, reads, pass } = stage([1]);
-  await reader.again();
+  await reader.retry();
   reader.pause();
   reader.hear([eventOf('web', 12)]);
   await pass(60_000);

@@ -2,19 +2,19 @@
 // Keeps one API response current.
 
 import type { ApiReply } from '@serai/api';
-import { type Concern, concerns } from './concern.ts';
+import { type EventFilter, matchesFilter } from './concern.ts';
 import type { LiveEvent } from './event.ts';
 
 /** How long events are collected before a refetch, in milliseconds. */
-export const gatherMs = 250;
+export const batchMs = 250;
 /** Minimum time between the starts of two fetches of one query, in milliseconds. */
-export const leastGapMs = 1000;
+export const minIntervalMs = 1000;
 /** Slow queries are refetched less often: at least this multiple of their duration apart. */
-const restFactor = 4;
+const backoffFactor = 4;
 const retryMs = [1000, 2000, 5000, 10_000] as const;
 
 /** The state of a live query: its latest value and error. */
-export interface Reading<T> {
+export interface QueryState<T> {
   /** The last successful response. It is kept when a later fetch fails. */
   readonly value?: T;
   readonly nextToken?: string;
@@ -24,9 +24,9 @@ export interface Reading<T> {
 }
 
 /** The fetch function, event filter and timers of one live query. */
-export interface ReaderParts<T> {
+export interface LiveQueryDependencies<T> {
   readonly read: (signal: AbortSignal) => Promise<ApiReply<T>>;
-  readonly concern: Concern | undefined;
+  readonly filter: EventFilter | undefined;
   /** Polling interval for data that has no events. Undefined disables polling. */
   readonly everyMs: number | undefined;
   readonly now: () => number;
@@ -34,27 +34,27 @@ export interface ReaderParts<T> {
   readonly after: (ms: number, run: () => void) => () => void;
   readonly changed: () => void;
   /** Whether a failed fetch should be retried. */
-  readonly passes: (error: unknown) => boolean;
+  readonly isRetryable: (error: unknown) => boolean;
 }
 
 /** Fetches one query, and refetches it after matching events, with rate limiting and retry backoff. */
-export class Reader<T> {
-  readonly #parts: ReaderParts<T>;
-  #state: Reading<T> = { first: true };
+export class LiveQuery<T> {
+  readonly #parts: LiveQueryDependencies<T>;
+  #state: QueryState<T> = { first: true };
   #index = 0;
   #startedMs = 0;
   #tookMs = 0;
   #failures = 0;
   #reading: AbortController | undefined;
-  #again = false;
+  #retry = false;
   #paused = false;
   #cancel: (() => void) | undefined;
 
-  constructor(parts: ReaderParts<T>) {
+  constructor(parts: LiveQueryDependencies<T>) {
     this.#parts = parts;
   }
 
-  get state(): Reading<T> {
+  get state(): QueryState<T> {
     return this.#state;
   }
 
@@ -64,16 +64,16 @@ export class Reader<T> {
   }
 
   hear(events: readonly LiveEvent[]): void {
-    const { concern } = this.#parts;
-    if (concern && events.some((event) => event.index > this.#index && concerns(concern, event)))
-      this.#plan(gatherMs);
+    const { filter } = this.#parts;
+    if (filter && events.some((event) => event.index > this.#index && matchesFilter(filter, event)))
+      this.#plan(batchMs);
   }
 
   /** Refetches now, after missed events or a write. */
-  async again(): Promise<void> {
+  async retry(): Promise<void> {
     this.#cancel?.();
     this.#cancel = undefined;
-    if (this.#reading) this.#again = true;
+    if (this.#reading) this.#retry = true;
     else await this.#read();
   }
 
@@ -86,7 +86,7 @@ export class Reader<T> {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    void this.again();
+    void this.retry();
   }
 
   end(): void {
@@ -97,10 +97,10 @@ export class Reader<T> {
   #plan(ms: number): void {
     if (this.#cancel || this.#paused) return;
     if (this.#reading) {
-      this.#again = true;
+      this.#retry = true;
       return;
     }
-    const gap = Math.max(leastGapMs, this.#tookMs * restFactor);
+    const gap = Math.max(minIntervalMs, this.#tookMs * backoffFactor);
     const wait = Math.max(ms, this.#startedMs + gap - this.#parts.now());
     this.#cancel = this.#parts.after(wait, () => {
       this.#cancel = undefined;
@@ -109,29 +109,29 @@ export class Reader<T> {
   }
 
   async #read(): Promise<void> {
-    const { read, now, everyMs, changed, passes } = this.#parts;
-    const gone = new AbortController();
-    this.#reading = gone;
-    this.#again = false;
+    const { read, now, everyMs, changed, isRetryable } = this.#parts;
+    const abort = new AbortController();
+    this.#reading = abort;
+    this.#retry = false;
     this.#startedMs = now();
     let wait = everyMs;
     try {
-      const { value, meta } = await read(gone.signal);
+      const { value, meta } = await read(abort.signal);
       this.#state = { value, nextToken: meta.NextToken, first: false };
       this.#index = meta.Index;
       this.#failures = 0;
     } catch (error) {
-      if (gone.signal.aborted) return;
+      if (abort.signal.aborted) return;
       const { error: _, ...before } = this.#state;
       this.#state = { ...before, error, first: false };
-      wait = passes(error) ? retryMs[Math.min(this.#failures, retryMs.length - 1)] : undefined;
+      wait = isRetryable(error) ? retryMs[Math.min(this.#failures, retryMs.length - 1)] : undefined;
       this.#failures += 1;
     } finally {
       this.#reading = undefined;
       this.#tookMs = now() - this.#startedMs;
     }
     changed();
-    if (this.#again) this.#plan(gatherMs);
+    if (this.#retry) this.#plan(batchMs);
     else if (wait !== undefined) this.#plan(wait);
   }
 }

@@ -2,16 +2,16 @@
 // The browser's event stream. The visible tab that holds a Web Lock reads it and broadcasts to the other tabs.
 
 import { type ApiClient, ApiError, JsonSplitter, routes } from '@serai/api';
-import { eventsOf, type LiveEvent } from './event.ts';
+import { parseEvents, type LiveEvent } from './event.ts';
 
 /** Connection state of the event stream. `polling` is the fallback when the token may not read events. */
 export type StreamState = 'connecting' | 'open' | 'polling' | 'hidden';
 
 /** Dependencies and callbacks of the shared event stream. */
-export interface StreamParts {
+export interface EventFeedDependencies {
   readonly client: () => ApiClient;
   /** Identifies the user and region. Tabs with the same key share a stream. */
-  readonly who: () => string;
+  readonly sessionKey: () => string;
   /** The index to start at, or undefined for new events only. */
   readonly since: () => number | undefined;
   /** Whether the page's first fetches have finished, which determines the start index. */
@@ -39,13 +39,13 @@ type Message =
 
 /** One connection to the agent's event stream, shared by all visible tabs of the browser. */
 export class EventFeed {
-  readonly #parts: StreamParts;
-  #gone: AbortController | undefined;
+  readonly #parts: EventFeedDependencies;
+  #abort: AbortController | undefined;
   #channel: BroadcastChannel | undefined;
   /** The stream's state if this tab reads it, or undefined if another tab does. */
   #own: StreamState | undefined;
 
-  constructor(parts: StreamParts) {
+  constructor(parts: EventFeedDependencies) {
     this.#parts = parts;
   }
 
@@ -57,9 +57,9 @@ export class EventFeed {
 
   restart(): void {
     this.#end();
-    const gone = new AbortController();
-    this.#gone = gone;
-    const name = `serai.live.${this.#parts.who()}`;
+    const abort = new AbortController();
+    this.#abort = abort;
+    const name = `serai.live.${this.#parts.sessionKey()}`;
     const channel = new BroadcastChannel(name);
     this.#channel = channel;
     channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);
@@ -68,8 +68,8 @@ export class EventFeed {
     channel.postMessage({ isNew: true } satisfies Message);
     // Web Locks require HTTPS or localhost. Without them, each visible tab opens its own stream.
     const led = navigator.locks
-      ? navigator.locks.request(name, { signal: gone.signal }, () => this.#lead(gone.signal))
-      : this.#lead(gone.signal);
+      ? navigator.locks.request(name, { signal: abort.signal }, () => this.#lead(abort.signal))
+      : this.#lead(abort.signal);
     led.catch(() => {});
   }
 
@@ -79,7 +79,7 @@ export class EventFeed {
   }
 
   #end(): void {
-    this.#gone?.abort();
+    this.#abort?.abort();
     this.#channel?.close();
   }
 
@@ -136,7 +136,7 @@ export class EventFeed {
     const splitter = new JsonSplitter();
     let isOpen = false;
     for await (const text of response.textChunks()) {
-      const events = splitter.push(text).flatMap(eventsOf);
+      const events = splitter.push(text).flatMap(parseEvents);
       if (!isOpen) this.#tell({ state: 'open', gap });
       isOpen = true;
       if (events.length > 0) this.#tell({ events });

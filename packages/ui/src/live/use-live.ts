@@ -4,25 +4,25 @@
 import type { ResponseOf, Route, RouteInput } from '@serai/api';
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useReducer, useRef } from 'preact/hooks';
-import type { Live } from './live.ts';
-import type { Reading } from './reader.ts';
+import type { LiveCache } from './live.ts';
+import type { QueryState } from './reader.ts';
 import type { StreamState } from './stream.ts';
 
 /** Preact context that carries the live query cache. */
-export const LiveContext = createContext<Live | undefined>(undefined);
+export const LiveContext = createContext<LiveCache | undefined>(undefined);
 
 /** Returns the live query cache. Throws outside its provider. */
-export function useLiveness(): Live {
+export function useLiveCache(): LiveCache {
   const live = useContext(LiveContext);
   if (!live) throw new Error('live queries require a LiveContext provider');
   return live;
 }
 
 /** What `useLive` returns: the query's state and a function to refetch it. */
-export interface LiveAnswer<T> extends Reading<T> {
+export interface LiveResult<T> extends QueryState<T> {
   /** True while the previous page or filter of the same list is shown, until the new response arrives. */
   readonly old: boolean;
-  readonly again: () => void;
+  readonly retry: () => void;
 }
 
 /** Options of `useLive`. */
@@ -43,12 +43,12 @@ export function useLive<R extends Route>(
   route: R,
   input: RouteInput<R> | undefined,
   { everyMs, about }: LiveOptions = {},
-): LiveAnswer<ResponseOf<R>> {
-  const live = useLiveness();
+): LiveResult<ResponseOf<R>> {
+  const live = useLiveCache();
   const [, render] = useReducer((count: number) => count + 1, 0);
   const key = input === undefined ? '' : `${route.name} ${JSON.stringify(input)}`;
   const subject = `${route.name} ${JSON.stringify((input as { params?: unknown } | undefined)?.params)}`;
-  const before = useRef<{ subject: string; reading: Reading<ResponseOf<R>> } | undefined>(undefined);
+  const before = useRef<{ subject: string; reading: QueryState<ResponseOf<R>> } | undefined>(undefined);
   const followed = useMemo(
     () =>
       input === undefined
@@ -58,17 +58,17 @@ export function useLive<R extends Route>(
   );
   useEffect(() => followed?.leave, [followed]);
   const reading = followed?.state() ?? nothing;
-  const again = (): void => followed?.again();
+  const retry = (): void => followed?.retry();
   const last = before.current;
   if (reading.first && last?.subject === subject && last.reading.value !== undefined)
-    return { ...last.reading, old: true, again };
+    return { ...last.reading, old: true, retry };
   if (!reading.first) before.current = { subject, reading };
-  return { ...reading, old: false, again };
+  return { ...reading, old: false, retry };
 }
 
 /** Returns the event stream's connection state and re-renders when it changes. */
 export function useStreamState(): StreamState {
-  const live = useLiveness();
+  const live = useLiveCache();
   const [, render] = useReducer((count: number) => count + 1, 0);
   useEffect(() => live.watch(render as () => void), [live]);
   return live.state;

@@ -3,10 +3,10 @@
 
 import type { AllocListStub } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
-import { pageOf } from '../app/index.ts';
-import { Badge, type Column, nanosecondsOf, type Sort, Table, Time } from '../design/index.ts';
-import { allocationTexts as texts } from '../strings/objects.ts';
-import { allocationState, lastEnd } from './state.ts';
+import { linkTo } from '../app/index.ts';
+import { Badge, type Column, nanosecondsToMs, type Sort, Table, Time } from '../design/index.ts';
+import { allocationStrings as strings } from '../strings/objects.ts';
+import { allocationState, lastFailedExit } from './state.ts';
 
 interface AllocationTableProps {
   readonly rows: readonly AllocListStub[];
@@ -27,37 +27,37 @@ const restartsOf = ({ TaskStates }: AllocListStub): number =>
 const columns: readonly Column<AllocListStub>[] = [
   {
     key: 'id',
-    title: texts.columns.id,
+    title: strings.columns.id,
     cell: ({ ID, Name }) => (
       <span title={Name}>
         <code>{shortId(ID)}</code>
       </span>
     ),
   },
-  { key: 'state', title: texts.columns.state, cell: (alloc) => <AllocationBadge alloc={alloc} /> },
+  { key: 'state', title: strings.columns.state, cell: (alloc) => <AllocationBadge alloc={alloc} /> },
   {
     key: 'job',
-    title: texts.columns.job,
-    cell: ({ JobID, Namespace }) => <a href={pageOf.job({ ID: JobID, Namespace })}>{JobID}</a>,
+    title: strings.columns.job,
+    cell: ({ JobID, Namespace }) => <a href={linkTo.job({ ID: JobID, Namespace })}>{JobID}</a>,
   },
-  { key: 'group', title: texts.columns.group, cell: ({ TaskGroup }) => TaskGroup, wide: true },
+  { key: 'group', title: strings.columns.group, cell: ({ TaskGroup }) => TaskGroup, wide: true },
   {
     key: 'node',
-    title: texts.columns.node,
-    cell: ({ NodeID, NodeName }) => <a href={pageOf.node(NodeID)}>{NodeName || shortId(NodeID)}</a>,
+    title: strings.columns.node,
+    cell: ({ NodeID, NodeName }) => <a href={linkTo.node(NodeID)}>{NodeName || shortId(NodeID)}</a>,
     wide: true,
   },
   {
     key: 'version',
-    title: texts.columns.version,
-    cell: (alloc) => texts.version(alloc.JobVersion),
+    title: strings.columns.version,
+    cell: (alloc) => strings.version(alloc.JobVersion),
     wide: true,
   },
-  { key: 'restarts', title: texts.columns.restarts, cell: restartsOf, end: true, wide: true },
+  { key: 'restarts', title: strings.columns.restarts, cell: restartsOf, end: true, wide: true },
   {
     key: 'created',
-    title: texts.columns.created,
-    cell: ({ CreateTime }) => <Time at={nanosecondsOf(CreateTime)} />,
+    title: strings.columns.created,
+    cell: ({ CreateTime }) => <Time at={nanosecondsToMs(CreateTime)} />,
     end: true,
     sort: 'created',
   },
@@ -65,12 +65,12 @@ const columns: readonly Column<AllocListStub>[] = [
 
 function AllocationBadge({ alloc }: { readonly alloc: AllocListStub }): JSX.Element {
   const state = allocationState(alloc);
-  const why = state.tone === 'bad' ? lastEnd(alloc.TaskStates) : '';
+  const why = state.tone === 'bad' ? lastFailedExit(alloc.TaskStates) : '';
   return (
     <span class="state-cell">
       <Badge plain {...state} />
       {why !== '' && <span class="muted">{why}</span>}
-      {alloc.DeploymentStatus?.Canary && <span class="tag">{texts.canary}</span>}
+      {alloc.DeploymentStatus?.Canary && <span class="tag">{strings.canary}</span>}
     </span>
   );
 }
@@ -80,7 +80,7 @@ export function AllocationTable({ rows, without = [], ...rest }: AllocationTable
   const hidden: readonly string[] = without;
   return (
     <Table
-      label={texts.title}
+      label={strings.title}
       columns={columns
         .filter(({ key }) => !hidden.includes(key))
         // Four columns are too many for a phone.
@@ -89,7 +89,7 @@ export function AllocationTable({ rows, without = [], ...rest }: AllocationTable
         )}
       rows={rows}
       keyOf={({ ID }) => ID}
-      href={({ ID }) => pageOf.allocation(ID)}
+      href={({ ID }) => linkTo.allocation(ID)}
       {...rest}
     />
   );

@@ -3,9 +3,9 @@
 
 import type { Change } from '@serai/api';
 import type { JSX } from 'preact';
-import { pageOf } from '../app/index.ts';
-import { Shape, Time, type Tone, timeOf } from '../design/index.ts';
-import { changeTexts as texts } from '../strings/objects.ts';
+import { linkTo } from '../app/index.ts';
+import { StatusIcon, Time, type Tone, parseTimestamp } from '../design/index.ts';
+import { changeStrings as strings } from '../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };
 
@@ -19,21 +19,21 @@ export function ChangeLine({ change }: { readonly change: Change }): JSX.Element
   const isJob = Kind === 'job' || Kind === 'scaling';
   return (
     <li>
-      <Shape tone={tones[Kind] ?? 'good'} />
+      <StatusIcon tone={tones[Kind] ?? 'good'} />
       <div>
         <p>
           <span class="muted">{Kind}</span>{' '}
-          {isJob ? <a href={pageOf.job({ ID: name, Namespace })}>{name}</a> : <b>{name}</b>} {What}
+          {isJob ? <a href={linkTo.job({ ID: name, Namespace })}>{name}</a> : <b>{name}</b>} {What}
         </p>
         {(Who !== '' || Why !== '') && (
           <p class="muted">
-            {Who !== '' && `${texts.by} ${Who}`}
+            {Who !== '' && `${strings.by} ${Who}`}
             {Who !== '' && Why !== '' && ' · '}
             {Why}
           </p>
         )}
       </div>
-      <Time at={timeOf(at)} />
+      <Time at={parseTimestamp(at)} />
     </li>
   );
 }

@@ -2,14 +2,14 @@
 // Flattens a job diff into lines for display. Pure.
 
 import type { FieldDiff, JobDiff, ObjectDiff } from '@serai/api';
-import { diffTexts as texts } from '../strings/objects.ts';
+import { diffStrings as strings } from '../strings/objects.ts';
 
 /** How a field or block differs in a job diff. */
-export type Change = 'Added' | 'Deleted' | 'Edited' | 'None';
+export type DiffType = 'Added' | 'Deleted' | 'Edited' | 'None';
 
 /** One line of a displayed job diff: a changed field or a block heading. */
 export interface DiffLine {
-  readonly change: Change;
+  readonly change: DiffType;
   readonly depth: number;
   /** A heading such as `group "web"`, or a field name. */
   readonly name: string;
@@ -32,7 +32,7 @@ export function diffLines(diff: JobDiff): DiffLine[] {
   return [
     ...partsOf({ ...diff, Name: diff.ID }, 0),
     ...(diff.TaskGroups ?? []).filter(isChanged).flatMap((group) => [
-      heading(`${texts.group} “${group.Name}”`, group, {
+      heading(`${strings.group} “${group.Name}”`, group, {
         depth: 0,
         effects: Object.entries(group.Updates ?? {}).map(([what, count]) => `${count} ${what}`),
       }),
@@ -40,7 +40,7 @@ export function diffLines(diff: JobDiff): DiffLine[] {
       ...(group.Tasks ?? [])
         .filter(isChanged)
         .flatMap((task) => [
-          heading(`${texts.task} “${task.Name}”`, task, { depth: 1, effects: task.Annotations ?? [] }),
+          heading(`${strings.task} “${task.Name}”`, task, { depth: 1, effects: task.Annotations ?? [] }),
           ...partsOf(task, 2),
         ]),
     ]),
@@ -65,10 +65,10 @@ const heading = (
   name: string,
   { Type }: { readonly Type: string },
   of: Pick<DiffLine, 'depth' | 'effects'>,
-): DiffLine => ({ change: Type as Change, name, ...of });
+): DiffLine => ({ change: Type as DiffType, name, ...of });
 
 const fieldLine = (field: FieldDiff, depth: number): DiffLine => ({
-  change: field.Type as Change,
+  change: field.Type as DiffType,
   depth,
   name: field.Name,
   old: field.Old,
@@ -84,11 +84,11 @@ export function changeCount(diff: JobDiff): number {
 /** Summarizes a job diff in one line, such as `image 1.4 → 1.5, memory 256 → 512`. */
 export function diffSummary(diff: JobDiff, most = 3): string {
   const fields = diffLines(diff).filter((line) => line.old !== undefined);
-  const said = fields.slice(0, most).map(({ name, old, new: now }) => {
+  const summary = fields.slice(0, most).map(({ name, old, new: now }) => {
     const [from, to] = [shortValue(old), shortValue(now)];
     return `${name} ${from} → ${to}`;
   });
-  return fields.length > most ? `${said.join(', ')} +${fields.length - most}` : said.join(', ');
+  return fields.length > most ? `${summary.join(', ')} +${fields.length - most}` : summary.join(', ');
 }
 
 const longestValue = 32;

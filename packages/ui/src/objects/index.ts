@@ -7,15 +7,15 @@ export { changeCount, diffSummary } from './diff-lines.ts';
 export { FailDeployment, PromoteDeployment } from './job-actions/deployment.tsx';
 export { RestartJob } from './job-actions/restart.tsx';
 export { RevertJob } from './job-actions/revert.tsx';
-export { placeAgain, startJob } from './job-actions/start.ts';
+export { rescheduleJob, startJob } from './job-actions/start.ts';
 export { StopJob } from './job-actions/stop.tsx';
 export { JobDiffView } from './job-diff.tsx';
 export {
   allocationState,
   deploymentState,
-  jobParts,
+  jobSegments,
   jobState,
-  lastEnd,
+  lastFailedExit,
   nodeState,
-  type State,
+  type StatusDisplay,
 } from './state.ts';

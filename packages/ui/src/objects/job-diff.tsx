@@ -3,21 +3,21 @@
 
 import type { JobDiff } from '@serai/api';
 import type { JSX } from 'preact';
-import { diffTexts as texts } from '../strings/objects.ts';
-import { type Change, type DiffLine, diffLines } from './diff-lines.ts';
+import { diffStrings as strings } from '../strings/objects.ts';
+import { type DiffType, type DiffLine, diffLines } from './diff-lines.ts';
 
-const signs: Readonly<Record<Change, string>> = { Added: '+', Deleted: '−', Edited: '~', None: ' ' };
-const words: Readonly<Record<Change, string>> = {
-  Added: texts.added,
-  Deleted: texts.deleted,
-  Edited: texts.edited,
+const signs: Readonly<Record<DiffType, string>> = { Added: '+', Deleted: '−', Edited: '~', None: ' ' };
+const words: Readonly<Record<DiffType, string>> = {
+  Added: strings.added,
+  Deleted: strings.deleted,
+  Edited: strings.edited,
   None: '',
 };
 
 /** Shows the differences between two job versions, or the changes in a plan. */
 export function JobDiffView({ diff }: { readonly diff: JobDiff }): JSX.Element {
   const lines = diffLines(diff);
-  if (lines.length === 0) return <p class="muted">{texts.none}</p>;
+  if (lines.length === 0) return <p class="muted">{strings.none}</p>;
   return (
     <ul class="diff">
       {lines.map((line, i) => (
@@ -38,8 +38,8 @@ function Line({ line }: { readonly line: DiffLine }): JSX.Element {
       <span class={old === undefined ? 'diff-head' : 'diff-name'}>{name}</span>
       {old !== undefined && (
         <span class="diff-values">
-          {change !== 'Added' && <del>{old || texts.nothing}</del>}
-          {change !== 'Deleted' && <ins>{line.new || texts.nothing}</ins>}
+          {change !== 'Added' && <del>{old || strings.nothing}</del>}
+          {change !== 'Deleted' && <ins>{line.new || strings.nothing}</ins>}
         </span>
       )}
       {effects.length > 0 && <span class="tag">{effects.join(', ')}</span>}

@@ -2,13 +2,13 @@
 // Maps Nomad's statuses to a label and a tone, consistently for all pages.
 
 import type { AllocListStub, JobOverview, NodeListStub } from '@serai/api';
-import type { Part, Tone } from '../design/index.ts';
-import { allocationTexts, jobStateTexts, stateTexts as texts } from '../strings/objects.ts';
+import type { BarSegment, Tone } from '../design/index.ts';
+import { allocationStrings, jobStateStrings, stateStrings as strings } from '../strings/objects.ts';
 
 /** The label and tone with which an object's status is displayed. */
-export interface State {
+export interface StatusDisplay {
   readonly tone: Tone;
-  readonly word: string;
+  readonly label: string;
 }
 
 const jobTones: Readonly<Record<string, Tone>> = {
@@ -26,28 +26,28 @@ const jobTones: Readonly<Record<string, Tone>> = {
 };
 
 /** Returns the label and tone of a job's overview state. */
-export const jobState = (state: string): State => ({
+export const jobState = (state: string): StatusDisplay => ({
   tone: jobTones[state] ?? 'off',
-  word: jobStateTexts[state] ?? state,
+  label: jobStateStrings[state] ?? state,
 });
 
 /** Returns a job's allocation counts by status, or its child job counts if it is periodic or parameterized. */
-export function jobParts(job: JobOverview): readonly Part[] {
-  const words = texts.counts;
+export function jobSegments(job: JobOverview): readonly BarSegment[] {
+  const words = strings.counts;
   if (job.Launches) {
     const { Running, Pending, Dead } = job.Launches;
     return [
-      { tone: 'good', word: texts.launches.running, count: Running },
-      { tone: 'busy', word: texts.launches.pending, count: Pending },
-      { tone: 'off', word: texts.launches.dead, count: Dead },
+      { tone: 'good', label: strings.launches.running, count: Running },
+      { tone: 'busy', label: strings.launches.pending, count: Pending },
+      { tone: 'off', label: strings.launches.dead, count: Dead },
     ];
   }
   return [
-    { tone: 'good', word: words.running, count: job.Running },
-    { tone: 'busy', word: words.starting, count: job.Starting },
-    { tone: 'bad', word: words.crashing, count: job.Crashing },
-    { tone: 'warn', word: words.waiting, count: job.Waiting },
-    { tone: 'bad', word: words.failed, count: job.Failed },
+    { tone: 'good', label: words.running, count: job.Running },
+    { tone: 'busy', label: words.starting, count: job.Starting },
+    { tone: 'bad', label: words.crashing, count: job.Crashing },
+    { tone: 'warn', label: words.waiting, count: job.Waiting },
+    { tone: 'bad', label: words.failed, count: job.Failed },
   ];
 }
 
@@ -62,21 +62,21 @@ const allocationTones: Readonly<Record<string, Tone>> = {
 /** Returns the label and tone of an allocation, including the derived states stopping, crashing and unhealthy. */
 export function allocationState(
   alloc: Pick<AllocListStub, 'ClientStatus' | 'DesiredStatus' | 'TaskStates' | 'DeploymentStatus'>,
-): State {
+): StatusDisplay {
   const { ClientStatus: status, DesiredStatus: desired } = alloc;
-  const word = texts.allocations[status] ?? status;
+  const label = strings.allocations[status] ?? status;
   if (desired !== 'run' && (status === 'running' || status === 'pending'))
-    return { tone: 'busy', word: texts.stopping };
+    return { tone: 'busy', label: strings.stopping };
   const tasks = Object.values(alloc.TaskStates ?? {});
   if (status === 'pending' && tasks.some(({ Restarts }) => Restarts > 0))
-    return { tone: 'bad', word: texts.crashing };
+    return { tone: 'bad', label: strings.crashing };
   if (status === 'running' && alloc.DeploymentStatus?.Healthy === false)
-    return { tone: 'warn', word: texts.unhealthy };
-  return { tone: allocationTones[status] ?? 'off', word };
+    return { tone: 'warn', label: strings.unhealthy };
+  return { tone: allocationTones[status] ?? 'off', label };
 }
 
 /** Describes the most recent failed task exit, such as "exit code 3". Returns '' if there is none. */
-export function lastEnd(tasks: AllocListStub['TaskStates']): string {
+export function lastFailedExit(tasks: AllocListStub['TaskStates']): string {
   const ends = Object.values(tasks ?? {}).flatMap(({ Events }) =>
     (Events ?? []).filter(
       ({ Type, ExitCode, Signal }) => Type === 'Terminated' && (ExitCode !== 0 || Signal !== 0),
@@ -84,19 +84,19 @@ export function lastEnd(tasks: AllocListStub['TaskStates']): string {
   );
   const last = ends.toSorted((a, b) => a.Time - b.Time).at(-1);
   if (!last) return '';
-  if (last.Details?.['oom_killed'] === 'true') return allocationTexts.outOfMemory;
-  return last.Signal !== 0 ? allocationTexts.signal(last.Signal) : allocationTexts.exit(last.ExitCode);
+  if (last.Details?.['oom_killed'] === 'true') return allocationStrings.outOfMemory;
+  return last.Signal !== 0 ? allocationStrings.signal(last.Signal) : allocationStrings.exit(last.ExitCode);
 }
 
 /** Returns the label and tone of a node, from its status, drain and eligibility. */
-export function nodeState(node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>): State {
-  const words = texts.nodes;
-  if (node.Status === 'down') return { tone: 'bad', word: words.down };
-  if (node.Status === 'disconnected') return { tone: 'warn', word: words.disconnected };
-  if (node.Drain) return { tone: 'busy', word: words.draining };
-  if (node.Status !== 'ready') return { tone: 'busy', word: words.initializing };
-  if (node.SchedulingEligibility === 'ineligible') return { tone: 'off', word: words.ineligible };
-  return { tone: 'good', word: words.ready };
+export function nodeState(node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>): StatusDisplay {
+  const words = strings.nodes;
+  if (node.Status === 'down') return { tone: 'bad', label: words.down };
+  if (node.Status === 'disconnected') return { tone: 'warn', label: words.disconnected };
+  if (node.Drain) return { tone: 'busy', label: words.draining };
+  if (node.Status !== 'ready') return { tone: 'busy', label: words.initializing };
+  if (node.SchedulingEligibility === 'ineligible') return { tone: 'off', label: words.ineligible };
+  return { tone: 'good', label: words.ready };
 }
 
 const deploymentTones: Readonly<Record<string, Tone>> = {
@@ -108,7 +108,7 @@ const deploymentTones: Readonly<Record<string, Tone>> = {
 };
 
 /** Returns the label and tone of a deployment status. */
-export const deploymentState = (status: string): State => ({
+export const deploymentState = (status: string): StatusDisplay => ({
   tone: deploymentTones[status] ?? 'busy',
-  word: texts.deployments[status] ?? status,
+  label: strings.deployments[status] ?? status,
 });

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the allocation pages.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const allocationPageTexts = {
+export const allocationPageStrings = {
   title: pageTitles.allocation,
   views: {
     overview: 'Overview',
@@ -18,7 +18,7 @@ export const allocationPageTexts = {
   node: 'Node',
   version: 'Job version',
   created: 'Created',
-  changed: 'Modified',
+  modified: 'Modified',
   namespace: 'Namespace',
   id: 'ID',
   evaluation: 'Placed by evaluation',
@@ -26,10 +26,10 @@ export const allocationPageTexts = {
   next: 'Replaced by',
   preempted: 'Preempted by',
   tasks: 'Tasks',
-  use: 'Resource usage',
+  usage: 'Resource usage',
   cpu: 'CPU',
   memory: 'Memory',
-  noUse: 'Usage is measured while a task is running.',
+  noUsage: 'Usage is measured while a task is running.',
   ports: 'Ports',
   port: { label: 'Name', address: 'Address', to: 'Mapped port' },
   events: 'Events',
@@ -39,7 +39,7 @@ export const allocationPageTexts = {
     state: 'State',
     restarts: 'Restarts',
     started: 'Started',
-    last: 'Last event',
+    lastEvent: 'Last event',
     memory: 'Memory',
     cpu: 'CPU',
     actions: 'Actions',
@@ -56,21 +56,21 @@ export const allocationPageTexts = {
   stopHint: (count: number): string =>
     count === 1
       ? 'Its task stops, and a new allocation replaces it, possibly on another node.'
-      : `Its ${counted(count, 'task')} stop, and a new allocation replaces them, possibly on another node.`,
+      : `Its ${pluralize(count, 'task')} stop, and a new allocation replaces them, possibly on another node.`,
   stopped: 'Stopping. The scheduler will place a replacement.',
-  refusedWhileOver: 'This allocation has stopped.',
+  alreadyStopped: 'This allocation has stopped.',
   rescheduled: 'Rescheduled after failures',
   files: {
     name: 'Name',
     size: 'Size',
-    changed: 'Modified',
+    modified: 'Modified',
     mode: 'Mode',
     up: 'Parent directory',
     empty: 'This directory is empty',
     root: 'Allocation',
     download: 'Download',
-    more: (size: string): string => `Only the first ${size} are shown.`,
+    truncated: (size: string): string => `Only the first ${size} are shown.`,
     binary: 'This is a binary file. Download it to view it.',
-    gone: 'The node keeps the files of a stopped allocation until it is garbage collected.',
+    garbageCollected: 'The node keeps the files of a stopped allocation until it is garbage collected.',
   },
 } as const;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the design system's components.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 
-export const designTexts = {
+export const designStrings = {
   loading: 'Loading…',
   close: 'Close',
   cancel: 'Cancel',
@@ -15,15 +15,15 @@ export const designTexts = {
   never: 'never',
   justNow: 'now',
   ago: (age: string): string => `${age} ago`,
-  ahead: (age: string): string => `in ${age}`,
+  inFuture: (age: string): string => `in ${age}`,
   sortBy: (column: string): string => `Sort by ${column}`,
-  crumbs: 'Breadcrumbs',
+  breadcrumbs: 'Breadcrumbs',
   first: 'First page',
   previous: 'Previous',
   next: 'Next',
-  changesHeld: (count: number): string => `Show ${counted(count, 'change')}`,
+  showChanges: (count: number): string => `Show ${pluralize(count, 'change')}`,
   working: 'Working…',
   dismiss: 'Dismiss',
   noRows: 'No items',
-  shortOf: (shown: number, all: number): string => `${shown} of ${all}`,
+  countOf: (shown: number, all: number): string => `${shown} of ${all}`,
 } as const;

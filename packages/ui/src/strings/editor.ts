@@ -22,7 +22,7 @@ const phrases = {
   go: 'Go',
 };
 
-export const editorTexts = {
+export const editorStrings = {
   phrases,
   keys: 'Ctrl-F to find, Ctrl-Z to undo, Tab to leave the editor.',
 } as const;

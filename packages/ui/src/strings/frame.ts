@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the application frame: navigation, sign-in, search and keyboard shortcuts.
 
-export const frameTexts = {
+export const frameStrings = {
   product: 'Serai',
   skip: 'Skip to content',
   menu: 'Menu',
@@ -9,8 +9,8 @@ export const frameTexts = {
   groups: { run: 'Workloads', cluster: 'Cluster', access: 'Security' },
   search: 'Search',
   searchHint: 'Search or paste an ID',
-  searchNothing: (text: string): string => `No results for “${text}” that you have permission to see.`,
-  searchMore: 'There are more results. Keep typing to narrow them down.',
+  noResults: (text: string): string => `No results for “${text}” that you have permission to see.`,
+  moreResults: 'There are more results. Keep typing to narrow them down.',
   searchStart: 'Search for a name, an ID, a node address or a page.',
   searchKinds: {
     pages: 'Pages',
@@ -40,16 +40,16 @@ export const frameTexts = {
   signOut: 'Sign out',
   signedInAs: 'Signed in as',
   anonymous: 'Not signed in',
-  aclsOff: 'ACLs disabled',
+  aclsDisabled: 'ACLs disabled',
   management: 'Management token',
-  live: { on: 'Live', waiting: 'Connecting…', polling: 'Polling', hidden: 'Paused' },
-  lost: 'No connection to the agent. This page may be out of date. Reconnecting…',
+  live: { on: 'Live', connecting: 'Connecting…', polling: 'Polling', hidden: 'Paused' },
+  disconnected: 'No connection to the agent. This page may be out of date. Reconnecting…',
   newVersion: 'Serai has been updated.',
   reload: 'Reload',
   notFound: 'Page not found',
   notFoundHint: (path: string): string => `There is no page at ${path}.`,
   home: 'Go to the overview',
-  broken: 'This page failed to load',
+  loadFailed: 'This page failed to load',
   keyHelp: 'Keyboard',
   keyGroups: { anywhere: 'Anywhere', go: 'Go to', lists: 'In lists' },
   keyNames: {
@@ -62,27 +62,27 @@ export const frameTexts = {
   },
   region: 'Region',
   thisRegion: 'This region',
-  tokenEnds: 'Your token expires',
+  tokenExpires: 'Your token expires',
 } as const;
 
-export const signInTexts = {
+export const signInStrings = {
   title: 'Sign in to Serai',
   byCommand: 'Run this command where your CLI is signed in to open a signed-in browser:',
   byToken: 'Secret ID of a token',
   submit: 'Sign in',
   or: 'or',
   with: (provider: string): string => `Sign in with ${provider}`,
-  wrong: 'This secret ID is invalid, or the token has expired.',
-  ended: 'Your token has expired. Sign in again to continue.',
+  invalidSecret: 'This secret ID is invalid, or the token has expired.',
+  expired: 'Your token has expired. Sign in again to continue.',
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
-  notLetIn: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
-  notAsked: 'The sign-in was not started in this tab. Start it again here.',
-  goOn: 'Continue without signing in',
+  providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
+  notStartedHere: 'The sign-in was not started in this tab. Start it again here.',
+  continueAnonymously: 'Continue without signing in',
 } as const;
 
 /** Explains why a button is disabled for the current token. */
-export const mayTexts = {
-  refused: (needed: string, rule: string, grantors: readonly string[]): string =>
+export const permissionStrings = {
+  denied: (needed: string, rule: string, grantors: readonly string[]): string =>
     [
       `Requires ${needed}.`,
       rule === '' ? '' : `Decided by ${rule}.`,

@@ -1,33 +1,33 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the overview page.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const homeTexts = {
+export const homeStrings = {
   title: pageTitles.home,
-  well: 'Everything is healthy',
-  wellSince: 'No issues since',
+  healthy: 'Everything is healthy',
+  healthySince: 'No issues since',
   /** `soon`: none of the issues is urgent. */
-  needs: (count: number, soon: boolean): string =>
+  issuesNeedAttention: (count: number, soon: boolean): string =>
     soon
-      ? `Everything is running, but ${counted(count, 'issue needs', 'issues need')} attention soon`
-      : `${counted(count, 'issue needs', 'issues need')} attention`,
+      ? `Everything is running, but ${pluralize(count, 'issue needs', 'issues need')} attention soon`
+      : `${pluralize(count, 'issue needs', 'issues need')} attention`,
   changed: 'Changed in the last hour',
   unchanged: 'No changes in the last hour',
   allChanges: 'All changes',
   jobs: 'Jobs',
-  jobCount: (count: number): string => counted(count, 'job'),
+  jobCount: (count: number): string => pluralize(count, 'job'),
   noJobs: 'No jobs yet',
   noJobsHint: 'A job describes what to run and how many instances.',
   run: 'Run a job',
-  since: 'for',
-  ends: 'expires',
+  duration: 'for',
+  expires: 'expires',
   next: 'Next:',
-  open: 'Details',
+  details: 'Details',
   logs: 'Logs',
   command: 'Copy the command',
-  more: (count: number): string => `${counted(count, 'more is', 'more are')} not shown. Fix these first.`,
+  more: (count: number): string => `${pluralize(count, 'more is', 'more are')} not shown. Fix these first.`,
   hidden: (parts: string): string => `Your token can’t read ${parts}, so issues there are not shown.`,
   hiddenPart: (part: string, needed: string): string => `${part} (requires ${needed})`,
   severities: { high: 'high', medium: 'medium', low: 'low' } as Readonly<Record<string, string>>,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the job pages.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const jobTexts = {
+export const jobStrings = {
   title: pageTitles.jobs,
   run: pageTitles.run,
   calendar: pageTitles.launches,
@@ -15,7 +15,7 @@ export const jobTexts = {
     runs: 'Runs',
     type: 'Type',
     namespace: 'Namespace',
-    changed: 'Modified',
+    modified: 'Modified',
     priority: 'Priority',
   },
   none: 'No jobs yet',
@@ -27,7 +27,7 @@ export const jobTexts = {
   all: 'All',
   anyNamespace: 'All namespaces',
   anyType: 'All types',
-  count: (count: number): string => counted(count, 'job'),
+  count: (count: number): string => pluralize(count, 'job'),
   tabs: {
     label: 'Job sections',
     overview: 'Overview',
@@ -39,8 +39,8 @@ export const jobTexts = {
   },
   version: (version: number): string => `Version ${version}`,
   submitted: 'submitted',
-  gone: 'This job does not exist',
-  goneHint: 'It was purged, or it is in a namespace that you can’t read.',
+  notFound: 'This job does not exist',
+  notFoundHint: 'It was purged, or it is in a namespace that you can’t read.',
   toList: 'All jobs',
   edit: 'Edit',
   logs: pageTitles.logs,
@@ -50,19 +50,19 @@ export const jobTexts = {
   links: 'Links',
 } as const;
 
-export const overviewTexts = {
-  waiting: (group: string, missing: number): string =>
-    `${counted(missing, 'allocation')} of “${group}” can’t be placed`,
+export const jobOverviewStrings = {
+  unplaced: (group: string, missing: number): string =>
+    `${pluralize(missing, 'allocation')} of “${group}” can’t be placed`,
   changes: 'Any of these changes would allow placement:',
-  obstacles: 'Why nodes are excluded',
-  obstacle: 'Reason',
+  exclusionReasons: 'Why nodes are excluded',
+  reason: 'Reason',
   kinds: {
     status: 'state',
     pool: 'node pool',
     datacenter: 'datacenter',
     constraint: 'constraint',
     driver: 'driver',
-    neighbour: 'other allocations',
+    adjacentCell: 'other allocations',
     resource: 'capacity',
   } as Readonly<Record<string, string>>,
   nodes: 'Nodes',
@@ -71,7 +71,7 @@ export const overviewTexts = {
   deploying: (version: number): string => `Version ${version} is being deployed`,
   healthy: (healthy: number, desired: number): string => `${healthy} of ${desired} healthy`,
   canaries: (placed: number, desired: number): string =>
-    `${placed} of ${counted(desired, 'canary', 'canaries')} placed`,
+    `${placed} of ${pluralize(desired, 'canary', 'canaries')} placed`,
   promoted: 'promoted',
   unhealthy: (count: number): string => `${count} unhealthy`,
   deadline: 'deadline',
@@ -80,10 +80,10 @@ export const overviewTexts = {
   count: 'Count',
   tasks: 'Tasks',
   perAllocation: 'Resources per allocation',
-  cores: (count: number): string => counted(count, 'core'),
+  cores: (count: number): string => pluralize(count, 'core'),
   disk: (size: string): string => `${size} disk`,
   ports: 'Ports',
-  newest: 'Recent allocations',
+  recentAllocations: 'Recent allocations',
   all: 'Show all',
   history: 'Recent changes',
   by: (who: string): string => `by ${who}`,
@@ -91,30 +91,30 @@ export const overviewTexts = {
   scaleTitle: (group: string): string => `Scale “${group}”`,
   scaleCount: 'New count',
   scaleFrom: (count: number): string => `The current count is ${count}.`,
-  scaleMore: (more: number, room: number): string =>
-    room >= more
+  scaleMore: (more: number, capacity: number): string =>
+    capacity >= more
       ? `There is capacity for ${more} more.`
-      : `There is capacity for ${room} of ${more} more. The rest will be queued.`,
-  scaleFewer: (fewer: number): string => `${counted(fewer, 'allocation')} will stop.`,
+      : `There is capacity for ${capacity} of ${more} more. The rest will be queued.`,
+  scaleFewer: (fewer: number): string => `${pluralize(fewer, 'allocation')} will stop.`,
   scaleRange: (min: number, max: number): string => `The job allows ${min} to ${max}.`,
   scaleReason: 'Reason',
   scaled: (group: string, count: number): string => `Scaled “${group}” to ${count}`,
 } as const;
 
-export const versionTexts = {
+export const versionStrings = {
   current: 'current',
   stable: 'stable',
   stopped: 'stopped',
   compare: 'Compare with',
-  before: 'the previous version',
-  first: 'This is the oldest stored version.',
-  changes: (count: number): string => counted(count, 'change'),
+  previous: 'the previous version',
+  oldest: 'This is the oldest stored version.',
+  changes: (count: number): string => pluralize(count, 'change'),
   show: 'Show changes',
   hide: 'Hide changes',
   edit: 'Edit this version',
 } as const;
 
-export const deploymentTexts = {
+export const deploymentStrings = {
   none: 'No deployments yet',
   noneHint: 'A service job gets a deployment for each version that changes its allocations.',
   version: 'Version',
@@ -124,30 +124,30 @@ export const deploymentTexts = {
   detail: 'Description',
 } as const;
 
-export const definitionTexts = {
+export const definitionStrings = {
   source: 'As submitted',
   json: 'Full definition (JSON)',
   variables: 'Variable values',
   noSource: 'The job file of this version is not stored. This is the parsed job.',
 } as const;
 
-export const launchTexts = {
+export const launchStrings = {
   title: pageTitles.launches,
   next: 'Next launches',
   past: 'Launches',
   none: 'No launches yet',
-  noTimes: 'No launches this month',
+  noneThisMonth: 'No launches this month',
   more: (count: number): string => `+${count} more`,
   month: 'Month',
-  previous: 'Previous month',
-  following: 'Next month',
-  today: 'This month',
+  previousMonth: 'Previous month',
+  nextMonth: 'Next month',
+  thisMonth: 'This month',
   weekdays: ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'],
-  often: 'Too frequent for the calendar',
+  tooFrequent: 'Too frequent for the calendar',
   hint: 'Upcoming launches of all periodic jobs, in the time zone from your settings.',
 } as const;
 
-export const dispatchTexts = {
+export const dispatchStrings = {
   title: (job: string): string => `Dispatch ${job}`,
   hint: 'Each dispatch creates a child job with these values.',
   payload: 'Payload',
@@ -156,10 +156,10 @@ export const dispatchTexts = {
   submit: 'Dispatch',
   done: (id: string): string => `Dispatched ${id}`,
   noMeta: 'This job has no parameters.',
-  notOne: 'This job is not parameterized',
+  notParameterized: 'This job is not parameterized',
 } as const;
 
-export const runTexts = {
+export const jobEditorStrings = {
   title: pageTitles.run,
   editTitle: (job: string): string => `Edit ${job}`,
   source: 'Job file',
@@ -172,21 +172,21 @@ export const runTexts = {
   file: 'Open a file…',
   withExample: 'Start with an example',
   planTitle: 'Planned changes',
-  changedMeanwhile: 'Someone else changed this job. Plan again to compare with the current version.',
-  started: (job: string): string => `Submitted ${job}`,
+  conflict: 'Someone else changed this job. Plan again to compare with the current version.',
+  submitted: (job: string): string => `Submitted ${job}`,
   warnings: 'Warnings',
-  noRoom: (group: string): string => `“${group}” can’t be placed`,
+  unplaced: (group: string): string => `“${group}” can’t be placed`,
   effects: {
-    Place: (count: number): string => counted(count, 'to create', 'to create'),
-    Stop: (count: number): string => counted(count, 'to stop', 'to stop'),
-    Migrate: (count: number): string => counted(count, 'to migrate', 'to migrate'),
-    InPlaceUpdate: (count: number): string => counted(count, 'in-place update'),
-    DestructiveUpdate: (count: number): string => counted(count, 'to replace', 'to replace'),
-    Canary: (count: number): string => counted(count, 'canary', 'canaries'),
-    Preemptions: (count: number): string => counted(count, 'preemption'),
-    Ignore: (count: number): string => counted(count, 'unchanged', 'unchanged'),
+    Place: (count: number): string => pluralize(count, 'to create', 'to create'),
+    Stop: (count: number): string => pluralize(count, 'to stop', 'to stop'),
+    Migrate: (count: number): string => pluralize(count, 'to migrate', 'to migrate'),
+    InPlaceUpdate: (count: number): string => pluralize(count, 'in-place update'),
+    DestructiveUpdate: (count: number): string => pluralize(count, 'to replace', 'to replace'),
+    Canary: (count: number): string => pluralize(count, 'canary', 'canaries'),
+    Preemptions: (count: number): string => pluralize(count, 'preemption'),
+    Ignore: (count: number): string => pluralize(count, 'unchanged', 'unchanged'),
   },
-  nodes: (count: number): string => counted(count, 'node'),
+  nodes: (count: number): string => pluralize(count, 'node'),
   exhausted: (what: string): string => `${what} exhausted`,
   filtered: (what: string): string => `excluded by ${what}`,
   noNodes: 'no eligible nodes',

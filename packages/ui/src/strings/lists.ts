@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the cluster-wide lists: allocations, evaluations, deployments and services.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const listTexts = {
+export const listStrings = {
   search: 'Job name',
   anyState: 'Any state',
   state: 'State',
@@ -13,28 +13,28 @@ export const listTexts = {
   job: 'Job',
   namespace: 'Namespace',
   created: 'Created',
-  changed: 'Modified',
-  lastEnd: 'Last exit',
+  modified: 'Modified',
+  lastExit: 'Last exit',
 } as const;
 
-export const evaluationTexts = {
+export const evaluationStrings = {
   title: pageTitles.evaluations,
   one: 'Evaluation',
   id: 'Evaluation',
-  cause: 'Triggered by',
+  trigger: 'Triggered by',
   priority: 'Priority',
   waitsUntil: 'Waits until',
   none: 'No evaluations',
   noneHint: 'Each change to a job or node creates an evaluation. Completed ones are garbage collected.',
   placed: 'Placed',
   notPlaced: (group: string): string => `${group} could not be placed`,
-  more: (count: number): string => `and ${counted(count, 'similar allocation')}`,
-  filtered: (count: number, why: string): string => `${why}: excludes ${counted(count, 'node')}`,
-  exhausted: (count: number, what: string): string => `${what}: exhausted on ${counted(count, 'node')}`,
+  more: (count: number): string => `and ${pluralize(count, 'similar allocation')}`,
+  filtered: (count: number, why: string): string => `${why}: excludes ${pluralize(count, 'node')}`,
+  exhausted: (count: number, what: string): string => `${what}: exhausted on ${pluralize(count, 'node')}`,
   noNodes: 'No node is in the job’s datacenters and node pool.',
-  waits: 'Blocked evaluation',
+  blockedEvaluation: 'Blocked evaluation',
   related: 'Related evaluations',
-  causes: {
+  triggers: {
     'job-register': 'job submitted',
     'job-deregister': 'job stopped',
     'periodic-job': 'periodic launch',
@@ -61,7 +61,7 @@ export const evaluationTexts = {
   } as Readonly<Record<string, string>>,
 } as const;
 
-export const deploymentTexts = {
+export const deploymentStrings = {
   title: pageTitles.deployments,
   id: 'Deployment',
   version: 'Version',
@@ -71,7 +71,7 @@ export const deploymentTexts = {
   noneHint: 'A service job with rolling updates gets a deployment for each version.',
 } as const;
 
-export const serviceTexts = {
+export const serviceStrings = {
   title: pageTitles.services,
   name: 'Service',
   tags: 'Tags',

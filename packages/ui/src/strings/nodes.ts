@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the node and server pages.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const nodeTexts = {
+export const nodeStrings = {
   title: pageTitles.nodes,
   join: pageTitles.join,
   views: { map: 'Map', list: 'List' },
   view: 'View',
-  measure: 'Resource',
-  measures: { memory: 'Memory', cpu: 'CPU', disk: 'Disk' },
+  resource: 'Resource',
+  resources: { memory: 'Memory', cpu: 'CPU', disk: 'Disk' },
   group: 'Group by',
   groups: { datacenter: 'By datacenter', pool: 'By node pool', class: 'By class', state: 'By state' },
   noClass: 'no class',
@@ -31,18 +31,18 @@ export const nodeTexts = {
   noneHint: 'A machine that joins as a client runs the tasks of your jobs.',
   noMatch: 'No nodes match this filter',
   clear: 'Clear the filter',
-  promised: (measure: string, share: string): string => `${measure} allocated: ${share}`,
-  picture: (count: number, states: string): string => `${counted(count, 'node')}: ${states}`,
-  pictureHelp: 'Use the arrow keys to move between nodes, and Enter to open one.',
-  onNode: (name: string, state: string, filled: string, allocations: number): string =>
-    `${name}, ${state}, ${filled}, ${counted(allocations, 'allocation')}`,
-  card: (filled: string, allocations: number): string => `${filled} · ${counted(allocations, 'allocation')}`,
+  allocated: (measure: string, share: string): string => `${measure} allocated: ${share}`,
+  mapLabel: (count: number, states: string): string => `${pluralize(count, 'node')}: ${states}`,
+  mapHelp: 'Use the arrow keys to move between nodes, and Enter to open one.',
+  tooltip: (name: string, state: string, filled: string, allocations: number): string =>
+    `${name}, ${state}, ${filled}, ${pluralize(allocations, 'allocation')}`,
+  card: (filled: string, allocations: number): string => `${filled} · ${pluralize(allocations, 'allocation')}`,
 } as const;
 
-export const oneNodeTexts = {
+export const nodePageStrings = {
   views: { allocations: 'Allocations', attributes: 'Attributes', meta: 'Metadata', events: 'Events' },
-  parts: 'Node sections',
-  facts: {
+  sections: 'Node sections',
+  details: {
     datacenter: 'Datacenter',
     pool: 'Node pool',
     class: 'Class',
@@ -51,18 +51,18 @@ export const oneNodeTexts = {
     system: 'System',
     uptime: 'Up since',
   },
-  promisedMemory: 'Memory',
-  promisedCpu: 'CPU',
-  promisedDisk: 'Disk',
-  ofAll: (used: string, all: string): string => `${used} of ${all} allocated`,
-  inUse: 'Current usage',
+  allocatedMemory: 'Memory',
+  allocatedCpu: 'CPU',
+  allocatedDisk: 'Disk',
+  allocatedOf: (used: string, all: string): string => `${used} of ${all} allocated`,
+  currentUsage: 'Current usage',
   memory: 'Memory',
   cpu: 'CPU',
   drivers: 'Drivers',
   noDrivers: 'No task drivers were detected.',
-  works: 'healthy',
-  broken: 'unhealthy',
-  absent: 'not detected',
+  healthy: 'healthy',
+  unhealthy: 'unhealthy',
+  notDetected: 'not detected',
   drain: 'Drain',
   drainTitle: (name: string): string => `Drain ${name}?`,
   drainAction: 'Drain node',
@@ -78,17 +78,17 @@ export const oneNodeTexts = {
   },
   keepSystem: 'Leave system jobs running',
   reason: 'Reason',
-  stopDrain: 'Cancel drain',
-  stopDrainTitle: (name: string): string => `Cancel the drain of ${name}?`,
-  stopDrainHint: 'Migrated allocations stay where they are. The node becomes eligible again.',
-  drainStopped: (name: string): string => `${name} is eligible again`,
+  cancelDrain: 'Cancel drain',
+  cancelDrainTitle: (name: string): string => `Cancel the drain of ${name}?`,
+  cancelDrainHint: 'Migrated allocations stay where they are. The node becomes eligible again.',
+  drainCanceled: (name: string): string => `${name} is eligible again`,
   draining: (left: number): string =>
-    left === 0 ? 'No allocations remaining' : `${counted(left, 'allocation')} remaining`,
+    left === 0 ? 'No allocations remaining' : `${pluralize(left, 'allocation')} remaining`,
   forced: 'Remaining allocations are stopped',
-  enable: 'Mark eligible',
-  disable: 'Mark ineligible',
-  enabled: (name: string): string => `${name} is eligible for new allocations`,
-  disabled: (name: string): string => `${name} is ineligible for new allocations`,
+  markEligible: 'Mark eligible',
+  markIneligible: 'Mark ineligible',
+  markedEligible: (name: string): string => `${name} is eligible for new allocations`,
+  markedIneligible: (name: string): string => `${name} is ineligible for new allocations`,
   noAllocations: 'No allocations on this node',
   findAttribute: 'Find an attribute',
   noAttribute: 'No matching attributes',
@@ -99,31 +99,31 @@ export const oneNodeTexts = {
   unset: 'Remove',
   metaSet: (key: string): string => `Set ${key}`,
   metaUnset: (key: string): string => `Removed ${key}`,
-  fromFile: 'configuration',
-  fromHere: 'dynamic',
+  staticMeta: 'configuration',
+  dynamicMeta: 'dynamic',
   noMeta: 'No metadata yet',
   noEvents: 'No events yet',
   unreachable: 'The node is not responding, so its usage is unknown.',
 } as const;
 
-export const impactTexts = {
-  looking: 'Checking the impact…',
+export const impactStrings = {
+  checking: 'Checking the impact…',
   nothing: 'No allocations are affected.',
-  moves: (count: number): string => `${counted(count, 'allocation')} will migrate to another node`,
-  waits: (count: number): string => `${counted(count, 'allocation')} can’t be placed on another node`,
-  ends: (count: number): string => `${counted(count, 'allocation')} will stop`,
-  restarts: (count: number): string => `${counted(count, 'allocation')} will restart`,
-  gaps: 'Unavailable during the migration',
-  hidden: (count: number): string => `${counted(count, 'allocation')} that you don’t have permission to see`,
+  moves: (count: number): string => `${pluralize(count, 'allocation')} will migrate to another node`,
+  waits: (count: number): string => `${pluralize(count, 'allocation')} can’t be placed on another node`,
+  ends: (count: number): string => `${pluralize(count, 'allocation')} will stop`,
+  restarts: (count: number): string => `${pluralize(count, 'allocation')} will restart`,
+  unavailable: 'Unavailable during the migration',
+  hidden: (count: number): string => `${pluralize(count, 'allocation')} that you don’t have permission to see`,
 } as const;
 
-export const serverTexts = {
+export const serverStrings = {
   title: pageTitles.servers,
-  wellWith: (spare: number): string =>
+  allHealthy: (spare: number): string =>
     spare === 0
       ? 'All servers are healthy, but the cluster can’t tolerate a failure. Three servers survive the loss of one.'
-      : `All servers are healthy. The cluster tolerates ${counted(spare, 'server failure')}.`,
-  unwell: 'A server needs attention',
+      : `All servers are healthy. The cluster tolerates ${pluralize(spare, 'server failure')}.`,
+  needsAttention: 'A server needs attention',
   columns: {
     name: 'Name',
     state: 'State',
@@ -135,8 +135,8 @@ export const serverTexts = {
   },
   leader: 'leader',
   follower: 'follower',
-  well: 'healthy',
-  troubled: 'unhealthy',
+  healthy: 'healthy',
+  unhealthy: 'unhealthy',
   regions: 'Regions',
   thisRegion: 'current',
   gossip: 'Gossip keys',
@@ -144,7 +144,7 @@ export const serverTexts = {
     'Servers discover each other by gossip, which is encrypted with these keys. Only their fingerprints are shown here.',
   gossipCommand: 'To list the keys:',
   gossipList: 'serai operator gossip keyring list',
-  keyOn: (members: number, all: number): string => `on ${members} of ${counted(all, 'server')}`,
+  keyOn: (members: number, all: number): string => `on ${members} of ${pluralize(all, 'server')}`,
   primary: 'primary',
   snapshot: 'Snapshot',
   snapshotHint:

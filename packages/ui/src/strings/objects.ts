@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings for the statuses, diffs and actions of Nomad's objects, shared by all pages.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const jobStateTexts: Readonly<Record<string, string>> = {
+export const jobStateStrings: Readonly<Record<string, string>> = {
   failing: 'failing',
   failed: 'failed',
   waiting: 'waiting',
@@ -21,7 +21,7 @@ export const jobStateTexts: Readonly<Record<string, string>> = {
   stopped: 'stopped',
 };
 
-export const stateTexts = {
+export const stateStrings = {
   allocations: {
     running: 'running',
     pending: 'starting',
@@ -62,7 +62,7 @@ export const stateTexts = {
   launches: { running: 'running', pending: 'pending', dead: 'finished' },
 } as const;
 
-export const allocationTexts = {
+export const allocationStrings = {
   title: pageTitles.allocations,
   columns: {
     id: 'Allocation',
@@ -72,7 +72,7 @@ export const allocationTexts = {
     version: 'Version',
     restarts: 'Restarts',
     created: 'Created',
-    changed: 'Modified',
+    modified: 'Modified',
     job: 'Job',
   },
   version: (version: number): string => `v${version}`,
@@ -83,7 +83,7 @@ export const allocationTexts = {
   outOfMemory: 'killed: out of memory',
 } as const;
 
-export const diffTexts = {
+export const diffStrings = {
   none: 'No changes.',
   added: 'added',
   deleted: 'deleted',
@@ -93,20 +93,20 @@ export const diffTexts = {
   nothing: '(empty)',
 } as const;
 
-export const actionTexts = {
+export const actionStrings = {
   stop: 'Stop',
   stopTitle: (name: string): string => `Stop ${name}?`,
   stopJob: 'Stop job',
-  stopHits: (allocations: number, nodes: number): string =>
+  stopImpact: (allocations: number, nodes: number): string =>
     allocations === 0
       ? 'It has no running allocations.'
-      : `${counted(allocations, 'allocation')} on ${counted(nodes, 'node')} will stop.`,
+      : `${pluralize(allocations, 'allocation')} on ${pluralize(nodes, 'node')} will stop.`,
   stopServices: (names: string): string => `These services will have no instances: ${names}.`,
-  fewer: (name: string, from: number, to: number): string =>
-    `${name} goes from ${from} to ${counted(to, 'instance')}.`,
-  stopBack: 'You can start it again from here.',
+  fewerInstances: (name: string, from: number, to: number): string =>
+    `${name} goes from ${from} to ${pluralize(to, 'instance')}.`,
+  stopHint: 'You can start it again from here.',
   purge: 'Also purge the job, its versions and its history',
-  purgeTyped: (id: string): string => `Type “${id}” to confirm: this can’t be undone`,
+  purgeConfirmation: (id: string): string => `Type “${id}” to confirm: this can’t be undone`,
   purgeJob: 'Stop and purge',
   stopped: (name: string): string => `Stopping ${name}`,
   start: 'Start',
@@ -114,31 +114,31 @@ export const actionTexts = {
   startFailed: 'All stored versions are stopped. Run the job file again.',
   restart: 'Restart',
   restartTitle: (name: string): string => `Restart ${name}?`,
-  restartHits: (count: number): string =>
+  restartImpact: (count: number): string =>
     count === 1
       ? 'Its allocation will restart in place.'
-      : `${counted(count, 'allocation')} will restart in place, one at a time. Each waits until the previous one is running again.`,
-  restartStay: 'Keep this window open until it is done.',
-  restartStep: (done: number, all: number): string => `${done} of ${all} restarted`,
-  restartSlow: (id: string): string =>
+      : `${pluralize(count, 'allocation')} will restart in place, one at a time. Each waits until the previous one is running again.`,
+  keepOpen: 'Keep this window open until it is done.',
+  restartProgress: (done: number, all: number): string => `${done} of ${all} restarted`,
+  restartTimeout: (id: string): string =>
     `Allocation ${id} did not come back up, so the remaining ones were not restarted. Check its logs.`,
   restarted: (name: string): string => `${name} was restarted`,
-  nothingRuns: 'No running allocations',
+  noneRunning: 'No running allocations',
   revert: 'Roll back',
-  lastGood: 'Roll back to the last stable version',
+  revertToStable: 'Roll back to the last stable version',
   revertTo: (version: number): string => `Roll back to v${version}`,
   revertTitle: (name: string, version: number): string => `Roll back ${name} to version ${version}?`,
   revertHint: (next: number): string => `This creates version ${next}. Changes from the current version:`,
   reverted: (name: string, version: number): string => `Rolling back ${name} to version ${version}`,
-  noGood: 'No earlier version is stable',
+  noStableVersion: 'No earlier version is stable',
   promote: 'Promote',
   promoteTitle: (name: string): string => `Promote the canaries of ${name}?`,
-  promoteHits: (canaries: number, rest: number): string =>
-    `${counted(canaries, 'canary is', 'canaries are')} healthy. ${counted(rest, 'older allocation')} will be replaced.`,
+  promoteImpact: (canaries: number, rest: number): string =>
+    `${pluralize(canaries, 'canary is', 'canaries are')} healthy. ${pluralize(rest, 'older allocation')} will be replaced.`,
   promoted: 'Canaries promoted',
   fail: 'Fail deployment',
   failTitle: (name: string): string => `Fail this deployment of ${name}?`,
-  failHits: (autoRevert: boolean): string =>
+  failImpact: (autoRevert: boolean): string =>
     autoRevert
       ? 'The job will roll back to its last stable version automatically.'
       : 'Running allocations are left as they are. You can roll back to an earlier version afterward.',
@@ -147,9 +147,9 @@ export const actionTexts = {
   resume: 'Resume',
   paused: 'Deployment paused',
   resumed: 'Deployment resumed',
-  again: 'Reschedule',
-  againDone: 'Rescheduling the job',
+  reschedule: 'Reschedule',
+  rescheduling: 'Rescheduling the job',
 } as const;
 
 /** Strings of one entry in a list of changes. */
-export const changeTexts = { by: 'by' } as const;
+export const changeStrings = { by: 'by' } as const;

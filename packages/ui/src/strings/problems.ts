@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings for failed requests: what happened and what to do.
 
-export const problemTexts = {
+export const problemStrings = {
   offline: 'The agent is not responding',
   offlineHint: 'It may be restarting, or the network may be down. Retrying automatically.',
-  refused: 'Permission denied',
-  refusedHint: 'Your token lacks a required permission.',
-  refusedExplain: (id: string): string => `An operator can see which one: serai acl explain ${id}`,
-  missing: 'Not found',
-  missingHint: 'It may have been deleted, or it is in a namespace that you can’t read.',
-  busy: 'Too many requests',
-  busyHint: 'Wait a moment and try again.',
+  denied: 'Permission denied',
+  deniedHint: 'Your token lacks a required permission.',
+  deniedExplain: (id: string): string => `An operator can see which one: serai acl explain ${id}`,
+  notFound: 'Not found',
+  notFoundHint: 'It may have been deleted, or it is in a namespace that you can’t read.',
+  rateLimited: 'Too many requests',
+  rateLimitedHint: 'Wait a moment and try again.',
   noLeader: 'The region has no leader',
   noLeaderHint: 'Servers are electing one, or most of them are down. Tasks keep running.',
   failed: 'The request failed',

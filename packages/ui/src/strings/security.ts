@@ -1,38 +1,38 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the security pages: findings, access control, certificates, audit log and variables.
 
-import { counted } from './count.ts';
+import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
-export const postureTexts = {
+export const postureStrings = {
   title: pageTitles.security,
-  looking: 'Checking the configuration of all agents…',
-  safe: 'No security findings',
-  found: (count: number): string => counted(count, 'security finding'),
+  checking: 'Checking the configuration of all agents…',
+  noFindings: 'No security findings',
+  findings: (count: number): string => pluralize(count, 'security finding'),
   score: 'of 100',
   severities: { high: 'high', medium: 'medium', low: 'low' } as Readonly<Record<string, string>>,
   count: (agents: number, checks: number): string =>
-    `${counted(checks, 'check')} of ${counted(agents, 'agent')}`,
+    `${pluralize(checks, 'check')} of ${pluralize(agents, 'agent')}`,
   why: 'Why it matters',
   fix: 'How to fix it',
-  again: 'Check again',
-  more: (count: number): string => `and ${counted(count, 'more', 'more')}`,
-  ends: 'Expiring soon',
-  nothingEnds: 'No certificate, token or CA expires soon.',
+  checkAgain: 'Check again',
+  more: (count: number): string => `and ${pluralize(count, 'more', 'more')}`,
+  expiring: 'Expiring soon',
+  nothingExpiring: 'No certificate, token or CA expires soon.',
 } as const;
 
-export const accessTexts = {
+export const accessStrings = {
   title: pageTitles.access,
   views: { tokens: 'Tokens', roles: 'Roles', policies: 'Policies', who: 'Who can?', sessions: 'Sessions' },
-  parts: 'Access control sections',
-  off: 'ACLs are disabled in this region',
-  offHint:
+  sections: 'Access control sections',
+  disabled: 'ACLs are disabled in this region',
+  disabledHint:
     'Anyone who can reach an agent has full access. Enable ACLs in the server configuration: acl { enabled = true }',
   columns: {
     name: 'Name',
     type: 'Type',
-    rights: 'Permissions',
-    ends: 'Expires',
+    permissions: 'Permissions',
+    expires: 'Expires',
     created: 'Created',
     policies: 'Policies',
     description: 'Description',
@@ -59,11 +59,11 @@ export const accessTexts = {
   managementLong: 'Full access (management)',
   policies: 'Policies',
   role: 'Role',
-  lasts: 'Expires',
-  spans: { '10m': 'in 10 minutes', '8h': 'in 8 hours', '24h': 'in a day', '720h': 'in 30 days', '': 'never' },
+  expires: 'Expires',
+  durations: { '10m': 'in 10 minutes', '8h': 'in 8 hours', '24h': 'in a day', '720h': 'in 30 days', '': 'never' },
   secret: 'Secret ID of the new token',
   secretHint: 'It is shown only once and can’t be retrieved later. Share it securely.',
-  useIt: 'The CLI and other clients read it from the environment:',
+  usageHint: 'The CLI and other clients read it from the environment:',
   delete: 'Delete',
   deleteToken: (name: string): string => `Delete ${name}?`,
   deleteTokenHint: 'Requests with this token will be denied immediately.',
@@ -77,7 +77,7 @@ export const accessTexts = {
   choosePolicies: 'Choose at least one policy or role.',
 } as const;
 
-export const policyTexts = {
+export const policyStrings = {
   rules: 'Rules',
   example: `namespace "default" {
   policy = "read"
@@ -85,68 +85,68 @@ export const policyTexts = {
 `,
   allows: 'What it allows',
   allowsNothing: 'Nothing yet',
-  tryIt: 'Test the policy',
-  tryHint: 'Enter an action to see whether this policy allows it.',
+  test: 'Test the policy',
+  testHint: 'Enter an action to see whether this policy allows it.',
   examples: [
     'submit-job on namespace default',
     'alloc.exec on namespace default',
     'variable.get on variable nomad/jobs/web',
   ],
-  yes: 'allowed',
-  no: 'denied',
-  wanted: 'Required rule:',
+  allowed: 'allowed',
+  denied: 'denied',
+  requiredRule: 'Required rule:',
   noName: 'A policy needs a name.',
   testToken: 'Create a 10-minute test token',
   line: (line: number): string => `line ${line}`,
 } as const;
 
-export const whoTexts = {
+export const whoCanStrings = {
   action: 'Who can do this?',
   hint: 'Examples: submit-job on namespace prod, alloc.exec on namespace default, node.drain, variable.get on variable nomad/jobs/web.',
-  ask: 'Check',
+  check: 'Check',
   nobody: 'No one has this permission',
-  by: 'Allowed by',
+  allowedBy: 'Allowed by',
   roles: 'Roles that allow it',
   policies: 'Policies that allow it',
   more: 'More tokens are not shown.',
   tasks: (job: string): string => `tasks of ${job}`,
 } as const;
 
-export const sessionTexts = {
+export const sessionStrings = {
   none: 'No one is signed in',
-  columns: { who: 'Token', address: 'From', browser: 'Browser', since: 'Signed in', ends: 'Expires' },
+  columns: { token: 'Token', address: 'From', browser: 'Browser', since: 'Signed in', expires: 'Expires' },
   current: 'this session',
-  end: 'Sign out',
-  ended: 'Session signed out',
+  signOut: 'Sign out',
+  signedOut: 'Session signed out',
 } as const;
 
-export const certificateTexts = {
+export const certificateStrings = {
   title: pageTitles.certificates,
   none: 'This cluster has no built-in CA',
   noneHint:
     'Its certificates come from another CA, or TLS is off. “serai up” creates a cluster with a built-in CA.',
-  columns: { holder: 'Subject', role: 'Role', ends: 'Expires', issued: 'Issued' },
-  holders: 'Issued certificates',
+  columns: { subject: 'Subject', role: 'Role', expires: 'Expires', issued: 'Issued' },
+  issued: 'Issued certificates',
   find: 'Find a certificate',
   noMatch: 'No matching certificates',
-  more: (count: number): string => `${counted(count, 'more expires', 'more expire')} later.`,
+  more: (count: number): string => `${pluralize(count, 'more expires', 'more expire')} later.`,
   roles: { client: 'client', server: 'server', cli: 'CLI' } as Readonly<Record<string, string>>,
   authority: 'Certificate authority',
   root: 'Root CA expires',
   signing: 'Signing CA expires',
   renews: 'Agents renew their certificates automatically, well before they expire.',
-  moving: (count: number): string =>
-    `${counted(count, 'agent still needs', 'agents still need')} a certificate from the new root CA`,
+  pendingRotation: (count: number): string =>
+    `${pluralize(count, 'agent still needs', 'agents still need')} a certificate from the new root CA`,
   revoke: 'Revoke',
   revokeTitle: (name: string): string => `Revoke the certificate of ${name}?`,
   revokeHint: 'Its connections are closed and it is no longer trusted. The machine must join again.',
   revoked: (name: string): string => `Revoked ${name}`,
   isRevoked: 'revoked',
-  late: 'not renewed',
+  notRenewed: 'not renewed',
   valid: 'valid',
 } as const;
 
-export const joinTexts = {
+export const joinStrings = {
   title: pageTitles.join,
   role: 'Role',
   roles: { client: 'Client', server: 'Server' },
@@ -156,24 +156,24 @@ export const joinTexts = {
   },
   pool: 'Node pool',
   uses: 'Number of machines',
-  lasts: 'Valid for',
-  spans: { '15m': '15 minutes', '1h': '1 hour', '24h': '1 day' },
-  make: 'Create a join token',
+  validFor: 'Valid for',
+  durations: { '15m': '15 minutes', '1h': '1 hour', '24h': '1 day' },
+  create: 'Create a join token',
   run: 'Run this on the new machine:',
   once: 'The token is shown only once.',
   install: 'Install the same version of Serai on the machine first.',
-  onlyHere: 'The servers listen only on loopback, so other machines can’t reach them.',
-  noAuthority: 'Join tokens require the built-in CA',
-  noAuthorityHint:
+  loopbackOnly: 'The servers listen only on loopback, so other machines can’t reach them.',
+  noCa: 'Join tokens require the built-in CA',
+  noCaHint:
     'In this cluster, clients join through a server address in their configuration: client { servers = ["…"] }',
-  open: 'Active join tokens',
+  active: 'Active join tokens',
   none: 'No active join tokens.',
-  left: (uses: number): string => `${counted(uses, 'use')} left`,
+  left: (uses: number): string => `${pluralize(uses, 'use')} left`,
   delete: 'Delete',
   deleted: 'Join token deleted',
 } as const;
 
-export const auditTexts = {
+export const auditStrings = {
   title: pageTitles.audit,
   all: 'All',
   find: 'Name, object or address',
@@ -185,37 +185,37 @@ export const auditTexts = {
     rights: 'Permission changes',
   },
   since: 'Since',
-  spans: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
+  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
   columns: {
     time: 'Time',
-    who: 'Actor',
-    what: 'Action',
+    actor: 'Actor',
+    action: 'Action',
     object: 'Object',
     outcome: 'Outcome',
     address: 'From',
   },
   none: 'No matching events',
   noneHint: 'This page shows recent requests only. To search the complete log files, run: serai audit search',
-  silent: (names: string): string => `These servers did not respond: ${names}`,
+  unresponsive: (names: string): string => `These servers did not respond: ${names}`,
   ok: 'succeeded',
   running: 'running',
   anonymous: 'anonymous',
-  times: (count: number): string => counted(count, 'time'),
+  times: (count: number): string => pluralize(count, 'time'),
   more: (count: number): string => `Show ${count} more`,
   why: 'Why was this denied?',
   id: 'ID of a denied request',
   explain: 'Explain',
-  needed: 'Requires',
+  requires: 'Requires',
   rule: 'Decided by',
   noRule: 'no matching rule',
   remedy: 'A policy that would allow it',
   export: 'Export',
 } as const;
 
-export const variableTexts = {
+export const variableStrings = {
   title: pageTitles.variables,
   find: 'Path prefix',
-  columns: { path: 'Path', namespace: 'Namespace', changed: 'Modified' },
+  columns: { path: 'Path', namespace: 'Namespace', modified: 'Modified' },
   none: 'No variables yet',
   noneHint: 'Variables store encrypted secrets and settings. A task can read those at nomad/jobs/<job>.',
   noMatch: 'No variables match this prefix',
@@ -249,10 +249,10 @@ export const variableTexts = {
   needsPath: 'Enter a path.',
 } as const;
 
-export const changeTexts = {
+export const changeStrings = {
   title: pageTitles.changes,
   since: 'Since',
-  spans: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
+  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
   kinds: 'Kind',
   anyKind: 'All kinds',
   none: 'No changes',

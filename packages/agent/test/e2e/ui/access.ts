@@ -6,7 +6,7 @@ import { eventually, patienceMs } from '../stage/program.ts';
 import type { Stage, TestAgent } from '../stage/stage.ts';
 
 /** An agent with ACLs enabled, and an admin and a read-only token for it. */
-export interface Guarded {
+export interface AclAgent {
   readonly agent: TestAgent;
   readonly origin: string;
   /** Secret ID of a management token. */
@@ -16,7 +16,7 @@ export interface Guarded {
 }
 
 /** Starts an agent with ACLs enabled and creates its tokens. `hcl` is additional configuration. */
-export async function guardedAgent(stage: Stage, hcl = ''): Promise<Guarded> {
+export async function startAclAgent(stage: Stage, hcl = ''): Promise<AclAgent> {
   const agent = await stage.agent({ hcl: `acl {\n  enabled = true\n}\n${hcl}` });
   const origin = `http://${agent.address}:4646`;
   const { SecretID: admin } = await eventually('a leader', patienceMs, () =>

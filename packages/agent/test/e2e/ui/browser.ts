@@ -4,23 +4,23 @@
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 
-export const program = '/usr/bin/chromium';
-export const hasBrowser = existsSync(program);
+export const chromiumPath = '/usr/bin/chromium';
+export const hasBrowser = existsSync(chromiumPath);
 
 /** A browser viewport size in CSS pixels. */
-export interface View {
+export interface Viewport {
   readonly width: number;
   readonly height: number;
 }
-export const desktop: View = { width: 1440, height: 900 };
-export const phone: View = { width: 390, height: 844 };
+export const desktop: Viewport = { width: 1440, height: 900 };
+export const phone: Viewport = { width: 390, height: 844 };
 
 /** A headless Chromium that records script errors, Content Security Policy violations and requests to other hosts. */
 export class TestBrowser {
   readonly #browser: Browser;
   readonly #origins: readonly string[];
   /** Script errors, Content Security Policy violations and requests to other hosts. */
-  readonly complaints: string[] = [];
+  readonly errors: string[] = [];
 
   private constructor(browser: Browser, origins: readonly string[]) {
     this.#browser = browser;
@@ -30,7 +30,7 @@ export class TestBrowser {
   /** Launches the browser. `others` lists further origins that pages may contact, such as an OIDC provider. */
   static async start(origin: string, others: readonly string[] = []): Promise<TestBrowser> {
     const browser = await chromium.launch({
-      executablePath: program,
+      executablePath: chromiumPath,
       // Keep Chromium from contacting its vendor's services.
       args: [
         '--no-sandbox',
@@ -42,7 +42,7 @@ export class TestBrowser {
     return new TestBrowser(browser, [origin, ...others]);
   }
 
-  async context(of: { readonly view?: View; readonly dark?: boolean } = {}): Promise<BrowserContext> {
+  async context(of: { readonly view?: Viewport; readonly dark?: boolean } = {}): Promise<BrowserContext> {
     const context = await this.#browser.newContext({
       viewport: of.view ?? desktop,
       colorScheme: of.dark ? 'dark' : 'light',
@@ -55,18 +55,18 @@ export class TestBrowser {
     context.on('request', (request) => {
       const url = request.url();
       if (!this.#origins.some((origin) => url.startsWith(origin)) && !url.startsWith('data:'))
-        this.complaints.push(`request to ${url}`);
+        this.errors.push(`request to ${url}`);
     });
     context.on('page', (page) => this.#listen(page));
     return context;
   }
 
   #listen(page: Page): void {
-    page.on('pageerror', (error) => this.complaints.push(`${page.url()}: ${error.stack ?? error.message}`));
+    page.on('pageerror', (error) => this.errors.push(`${page.url()}: ${error.stack ?? error.message}`));
     page.on('console', (message) => {
       // The browser also logs 403 and 404 responses, which the page already handles.
       if (message.type() === 'error' && !/Failed to load resource/.test(message.text()))
-        this.complaints.push(`${page.url()}: ${message.text()}`);
+        this.errors.push(`${page.url()}: ${message.text()}`);
     });
   }
 

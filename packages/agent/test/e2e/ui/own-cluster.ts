@@ -7,13 +7,13 @@ import { runProgram } from '../stage/program.ts';
 import type { Stage } from '../stage/stage.ts';
 
 /** A cluster created by `serai up`. Disposing it shuts it down. */
-export interface OwnCluster extends AsyncDisposable {
+export interface BuiltInCaCluster extends AsyncDisposable {
   /** A one-time sign-in link to the web UI. */
   readonly link: string;
 }
 
 /** Runs `serai up` to create a cluster with a built-in CA and a browser port. */
-export async function ownCluster(stage: Stage): Promise<OwnCluster> {
+export async function startBuiltInCaCluster(stage: Stage): Promise<BuiltInCaCluster> {
   const home = join(stage.directory, 'own');
   mkdirSync(home);
   const data = `-data-dir=${join(home, 'data')}`;

@@ -10,15 +10,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrowserContext } from 'playwright-core';
 import { root } from '../stage/program.ts';
 import { Stage } from '../stage/stage.ts';
-import { guardedAgent } from './access.ts';
-import { desktop, phone, TestBrowser, type View } from './browser.ts';
-import { ownCluster } from './own-cluster.ts';
-import { setScene } from './scene.ts';
-import { signedIn } from './stage.ts';
+import { startAclAgent } from './access.ts';
+import { desktop, phone, TestBrowser, type Viewport } from './browser.ts';
+import { startBuiltInCaCluster } from './own-cluster.ts';
+import { submitSampleJobs } from './scene.ts';
+import { signedInContext } from './stage.ts';
 
 interface Look {
   readonly name: string;
-  readonly view: View;
+  readonly view: Viewport;
   readonly dark: boolean;
 }
 
@@ -30,7 +30,7 @@ const looks: readonly Look[] = [
   { name: 'phone-light', view: phone, dark: false },
 ];
 
-const guideView: View = { width: 1080, height: 620 };
+const guideView: Viewport = { width: 1080, height: 620 };
 const guide: readonly (readonly [name: string, path: string, dark: boolean])[] = [
   ['ui-overview', '', false],
   ['ui-jobs', 'jobs', true],
@@ -73,12 +73,12 @@ interface Entrance {
 
 async function entrance(stage: Stage): Promise<Entrance> {
   if (process.env['CLUSTER'] === 'own') {
-    const own = await ownCluster(stage);
+    const own = await startBuiltInCaCluster(stage);
     closers.unshift(() => own[Symbol.asyncDispose]());
     return { link: own.link, named: (path) => Promise.resolve(path) };
   }
-  const { agent, origin, admin } = await guardedAgent(stage);
-  await setScene(agent, admin);
+  const { agent, origin, admin } = await startAclAgent(stage);
+  await submitSampleJobs(agent, admin);
   await sleep(sceneMs);
   const idOf = async (from: string): Promise<string> => {
     const answer = await fetch(`${origin}/v1/${from}`, { headers: { 'x-nomad-token': admin } });
@@ -99,7 +99,7 @@ const stage = new Stage({ after: (close) => void closers.push(close as () => unk
 try {
   const { link, secret, named } = await entrance(stage);
   await using browser = await TestBrowser.start(new URL(link).origin);
-  const context = secret === undefined ? await browser.context() : await signedIn({ browser }, secret);
+  const context = secret === undefined ? await browser.context() : await signedInContext({ browser }, secret);
   const page = await context.newPage();
   await page.goto(link);
   await page.locator('h1').first().waitFor();
@@ -125,7 +125,7 @@ try {
         });
       }
   }
-  for (const complaint of browser.complaints) console.log(complaint);
+  for (const complaint of browser.errors) console.log(complaint);
 } finally {
   for (const close of closers) await close();
 }

@@ -80,6 +80,6 @@ export async function submit(agent: TestAgent, text: string, token = ''): Promis
 }
 
 /** Submits all sample jobs. */
-export async function setScene(agent: TestAgent, token = ''): Promise<void> {
+export async function submitSampleJobs(agent: TestAgent, token = ''): Promise<void> {
   await Promise.all(Object.values(jobs).map((text) => submit(agent, text, token)));
 }

@@ -7,10 +7,10 @@ import { createRequire } from 'node:module';
 import type { TestContext } from 'node:test';
 import type { BrowserContext, Page } from 'playwright-core';
 import type { TestAgent } from '../stage/stage.ts';
-import type { TestBrowser, View } from './browser.ts';
+import type { TestBrowser, Viewport } from './browser.ts';
 
 /** What every browser check receives: an agent with ACLs and sample jobs, tokens, and a signed-in browser. */
-export interface UiStage {
+export interface UiFixture {
   readonly agent: TestAgent;
   readonly browser: TestBrowser;
   /** Secret ID of a management token. */
@@ -24,16 +24,16 @@ export interface UiStage {
 /** One named browser check of the web UI. */
 export interface UiCheck {
   readonly name: string;
-  readonly run: (stage: UiStage, t: TestContext) => Promise<void>;
+  readonly run: (stage: UiFixture, t: TestContext) => Promise<void>;
 }
 
 /** A browser tab that closes when it is disposed. */
-export interface Opened extends AsyncDisposable {
+export interface OpenTab extends AsyncDisposable {
   readonly page: Page;
 }
 
 /** Opens a UI path in a new tab of the shared, signed-in browser. */
-export async function open({ context }: UiStage, path: string): Promise<Opened> {
+export async function open({ context }: UiFixture, path: string): Promise<OpenTab> {
   const page = await context.newPage();
   await page.goto(`/ui/${path}`);
   return { page, [Symbol.asyncDispose]: () => page.close() };
@@ -47,10 +47,10 @@ export async function visit(page: Page, path: string): Promise<void> {
 }
 
 /** Creates a separate browser context that is signed in with this secret ID. */
-export async function signedIn(
-  { browser }: Pick<UiStage, 'browser'>,
+export async function signedInContext(
+  { browser }: Pick<UiFixture, 'browser'>,
   secret: string,
-  of: { readonly view?: View; readonly dark?: boolean } = {},
+  of: { readonly view?: Viewport; readonly dark?: boolean } = {},
 ): Promise<BrowserContext> {
   const context = await browser.context(of);
   const response = await context.request.put('/v1/acl/session', { data: { SecretID: secret } });
@@ -59,14 +59,14 @@ export async function signedIn(
 }
 
 /** A page to visit and text that it must show. With `kind`, the page also gets an accessibility check under that name. */
-export type Stop = readonly [path: string, text: string | RegExp, kind?: string];
+export type PageVisit = readonly [path: string, text: string | RegExp, kind?: string];
 
 /** Visits each page in turn and waits for its text. */
-export async function tour(page: Page, stops: readonly Stop[]): Promise<void> {
+export async function visitPages(page: Page, stops: readonly PageVisit[]): Promise<void> {
   for (const [path, text, kind] of stops) {
     await visit(page, path);
     await page.getByText(text).first().waitFor();
-    if (kind !== undefined) await accessible(page, kind);
+    if (kind !== undefined) await assertAccessible(page, kind);
   }
 }
 
@@ -78,7 +78,7 @@ interface Violation {
 }
 
 /** Asserts that axe-core finds no accessibility violations. It is slow, so call it once per kind of page. */
-export async function accessible(page: Page, what: string): Promise<void> {
+export async function assertAccessible(page: Page, what: string): Promise<void> {
   if (!(await page.evaluate('"axe" in globalThis'))) await page.evaluate(axe);
   const found = await page.evaluate(async () => {
     const { axe } = globalThis as unknown as {

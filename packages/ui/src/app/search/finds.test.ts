@@ -2,22 +2,22 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inOrder, isId, isIpAddress, ofFuzzy, ofPrefix } from './finds.ts';
+import { sortResults, looksLikeId, looksLikeIpAddress, fromFuzzyMatch, fromPrefixMatch } from './finds.ts';
 
 test('what is pasted is known by its form', () => {
-  for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926']) assert.ok(isId(id), id);
-  for (const text of ['web', 'cafe bar', '05237307x', '10.0.0.1']) assert.ok(!isId(text), text);
+  for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926']) assert.ok(looksLikeId(id), id);
+  for (const text of ['web', 'cafe bar', '05237307x', '10.0.0.1']) assert.ok(!looksLikeId(text), text);
   for (const address of ['10.0.0.1', '10.0', '10.0.0.1:8080', 'fd00::1'])
-    assert.ok(isIpAddress(address), address);
-  for (const text of ['web', '10', 'a.b']) assert.ok(!isIpAddress(text), text);
+    assert.ok(looksLikeIpAddress(address), address);
+  for (const text of ['web', '10', 'a.b']) assert.ok(!looksLikeIpAddress(text), text);
 });
 
 test('a find leads to the page of its object, jobs first', () => {
-  const alloc = ofFuzzy('allocs', { ID: 'web.main[0]', Scope: ['default', '05237307'] });
-  const job = ofFuzzy('jobs', { ID: 'Web shop', Scope: ['prod', 'web'] });
-  const task = ofFuzzy('tasks', { ID: 'server', Scope: ['prod', 'web', 'main'] });
+  const alloc = fromFuzzyMatch('allocs', { ID: 'web.main[0]', Scope: ['default', '05237307'] });
+  const job = fromFuzzyMatch('jobs', { ID: 'Web shop', Scope: ['prod', 'web'] });
+  const task = fromFuzzyMatch('tasks', { ID: 'server', Scope: ['prod', 'web', 'main'] });
   assert.deepEqual(
-    inOrder([alloc, task, job]).map(({ place }) => place),
+    sortResults([alloc, task, job]).map(({ target }) => target),
     [
       { kind: 'job', ID: 'web', Namespace: 'prod' },
       { kind: 'job', ID: 'web', Namespace: 'prod' },
@@ -25,5 +25,5 @@ test('a find leads to the page of its object, jobs first', () => {
     ],
   );
   assert.equal(task.scope, 'web / main');
-  assert.deepEqual(ofPrefix('evals', 'e1').place, { kind: 'eval', id: 'e1' });
+  assert.deepEqual(fromPrefixMatch('evals', 'e1').target, { kind: 'eval', id: 'e1' });
 });

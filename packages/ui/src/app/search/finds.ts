@@ -5,16 +5,16 @@ import type { FuzzyMatch } from '@serai/api';
 import type { PageEntry } from '../page.ts';
 
 /** One result of the global search. */
-export interface Find {
+export interface SearchResult {
   readonly kind: string;
   readonly title: string;
   /** Where the object belongs, such as its namespace and job. */
   readonly scope: string;
-  readonly place: Place | undefined;
+  readonly target: SearchTarget | undefined;
 }
 
 /** The page or object that a search result links to. */
-export type Place =
+export type SearchTarget =
   | { readonly kind: 'page'; readonly path: string }
   | { readonly kind: 'job'; readonly ID: string; readonly Namespace: string }
   | { readonly kind: 'node' | 'alloc' | 'eval' | 'deployment'; readonly id: string };
@@ -31,36 +31,36 @@ const order = [
   'images',
   'allocs',
 ];
-const rankOf = ({ kind }: Find): number => (order.includes(kind) ? order.indexOf(kind) : order.length);
+const rankOf = ({ kind }: SearchResult): number => (order.includes(kind) ? order.indexOf(kind) : order.length);
 
 /** Sorts search results by kind. Allocations come late, because there are many and they are named after their job. */
-export const inOrder = (finds: readonly Find[]): Find[] => finds.toSorted((a, b) => rankOf(a) - rankOf(b));
+export const sortResults = (results: readonly SearchResult[]): SearchResult[] => results.toSorted((a, b) => rankOf(a) - rankOf(b));
 
 /** Whether the text looks like a UUID or its prefix, as printed in logs and by the CLI. */
-export const isId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]*)?$/i.test(text);
+export const looksLikeId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]*)?$/i.test(text);
 /** Whether the text looks like a full or partial IPv4 or IPv6 address. */
-export const isIpAddress = (text: string): boolean =>
+export const looksLikeIpAddress = (text: string): boolean =>
   /^\d{1,3}(\.\d{1,3}){1,3}(:\d+)?$/.test(text) || /^[0-9a-f]*:[0-9a-f:]+$/i.test(text);
 
 /** Returns the menu pages whose title contains the text, as search results. */
-export function findPages(pages: readonly PageEntry[], text: string): Find[] {
+export function findPages(pages: readonly PageEntry[], text: string): SearchResult[] {
   const wanted = text.toLowerCase();
   return pages
     .filter(({ menu, title }) => menu !== undefined && title.toLowerCase().includes(wanted))
-    .map(({ title, path }) => ({ kind: 'pages', title, scope: '', place: { kind: 'page', path } }));
+    .map(({ title, path }) => ({ kind: 'pages', title, scope: '', target: { kind: 'page', path } }));
 }
 
 /** Converts a fuzzy search match. Nomad's scope lists the namespace, job, group and task; for a node it is the ID. */
-export function ofFuzzy(kind: string, { ID, Scope }: FuzzyMatch): Find {
+export function fromFuzzyMatch(kind: string, { ID, Scope }: FuzzyMatch): SearchResult {
   const [first = '', second = '', ...rest] = Scope ?? [];
   const scope = (Scope ?? []).join(' / ');
   switch (kind) {
     case 'jobs':
-      return { kind, title: ID, scope: first, place: { kind: 'job', ID: second || ID, Namespace: first } };
+      return { kind, title: ID, scope: first, target: { kind: 'job', ID: second || ID, Namespace: first } };
     case 'allocs':
-      return { kind, title: ID, scope: first, place: second ? { kind: 'alloc', id: second } : undefined };
+      return { kind, title: ID, scope: first, target: second ? { kind: 'alloc', id: second } : undefined };
     case 'nodes':
-      return { kind, title: ID, scope: '', place: { kind: 'node', id: first } };
+      return { kind, title: ID, scope: '', target: { kind: 'node', id: first } };
     case 'groups':
     case 'tasks':
     case 'images':
@@ -71,20 +71,20 @@ export function ofFuzzy(kind: string, { ID, Scope }: FuzzyMatch): Find {
         kind,
         title: ID,
         scope: [second, ...rest].filter((each) => each !== '').join(' / '),
-        place: second ? { kind: 'job', ID: second, Namespace: first } : undefined,
+        target: second ? { kind: 'job', ID: second, Namespace: first } : undefined,
       };
     default:
-      return { kind, title: ID, scope, place: undefined };
+      return { kind, title: ID, scope, target: undefined };
   }
 }
 
 /** Converts an ID from the prefix search into a search result. */
-export function ofPrefix(kind: string, id: string): Find {
-  const places: Readonly<Record<string, Place>> = {
+export function fromPrefixMatch(kind: string, id: string): SearchResult {
+  const places: Readonly<Record<string, SearchTarget>> = {
     allocs: { kind: 'alloc', id },
     nodes: { kind: 'node', id },
     evals: { kind: 'eval', id },
     deployment: { kind: 'deployment', id },
   };
-  return { kind, title: id, scope: '', place: places[kind] };
+  return { kind, title: id, scope: '', target: places[kind] };
 }

@@ -5,61 +5,61 @@ import { type ApiClient, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from '../../design/index.ts';
-import { frameTexts as texts } from '../../strings/frame.ts';
-import { pageOf, to } from '../address.ts';
+import { frameStrings as strings } from '../../strings/frame.ts';
+import { linkTo, to } from '../address.ts';
 import type { PageEntry } from '../page.ts';
 import { client } from '../session/session.ts';
-import { type Find, findPages, inOrder, isId, isIpAddress, ofFuzzy, ofPrefix, type Place } from './finds.ts';
+import { type SearchResult, findPages, sortResults, looksLikeId, looksLikeIpAddress, fromFuzzyMatch, fromPrefixMatch, type SearchTarget } from './finds.ts';
 
 /** Delay between the last keystroke and the search request, in milliseconds. */
-const restMs = 120;
+const debounceMs = 120;
 /** Maximum number of results of each kind. */
-const mostOfKind = 6;
+const maxPerKind = 6;
 
 interface Found {
   readonly text: string;
-  readonly finds: readonly Find[];
+  readonly results: readonly SearchResult[];
   readonly cut: boolean;
 }
 
 /** The global search dialog, opened with Ctrl+K. */
-export function Palette(props: {
+export function SearchPalette(props: {
   readonly pages: readonly PageEntry[];
   readonly onClose: () => void;
 }): JSX.Element {
   const [text, setText] = useState('');
-  const room = useRef<HTMLDialogElement>(null);
+  const container = useRef<HTMLDialogElement>(null);
   const found = useFound(text.trim());
-  const finds = inOrder([...findPages(props.pages, text.trim()), ...found.finds]).filter(isSomewhere);
+  const results = sortResults([...findPages(props.pages, text.trim()), ...found.results]).filter(isSomewhere);
   const isAnswered = found.text === text.trim();
   // If Enter is pressed before the response arrives, the first result opens when it does.
   const isWanted = useRef(false);
   const openFirst = (): void => {
-    isWanted.current = !isAnswered && finds[0]?.kind !== 'pages';
-    if (!isWanted.current) room.current?.querySelector('a')?.click();
+    isWanted.current = !isAnswered && results[0]?.kind !== 'pages';
+    if (!isWanted.current) container.current?.querySelector('a')?.click();
   };
   useLayoutEffect(() => {
     if (isWanted.current && isAnswered) openFirst();
   }, [isAnswered]);
   // Open synchronously, so that keys typed right after Ctrl+K reach the field.
   useLayoutEffect(() => {
-    room.current?.showModal();
+    container.current?.showModal();
   }, []);
   return (
     <dialog
-      ref={room}
+      ref={container}
       class="palette"
-      aria-label={texts.search}
+      aria-label={strings.search}
       closedby="any"
       onClose={props.onClose}
-      onKeyDown={(event) => room.current && walk(event, room.current, openFirst)}
+      onKeyDown={(event) => container.current && walk(event, container.current, openFirst)}
     >
       <div class="palette-field">
         <Icon name="search" />
         <input
           type="text"
-          aria-label={texts.searchHint}
-          placeholder={texts.searchHint}
+          aria-label={strings.searchHint}
+          placeholder={strings.searchHint}
           value={text}
           spellcheck={false}
           autocomplete="off"
@@ -69,25 +69,25 @@ export function Palette(props: {
           }}
         />
       </div>
-      <Finds finds={finds} onClose={props.onClose} />
+      <SearchResults results={results} onClose={props.onClose} />
       <div role="status">
-        {finds.length === 0 && isAnswered && text !== '' && (
-          <p class="muted palette-note">{texts.searchNothing(text)}</p>
+        {results.length === 0 && isAnswered && text !== '' && (
+          <p class="muted palette-note">{strings.noResults(text)}</p>
         )}
-        {text === '' && <p class="muted palette-note">{texts.searchStart}</p>}
-        {found.cut && <p class="muted palette-note">{texts.searchMore}</p>}
+        {text === '' && <p class="muted palette-note">{strings.searchStart}</p>}
+        {found.cut && <p class="muted palette-note">{strings.moreResults}</p>}
       </div>
     </dialog>
   );
 }
 
-type Placed = Find & { readonly place: Place };
-const isSomewhere = (find: Find): find is Placed => find.place !== undefined;
+type LinkedResult = SearchResult & { readonly target: SearchTarget };
+const isSomewhere = (result: SearchResult): result is LinkedResult => result.target !== undefined;
 
 /** Arrow keys move through the results, Enter in the field opens the first, and letters return to the field. */
-function walk(event: KeyboardEvent, room: HTMLElement, openFirst: () => void): void {
-  const links = [...room.querySelectorAll('a')];
-  const field = room.querySelector('input');
+function walk(event: KeyboardEvent, container: HTMLElement, openFirst: () => void): void {
+  const links = [...container.querySelectorAll('a')];
+  const field = container.querySelector('input');
   const at = links.indexOf(event.target as HTMLAnchorElement);
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step !== undefined) {
@@ -99,15 +99,15 @@ function walk(event: KeyboardEvent, room: HTMLElement, openFirst: () => void): v
   } else if (event.key.length === 1 && at >= 0 && !event.ctrlKey && !event.metaKey) field?.focus();
 }
 
-function Finds(props: { readonly finds: readonly Placed[]; readonly onClose: () => void }): JSX.Element {
+function SearchResults(props: { readonly results: readonly LinkedResult[]; readonly onClose: () => void }): JSX.Element {
   return (
     <ul>
-      {props.finds.map((find) => (
-        <li key={`${find.kind} ${find.scope} ${find.title}`}>
-          <a href={hrefOf(find.place)} onClick={() => setTimeout(props.onClose)}>
-            <span class="find-title">{find.title}</span>
-            <span class="muted find-scope">{find.scope}</span>
-            <span class="muted">{texts.searchKinds[find.kind] ?? find.kind}</span>
+      {props.results.map((result) => (
+        <li key={`${result.kind} ${result.scope} ${result.title}`}>
+          <a href={hrefOf(result.target)} onClick={() => setTimeout(props.onClose)}>
+            <span class="find-title">{result.title}</span>
+            <span class="muted find-scope">{result.scope}</span>
+            <span class="muted">{strings.searchKinds[result.kind] ?? result.kind}</span>
           </a>
         </li>
       ))}
@@ -115,35 +115,35 @@ function Finds(props: { readonly finds: readonly Placed[]; readonly onClose: () 
   );
 }
 
-function hrefOf(place: Place): string {
-  switch (place.kind) {
+function hrefOf(target: SearchTarget): string {
+  switch (target.kind) {
     case 'page':
-      return to(place.path);
+      return to(target.path);
     case 'job':
-      return pageOf.job(place);
+      return linkTo.job(target);
     case 'node':
-      return pageOf.node(place.id);
+      return linkTo.node(target.id);
     case 'alloc':
-      return pageOf.allocation(place.id);
+      return linkTo.allocation(target.id);
     case 'eval':
-      return pageOf.evaluation(place.id);
+      return linkTo.evaluation(target.id);
     case 'deployment':
-      return to('deployments', { id: place.id });
+      return to('deployments', { id: target.id });
   }
 }
 
 function useFound(text: string): Found {
-  const [found, setFound] = useState<Found>({ text: '', finds: [], cut: false });
+  const [found, setFound] = useState<Found>({ text: '', results: [], cut: false });
   useEffect(() => {
-    const gone = new AbortController();
+    const abort = new AbortController();
     const timer = setTimeout(() => {
-      void search(client(), text, gone.signal).then((each) => {
-        if (!gone.signal.aborted) setFound({ text, ...each });
+      void search(client(), text, abort.signal).then((each) => {
+        if (!abort.signal.aborted) setFound({ text, ...each });
       });
-    }, restMs);
+    }, debounceMs);
     return () => {
       clearTimeout(timer);
-      gone.abort();
+      abort.abort();
     };
   }, [text]);
   return found;
@@ -151,29 +151,29 @@ function useFound(text: string): Found {
 
 /** Runs the prefix, fuzzy and address searches. A search that is denied yields no results. */
 async function search(api: ApiClient, text: string, signal: AbortSignal): Promise<Omit<Found, 'text'>> {
-  if (text.length < 2) return { finds: [], cut: false };
+  if (text.length < 2) return { results: [], cut: false };
   const options = { namespace: '*' };
   const parts = await Promise.all([
-    isId(text)
+    looksLikeId(text)
       ? api
           .value(routes.search.prefix, { body: { Prefix: text, Context: 'all' }, options, signal })
           .then(({ Matches, Truncations }) => ({
-            finds: Object.entries(Matches ?? {}).flatMap(([kind, ids]) =>
-              (ids ?? []).slice(0, mostOfKind).map((id) => ofPrefix(kind, id)),
+            results: Object.entries(Matches ?? {}).flatMap(([kind, ids]) =>
+              (ids ?? []).slice(0, maxPerKind).map((id) => fromPrefixMatch(kind, id)),
             ),
             cut: Object.values(Truncations ?? {}).includes(true),
           }))
       : none,
     api.value(routes.search.fuzzy, { body: { Text: text, Context: 'all' }, options, signal }).then(
       ({ Matches, Truncations }) => ({
-        finds: Object.entries(Matches ?? {}).flatMap(([kind, matches]) =>
-          (matches ?? []).slice(0, mostOfKind).map((match) => ofFuzzy(kind, match)),
+        results: Object.entries(Matches ?? {}).flatMap(([kind, matches]) =>
+          (matches ?? []).slice(0, maxPerKind).map((match) => fromFuzzyMatch(kind, match)),
         ),
         cut: Object.values(Truncations ?? {}).includes(true),
       }),
       () => none,
     ),
-    isIpAddress(text)
+    looksLikeIpAddress(text)
       ? api
           .value(routes.nodes.list, {
             options: { filter: `Address contains "${text.split(':')[0]}"` },
@@ -181,11 +181,11 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
           })
           .then(
             (nodes) => ({
-              finds: (nodes ?? []).slice(0, mostOfKind).map(({ ID, Name, Address }) => ({
+              results: (nodes ?? []).slice(0, maxPerKind).map(({ ID, Name, Address }) => ({
                 kind: 'nodes',
                 title: Name,
                 scope: Address,
-                place: { kind: 'node', id: ID } as const,
+                target: { kind: 'node', id: ID } as const,
               })),
               cut: false,
             }),
@@ -193,7 +193,7 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
           )
       : none,
   ]).catch(() => [none]);
-  return { finds: parts.flatMap(({ finds }) => finds), cut: parts.some(({ cut }) => cut) };
+  return { results: parts.flatMap(({ results }) => results), cut: parts.some(({ cut }) => cut) };
 }
 
-const none: Omit<Found, 'text'> = { finds: [], cut: false };
+const none: Omit<Found, 'text'> = { results: [], cut: false };

@@ -12,12 +12,12 @@ const jobs: PathTo<typeof routes.overview.jobs> = '/v1/jobs/overview';
 const header: typeof uiHeader = 'x-serai-ui';
 
 const answers = new Map<string, Promise<Response>>();
-let hasAsked = false;
+let hasPrefetched = false;
 
 /** Starts the requests that the first render needs. Only the first call has an effect. `root` is the UI's base URL. */
-export function askEarly(root: URL, { pathname, search }: Location): void {
-  if (hasAsked) return;
-  hasAsked = true;
+export function prefetch(root: URL, { pathname, search }: Location): void {
+  if (hasPrefetched) return;
+  hasPrefetched = true;
   // Skip for another region, or when the URL carries a sign-in.
   if (/[?&](?:region|ott|code|error)=/.test(search)) return;
   const isFirstPage = pathname === root.pathname;
@@ -33,11 +33,11 @@ export function askEarly(root: URL, { pathname, search }: Location): void {
 }
 
 /** Returns the prefetched response for an API path, if there is one, and removes it. */
-export function takeEarly(path: string): Promise<Response> | undefined {
+export function takePrefetched(path: string): Promise<Response> | undefined {
   const answer = answers.get(path);
   answers.delete(path);
   return answer;
 }
 
 /** Discards prefetched responses, which belong to the previous session after a sign-in. */
-export const forgetEarly = (): void => answers.clear();
+export const clearPrefetched = (): void => answers.clear();

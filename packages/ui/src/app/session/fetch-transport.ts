@@ -2,32 +2,32 @@
 // The API client's transport in the browser. It calls the agent that served the page, including behind a proxy prefix.
 
 import type { ApiResponse, ApiTransport } from '@serai/api';
-import { noteServerTime } from '../../design/index.ts';
-import { takeEarly } from './early.ts';
+import { updateServerTime } from '../../design/index.ts';
+import { takePrefetched } from './early.ts';
 
 /** Creates an API transport on `fetch`. `root` is the agent's path prefix without a trailing slash. `answered` receives each status code. */
 export function fetchTransport(root: string, answered: (status: number) => void): ApiTransport {
   return async (request) => {
-    const gone = new AbortController();
-    if (request.signal?.aborted) gone.abort();
-    request.signal?.addEventListener('abort', () => gone.abort(), { once: true });
-    const early = request.method === 'GET' ? takeEarly(request.path) : undefined;
+    const abort = new AbortController();
+    if (request.signal?.aborted) abort.abort();
+    request.signal?.addEventListener('abort', () => abort.abort(), { once: true });
+    const early = request.method === 'GET' ? takePrefetched(request.path) : undefined;
     const response = await (early ??
       fetch(root + request.path, {
         method: request.method,
         headers: request.headers,
         cache: 'no-store',
         credentials: 'same-origin',
-        signal: gone.signal,
+        signal: abort.signal,
         ...(typeof request.body === 'string' ? { body: request.body } : {}),
       }));
-    noteServerTime(response.headers.get('date'));
+    updateServerTime(response.headers.get('date'));
     answered(response.status);
-    return answerOf(response, gone);
+    return answerOf(response, abort);
   };
 }
 
-function answerOf(response: Response, gone: AbortController): ApiResponse {
+function answerOf(response: Response, abort: AbortController): ApiResponse {
   const chunks = async function* (): AsyncGenerator<Uint8Array> {
     const reader = response.body?.getReader();
     for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read())
@@ -42,6 +42,6 @@ function answerOf(response: Response, gone: AbortController): ApiResponse {
       const decoder = new TextDecoder();
       for await (const chunk of chunks()) yield decoder.decode(chunk, { stream: true });
     },
-    close: () => gone.abort(),
+    close: () => abort.abort(),
   };
 }

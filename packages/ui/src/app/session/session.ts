@@ -2,27 +2,27 @@
 // Sign-in, sign-out and the current user. The session is an HttpOnly cookie, so scripts hold no secret.
 
 import { ApiClient, ApiError, routes, uiHeader } from '@serai/api';
-import { signInTexts as texts } from '../../strings/frame.ts';
+import { signInStrings as strings } from '../../strings/frame.ts';
 import { apiRoot, region } from '../address.ts';
-import { forgetEarly } from './early.ts';
+import { clearPrefetched } from './early.ts';
 import { fetchTransport } from './fetch-transport.ts';
 
 /** The user of this browser. Kind `open` means ACLs are disabled; `nobody` means no session, so the anonymous policy applies. */
-export interface Who {
+export interface CurrentUser {
   readonly kind: 'user' | 'open' | 'nobody';
   readonly name: string;
   /** The token's accessor ID, or '' without a token. */
   readonly id: string;
   readonly management: boolean;
   /** Token expiration in Unix milliseconds, or undefined if it never expires. */
-  readonly endsAt: number | undefined;
+  readonly expiresAt: number | undefined;
 }
 
-const nobody: Who = { kind: 'nobody', name: '', id: '', management: false, endsAt: undefined };
-const refusals = new EventTarget();
+const nobody: CurrentUser = { kind: 'nobody', name: '', id: '', management: false, expiresAt: undefined };
+const denials = new EventTarget();
 
 const transport = fetchTransport(apiRoot, (status) => {
-  if (status === 401 || status === 403) refusals.dispatchEvent(new Event('refused'));
+  if (status === 401 || status === 403) denials.dispatchEvent(new Event('refused'));
 });
 
 /** Returns an API client for the selected region that authenticates with the session cookie. */
@@ -33,7 +33,7 @@ export function client(): ApiClient {
 }
 
 /** Fetches the user of the current session. @throws on a network or server error */
-export async function who(): Promise<Who> {
+export async function fetchCurrentUser(): Promise<CurrentUser> {
   try {
     const token = await client().value(routes.aclTokens.self, {});
     const ends = Date.parse(token.ExpirationTime ?? '');
@@ -43,7 +43,7 @@ export async function who(): Promise<Who> {
       name: token.Name || token.AccessorID,
       id: token.AccessorID,
       management: token.Type === 'management',
-      endsAt: ends > 0 ? ends : undefined,
+      expiresAt: ends > 0 ? ends : undefined,
     };
   } catch (error) {
     if (!(error instanceof ApiError) || error.status >= 500) throw error;
@@ -52,21 +52,21 @@ export async function who(): Promise<Who> {
   }
 }
 
-async function enter(way: {
+async function createSession(credentials: {
   readonly SecretID?: string;
   readonly OneTimeSecretID?: string;
-  readonly OIDC?: OidcAnswer;
+  readonly OIDC?: OidcCallback;
 }): Promise<void> {
-  forgetEarly();
+  clearPrefetched();
   await client().value(routes.sessions.create, {
-    body: { SecretID: '', OneTimeSecretID: '', JWT: null, OIDC: null, ...way, Root: apiRoot },
+    body: { SecretID: '', OneTimeSecretID: '', JWT: null, OIDC: null, ...credentials, Root: apiRoot },
   });
 }
 
 /** Creates a session from a token's secret ID. @throws ApiError if the agent rejects it */
-export async function signIn(secret: string): Promise<Who> {
-  await enter({ SecretID: secret.trim() });
-  return await who();
+export async function signIn(secret: string): Promise<CurrentUser> {
+  await createSession({ SecretID: secret.trim() });
+  return await fetchCurrentUser();
 }
 
 /** Ends the current browser session. */
@@ -75,13 +75,13 @@ export async function signOut(): Promise<void> {
 }
 
 /** Calls `ended` when the session expires, but not for a mere permission error. Returns a function that stops watching. */
-export function watchEnd(ended: () => void): () => void {
+export function onSessionExpired(ended: () => void): () => void {
   let isAsking = false;
   const look = async (): Promise<void> => {
     if (isAsking) return;
     isAsking = true;
     try {
-      if ((await who()).kind === 'nobody') ended();
+      if ((await fetchCurrentUser()).kind === 'nobody') ended();
     } catch {
       // No response: the next denied request checks again.
     } finally {
@@ -89,31 +89,31 @@ export function watchEnd(ended: () => void): () => void {
     }
   };
   const hear = (): void => void look();
-  refusals.addEventListener('refused', hear);
-  return () => refusals.removeEventListener('refused', hear);
+  denials.addEventListener('refused', hear);
+  return () => denials.removeEventListener('refused', hear);
 }
 
 /**
  * Completes a sign-in from the URL: a one-time token (`?ott=`) or an OIDC callback (`?code=`, `?error=`). The parameters are removed
  * from the URL and the history. @throws Error with the reason if the sign-in fails
  */
-export async function enterByAddress(): Promise<void> {
+export async function signInFromUrl(): Promise<void> {
   const address = new URL(location.href);
   const { searchParams } = address;
   const oneTime = searchParams.get('ott');
   const answer = { Code: searchParams.get('code') ?? '', State: searchParams.get('state') ?? '' };
-  const refusal = searchParams.get('error_description') ?? searchParams.get('error') ?? '';
+  const providerError = searchParams.get('error_description') ?? searchParams.get('error') ?? '';
   if (oneTime !== null) {
     searchParams.delete('ott');
     history.replaceState(history.state, '', address);
-    await enter({ OneTimeSecretID: oneTime }).catch((cause: unknown) => {
-      throw new Error(texts.linkUsed, { cause });
+    await createSession({ OneTimeSecretID: oneTime }).catch((cause: unknown) => {
+      throw new Error(strings.linkUsed, { cause });
     });
-  } else if (answer.State !== '' && (answer.Code !== '' || refusal !== ''))
-    await comeBack({ ...answer, Iss: searchParams.get('iss') ?? '' }, refusal);
+  } else if (answer.State !== '' && (answer.Code !== '' || providerError !== ''))
+    await completeOidcSignIn({ ...answer, Iss: searchParams.get('iss') ?? '' }, providerError);
 }
 
-interface OidcAnswer {
+interface OidcCallback {
   readonly AuthMethodName: string;
   readonly ClientNonce: string;
   readonly State: string;
@@ -135,7 +135,7 @@ const oidcKey = 'serai.oidc';
 const redirectUri = (): string => new URL('settings/tokens', new URL(`${apiRoot}/ui/`, location.origin)).href;
 
 /** Starts an OIDC sign-in by redirecting to the identity provider of the auth method. */
-export async function leaveForProvider(method: string): Promise<void> {
+export async function startOidcSignIn(method: string): Promise<void> {
   const nonce = Array.from(crypto.getRandomValues(new Uint8Array(20)), (byte) =>
     byte.toString(16).padStart(2, '0'),
   ).join('');
@@ -148,20 +148,20 @@ export async function leaveForProvider(method: string): Promise<void> {
   location.assign(AuthURL);
 }
 
-/** Completes an OIDC sign-in. `refusal` is the error that the provider returned instead of a code. */
-async function comeBack(answer: Pick<OidcAnswer, 'Code' | 'State' | 'Iss'>, refusal: string): Promise<void> {
+/** Completes an OIDC sign-in. `providerError` is the error that the provider returned instead of a code. */
+async function completeOidcSignIn(answer: Pick<OidcCallback, 'Code' | 'State' | 'Iss'>, providerError: string): Promise<void> {
   const kept = sessionStorage.getItem(oidcKey);
   sessionStorage.removeItem(oidcKey);
   const request = kept === null ? undefined : (JSON.parse(kept) as OidcRequest);
   history.replaceState(null, '', request?.from ?? `${apiRoot}/ui/`);
-  if (!request) throw new Error(texts.notAsked);
+  if (!request) throw new Error(strings.notStartedHere);
   const { method, nonce } = request;
   try {
-    if (refusal !== '') throw new Error(refusal);
+    if (providerError !== '') throw new Error(providerError);
     const OIDC = { ...answer, AuthMethodName: method, ClientNonce: nonce, RedirectURI: redirectUri() };
-    await enter({ OIDC });
+    await createSession({ OIDC });
   } catch (error) {
     const why = error instanceof ApiError ? error.text.trim() : String((error as Error).message);
-    throw new Error(texts.notLetIn(method, why), { cause: error });
+    throw new Error(strings.providerFailed(method, why), { cause: error });
   }
 }

@@ -5,14 +5,14 @@ import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
-import { signInTexts as texts } from '../../strings/frame.ts';
-import { problemText } from '../problem.tsx';
-import { client, leaveForProvider, signIn, type Who } from './session.ts';
+import { signInStrings as strings } from '../../strings/frame.ts';
+import { problemMessage } from '../problem.tsx';
+import { client, startOidcSignIn, signIn, type CurrentUser } from './session.ts';
 
 const command = 'serai ui -authenticate';
 
 interface SignInProps {
-  readonly onDone: (who: Who) => void;
+  readonly onDone: (user: CurrentUser) => void;
   /** Why a sign-in is required. */
   readonly reason?: string | undefined;
 }
@@ -29,7 +29,7 @@ export function SignInForm({ onDone, reason }: SignInProps): JSX.Element {
       onDone(await signIn(secret));
     } catch (error) {
       const isWrong = error instanceof ApiError && (error.status === 403 || error.status === 401);
-      setFailure(isWrong ? texts.wrong : problemText(error));
+      setFailure(isWrong ? strings.invalidSecret : problemMessage(error));
     } finally {
       setBusy(false);
     }
@@ -37,26 +37,26 @@ export function SignInForm({ onDone, reason }: SignInProps): JSX.Element {
   return (
     <div class="sign-in">
       {reason !== undefined && reason !== '' && <Notice tone="warn" title={reason} />}
-      <p>{texts.byCommand}</p>
+      <p>{strings.byCommand}</p>
       <p class="command">
         <code>{command}</code>
         <CopyButton text={command} />
       </p>
       <Providers />
       <p class="or">
-        <span>{texts.or}</span>
+        <span>{strings.or}</span>
       </p>
       <form onSubmit={(event) => void enter(event)}>
         <Field
-          label={texts.byToken}
+          label={strings.byToken}
           type="password"
           value={secret}
           onChange={setSecret}
-          wrong={failure === '' ? undefined : failure}
+          error={failure === '' ? undefined : failure}
           required
         />
         <Button type="submit" kind="main" busy={busy}>
-          {texts.submit}
+          {strings.submit}
         </Button>
       </form>
     </div>
@@ -79,15 +79,15 @@ function Providers(): JSX.Element | null {
   return (
     <>
       <p class="or">
-        <span>{texts.or}</span>
+        <span>{strings.or}</span>
       </p>
       {methods.map(({ Name, Default }) => (
         <Button
           key={Name}
           kind={Default ? 'main' : 'plain'}
-          onClick={() => void leaveForProvider(Name).catch((error) => setFailure(problemText(error)))}
+          onClick={() => void startOidcSignIn(Name).catch((error) => setFailure(problemMessage(error)))}
         >
-          {texts.with(Name)}
+          {strings.with(Name)}
         </Button>
       ))}
       {failure !== '' && <Notice tone="bad" title={failure} />}
@@ -100,7 +100,7 @@ export function SignInPage(props: SignInProps): JSX.Element {
   return (
     <main class="sign-in-page">
       <div class="card">
-        <h1>{texts.title}</h1>
+        <h1>{strings.title}</h1>
         <SignInForm {...props} />
       </div>
     </main>

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { ProblemNotice } from '../../app/index.ts';
 import { Loading, Notice } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { actionTexts as texts } from '../../strings/objects.ts';
+import { actionStrings as strings } from '../../strings/objects.ts';
 import type { JobTarget } from './target.ts';
 
 /** Shows how many allocations stop with a job, and which services lose instances. */
@@ -27,12 +27,12 @@ function Hits({ impact }: { readonly impact: Impact }): JSX.Element {
   const fewer = services.filter(({ Left }) => Left > 0);
   return (
     <>
-      <p>{texts.stopHits(allocations.length, new Set(allocations.map(({ NodeID }) => NodeID)).size)}</p>
+      <p>{strings.stopImpact(allocations.length, new Set(allocations.map(({ NodeID }) => NodeID)).size)}</p>
       {silent.length > 0 && (
-        <Notice tone="warn" title={texts.stopServices(silent.map(({ Name }) => Name).join(', '))} />
+        <Notice tone="warn" title={strings.stopServices(silent.map(({ Name }) => Name).join(', '))} />
       )}
       {fewer.map(({ Name, Instances, Left }) => (
-        <p key={Name}>{texts.fewer(Name, Instances, Left)}</p>
+        <p key={Name}>{strings.fewerInstances(Name, Instances, Left)}</p>
       ))}
     </>
   );

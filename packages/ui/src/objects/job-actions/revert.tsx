@@ -3,12 +3,12 @@
 
 import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, ProblemNotice, useActor } from '../../app/index.ts';
-import { Confirm, Loading } from '../../design/index.ts';
+import { client, ProblemNotice, useClusterActions } from '../../app/index.ts';
+import { ConfirmDialog, Loading } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { actionTexts as texts } from '../../strings/objects.ts';
+import { actionStrings as strings } from '../../strings/objects.ts';
 import { JobDiffView } from '../job-diff.tsx';
-import { type JobTarget, ofJob } from './target.ts';
+import { type JobTarget, jobRouteInput } from './target.ts';
 
 interface RevertProps {
   readonly job: JobTarget;
@@ -19,21 +19,21 @@ interface RevertProps {
 
 /** Confirmation dialog that shows the diff to an earlier job version and rolls back to it. */
 export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
-  const { change } = useActor();
-  const known = useLive(routes.jobs.versions, ofJob(job));
+  const { change } = useClusterActions();
+  const known = useLive(routes.jobs.versions, jobRouteInput(job));
   const versions = known.value?.Versions ?? [];
   const [newest] = versions;
   const target =
-    version === undefined ? lastGood(versions) : versions.find(({ Version }) => Version === version);
+    version === undefined ? lastStableVersion(versions) : versions.find(({ Version }) => Version === version);
   const diffs = useLive(
     routes.jobs.versions,
-    newest && { ...ofJob(job), query: { diffs: true, diff_version: newest.Version } },
+    newest && { ...jobRouteInput(job), query: { diffs: true, diff_version: newest.Version } },
   );
   if (known.value && !target)
     return (
-      <Confirm title={texts.noGood} action={texts.revert} run={() => Promise.resolve()} onClose={onClose}>
-        <p>{texts.noGood}.</p>
-      </Confirm>
+      <ConfirmDialog title={strings.noStableVersion} action={strings.revert} run={() => Promise.resolve()} onClose={onClose}>
+        <p>{strings.noStableVersion}.</p>
+      </ConfirmDialog>
     );
   const to = target?.Version ?? 0;
   const at = (diffs.value?.Versions ?? []).findIndex(({ Version }) => Version === to);
@@ -43,7 +43,7 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
     change(
       () =>
         client().value(routes.jobs.revert, {
-          ...ofJob(job),
+          ...jobRouteInput(job),
           body: {
             JobID: job.ID,
             JobVersion: to,
@@ -52,23 +52,23 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
             VaultToken: '',
           },
         }),
-      texts.reverted(job.ID, to),
+      strings.reverted(job.ID, to),
     );
   return (
-    <Confirm
-      title={target ? texts.revertTitle(job.ID, to) : texts.revert}
-      action={target ? texts.revertTo(to) : texts.revert}
-      looking={!target}
+    <ConfirmDialog
+      title={target ? strings.revertTitle(job.ID, to) : strings.revert}
+      action={target ? strings.revertTo(to) : strings.revert}
+      loading={!target}
       run={revert}
       onClose={onClose}
     >
-      {newest && <p>{texts.revertHint(newest.Version + 1)}</p>}
+      {newest && <p>{strings.revertHint(newest.Version + 1)}</p>}
       {error !== undefined && <ProblemNotice error={error} />}
       {diff ? <JobDiffView diff={diff} /> : error === undefined && diffs.first && <Loading />}
-    </Confirm>
+    </ConfirmDialog>
   );
 }
 
 /** Returns the newest stable version before the current one. */
-const lastGood = (versions: readonly Job[]): Job | undefined =>
+const lastStableVersion = (versions: readonly Job[]): Job | undefined =>
   versions.slice(1).find(({ Stable, Stop }) => Stable && !Stop);

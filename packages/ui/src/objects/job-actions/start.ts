@@ -3,17 +3,17 @@
 
 import { ApiError, type JobSubmission, routes } from '@serai/api';
 import { client } from '../../app/index.ts';
-import { actionTexts as texts } from '../../strings/objects.ts';
-import { type JobTarget, ofJob } from './target.ts';
+import { actionStrings as strings } from '../../strings/objects.ts';
+import { type JobTarget, jobRouteInput } from './target.ts';
 
 /** Starts a stopped job by resubmitting its newest version that isn't stopped, along with its job file. */
 export async function startJob(job: JobTarget): Promise<void> {
   const api = client();
-  const { Versions } = await api.value(routes.jobs.versions, ofJob(job));
+  const { Versions } = await api.value(routes.jobs.versions, jobRouteInput(job));
   const before = (Versions ?? []).find(({ Stop }) => !Stop);
-  if (!before) throw new Error(texts.startFailed);
+  if (!before) throw new Error(strings.startFailed);
   const source = await api
-    .value(routes.jobs.submission, { ...ofJob(job), query: { version: before.Version } })
+    .value(routes.jobs.submission, { ...jobRouteInput(job), query: { version: before.Version } })
     .catch((error: unknown): JobSubmission | undefined => {
       if (error instanceof ApiError && error.status === 404) return undefined;
       throw error;
@@ -25,9 +25,9 @@ export async function startJob(job: JobTarget): Promise<void> {
 }
 
 /** Reschedules a job's failed allocations, even those that have used up their reschedule attempts. */
-export async function placeAgain(job: JobTarget): Promise<void> {
+export async function rescheduleJob(job: JobTarget): Promise<void> {
   await client().value(routes.jobs.evaluate, {
-    ...ofJob(job),
+    ...jobRouteInput(job),
     body: { JobID: job.ID, EvalOptions: { ForceReschedule: true } },
   });
 }

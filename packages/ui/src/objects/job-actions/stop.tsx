@@ -4,11 +4,11 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, useActor } from '../../app/index.ts';
-import { Check, Confirm } from '../../design/index.ts';
-import { actionTexts as texts } from '../../strings/objects.ts';
+import { client, useClusterActions } from '../../app/index.ts';
+import { Checkbox, ConfirmDialog } from '../../design/index.ts';
+import { actionStrings as strings } from '../../strings/objects.ts';
 import { StopImpact } from './impact.tsx';
-import { type JobTarget, ofJob } from './target.ts';
+import { type JobTarget, jobRouteInput } from './target.ts';
 
 /** Confirmation dialog that shows the impact of stopping a job, then stops or purges it. */
 export function StopJob({
@@ -19,24 +19,24 @@ export function StopJob({
   readonly onClose: () => void;
 }): JSX.Element {
   const [purge, setPurge] = useState(false);
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const stop = (): Promise<unknown> =>
     change(
-      () => client().value(routes.jobs.deregister, { ...ofJob(job), query: { purge } }),
-      texts.stopped(job.ID),
+      () => client().value(routes.jobs.deregister, { ...jobRouteInput(job), query: { purge } }),
+      strings.stopped(job.ID),
     );
   return (
-    <Confirm
-      title={texts.stopTitle(job.ID)}
-      action={purge ? texts.purgeJob : texts.stopJob}
+    <ConfirmDialog
+      title={strings.stopTitle(job.ID)}
+      action={purge ? strings.purgeJob : strings.stopJob}
       danger
-      typed={purge ? { text: job.ID, label: texts.purgeTyped(job.ID) } : undefined}
+      typed={purge ? { text: job.ID, label: strings.purgeConfirmation(job.ID) } : undefined}
       run={stop}
       onClose={onClose}
     >
       <StopImpact job={job} />
-      {!purge && <p class="muted">{texts.stopBack}</p>}
-      <Check label={texts.purge} checked={purge} onChange={setPurge} />
-    </Confirm>
+      {!purge && <p class="muted">{strings.stopHint}</p>}
+      <Checkbox label={strings.purge} checked={purge} onChange={setPurge} />
+    </ConfirmDialog>
   );
 }

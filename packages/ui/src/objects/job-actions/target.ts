@@ -8,7 +8,7 @@ export interface JobTarget {
 }
 
 /** Builds the path parameter and namespace option for a route below `/v1/job/:id`. */
-export const ofJob = ({
+export const jobRouteInput = ({
   ID,
   Namespace,
 }: JobTarget): {

@@ -3,13 +3,13 @@
 
 import type { JSX } from 'preact';
 import { type PageProps, to, useFrame, useTitle } from '../../app/index.ts';
-import { Empty, PageHead, Tabs } from '../../design/index.ts';
-import { accessTexts as texts } from '../../strings/security.ts';
+import { EmptyState, PageHeader, Tabs } from '../../design/index.ts';
+import { accessStrings as strings } from '../../strings/security.ts';
 import { Policies } from './policies/policies.tsx';
 import { Roles } from './roles.tsx';
 import { Sessions } from './sessions.tsx';
 import { Tokens } from './tokens/tokens.tsx';
-import { Who } from './who.tsx';
+import { WhoCan } from './who.tsx';
 
 const views = ['tokens', 'roles', 'policies', 'who', 'sessions'] as const;
 type View = (typeof views)[number];
@@ -17,19 +17,19 @@ type View = (typeof views)[number];
 /** The access control page: tokens, roles, policies, permission lookup and sessions. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const view = views.find((each) => each === params['view']) ?? 'tokens';
-  useTitle(texts.views[view], texts.title);
-  const { who } = useFrame();
+  useTitle(strings.views[view], strings.title);
+  const { user } = useFrame();
   return (
     <>
-      <PageHead title={texts.title} />
-      {who.kind === 'open' ? (
-        <Empty title={texts.off}>{texts.offHint}</Empty>
+      <PageHeader title={strings.title} />
+      {user.kind === 'open' ? (
+        <EmptyState title={strings.disabled}>{strings.disabledHint}</EmptyState>
       ) : (
         <>
           <Tabs
-            label={texts.parts}
+            label={strings.sections}
             current={view}
-            tabs={views.map((key) => ({ key, text: texts.views[key], href: to(`access-control/${key}`) }))}
+            tabs={views.map((key) => ({ key, text: strings.views[key], href: to(`access-control/${key}`) }))}
           />
           <Part view={view} query={query} />
         </>
@@ -47,7 +47,7 @@ function Part({ view, query }: { readonly view: View; readonly query: URLSearchP
     case 'policies':
       return <Policies />;
     case 'who':
-      return <Who query={query} />;
+      return <WhoCan query={query} />;
     case 'sessions':
       return <Sessions />;
   }

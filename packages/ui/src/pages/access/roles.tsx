@@ -4,36 +4,36 @@
 import { ACLRole, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, to, useActor, useMay } from '../../app/index.ts';
-import { Button, Check, Confirm, Empty, Field, Loading, Table } from '../../design/index.ts';
+import { client, ProblemNotice, to, useClusterActions, usePermissions } from '../../app/index.ts';
+import { Button, Checkbox, ConfirmDialog, EmptyState, Field, Loading, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { accessTexts as texts } from '../../strings/security.ts';
+import { accessStrings as strings } from '../../strings/security.ts';
 
 /** Lists ACL roles, with dialogs to create, edit and delete them. */
 export function Roles(): JSX.Element {
-  const { value, error, again } = useLive(routes.aclRoles.list, {});
-  const refused = useMay(['management']).refused('management');
+  const { value, error, retry } = useLive(routes.aclRoles.list, {});
+  const disabledReason = usePermissions(['management']).deniedReason('management');
   const [edited, setEdited] = useState<ACLRole | undefined>();
-  const [doomed, setDoomed] = useState<ACLRole | undefined>();
-  const { change } = useActor();
+  const [pending, setPending] = useState<ACLRole | undefined>();
+  const { change } = useClusterActions();
   return (
     <>
       <div class="row">
-        <Button kind="main" icon="plus" refused={refused} onClick={() => setEdited(make(ACLRole, {}))}>
-          {texts.newRole}
+        <Button kind="main" icon="plus" disabledReason={disabledReason} onClick={() => setEdited(make(ACLRole, {}))}>
+          {strings.newRole}
         </Button>
       </div>
       {value === undefined &&
-        (error === undefined ? <Loading /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading /> : <ProblemNotice error={error} retry={retry} whole />)}
       {value !== undefined && (
         <Table
-          label={texts.views.roles}
+          label={strings.views.roles}
           rows={value ?? []}
           keyOf={({ ID }) => ID}
           columns={[
             {
               key: 'name',
-              title: texts.columns.name,
+              title: strings.columns.name,
               cell: (role) => (
                 <button type="button" class="link" onClick={() => setEdited(role)}>
                   {role.Name}
@@ -42,7 +42,7 @@ export function Roles(): JSX.Element {
             },
             {
               key: 'policies',
-              title: texts.columns.policies,
+              title: strings.columns.policies,
               cell: ({ Policies }) => (
                 <span class="tags">
                   {(Policies ?? []).map(({ Name }) => (
@@ -59,7 +59,7 @@ export function Roles(): JSX.Element {
             },
             {
               key: 'description',
-              title: texts.columns.description,
+              title: strings.columns.description,
               cell: ({ Description }) => Description,
               wide: true,
             },
@@ -72,34 +72,34 @@ export function Roles(): JSX.Element {
                   small
                   kind="quiet"
                   icon="close"
-                  label={`${texts.delete} ${role.Name}`}
-                  refused={refused}
-                  onClick={() => setDoomed(role)}
+                  label={`${strings.delete} ${role.Name}`}
+                  disabledReason={disabledReason}
+                  onClick={() => setPending(role)}
                 />
               ),
             },
           ]}
-          empty={<Empty title={texts.noRoles}>{texts.noRolesHint}</Empty>}
+          empty={<EmptyState title={strings.noRoles}>{strings.noRolesHint}</EmptyState>}
         />
       )}
-      {edited && <EditRole role={edited} onClose={() => setEdited(undefined)} onDone={again} />}
-      {doomed && (
-        <Confirm
-          title={texts.deleteRole(doomed.Name)}
-          action={texts.delete}
+      {edited && <EditRole role={edited} onClose={() => setEdited(undefined)} onDone={retry} />}
+      {pending && (
+        <ConfirmDialog
+          title={strings.deleteRole(pending.Name)}
+          action={strings.delete}
           danger
-          onClose={() => setDoomed(undefined)}
+          onClose={() => setPending(undefined)}
           run={async () => {
-            const params = { id: doomed.ID };
+            const params = { id: pending.ID };
             await change(
               () => client().value(routes.aclRoles.delete, { params }),
-              texts.deleted(doomed.Name),
+              strings.deleted(pending.Name),
             );
-            again();
+            retry();
           }}
         >
-          <p>{texts.deleteRoleHint}</p>
-        </Confirm>
+          <p>{strings.deleteRoleHint}</p>
+        </ConfirmDialog>
       )}
     </>
   );
@@ -115,7 +115,7 @@ function EditRole(props: {
   const [description, setDescription] = useState(role.Description);
   const [chosen, setChosen] = useState<readonly string[]>((role.Policies ?? []).map(({ Name }) => Name));
   const policies = useLive(routes.aclPolicies.list, {}).value ?? [];
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const body = {
       ...role,
@@ -127,22 +127,22 @@ function EditRole(props: {
       role.ID === ''
         ? client().value(routes.aclRoles.create, { body })
         : client().value(routes.aclRoles.put, { params: { id: role.ID }, body });
-    await change(save, texts.saved(name));
+    await change(save, strings.saved(name));
     onDone();
   };
   return (
-    <Confirm
-      title={role.ID === '' ? texts.newRole : role.Name}
-      action={texts.save}
+    <ConfirmDialog
+      title={role.ID === '' ? strings.newRole : role.Name}
+      action={strings.save}
       run={run}
       onClose={onClose}
     >
-      <Field label={texts.name} value={name} onChange={setName} required />
-      <Field label={texts.description} value={description} onChange={setDescription} />
+      <Field label={strings.name} value={name} onChange={setName} required />
+      <Field label={strings.description} value={description} onChange={setDescription} />
       <fieldset class="choices">
-        <legend>{texts.policies}</legend>
+        <legend>{strings.policies}</legend>
         {policies.map(({ Name }) => (
-          <Check
+          <Checkbox
             key={Name}
             label={Name}
             checked={chosen.includes(Name)}
@@ -150,6 +150,6 @@ function EditRole(props: {
           />
         ))}
       </fieldset>
-    </Confirm>
+    </ConfirmDialog>
   );
 }

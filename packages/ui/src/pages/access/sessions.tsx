@@ -3,54 +3,54 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, ProblemNotice, useActor } from '../../app/index.ts';
-import { Button, Empty, Loading, Table, Time, timeOf } from '../../design/index.ts';
+import { client, ProblemNotice, useClusterActions } from '../../app/index.ts';
+import { Button, EmptyState, Loading, Table, Time, parseTimestamp } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { sessionTexts as texts } from '../../strings/security.ts';
+import { sessionStrings as strings } from '../../strings/security.ts';
 
 /** Lists the signed-in browser sessions, each with a button to sign it out. */
 export function Sessions(): JSX.Element {
-  const { value, error, again } = useLive(routes.sessions.list, {}, { everyMs: 10_000 });
-  const { act } = useActor();
+  const { value, error, retry } = useLive(routes.sessions.list, {}, { everyMs: 10_000 });
+  const { act } = useClusterActions();
   if (value === undefined)
-    return error === undefined ? <Loading /> : <ProblemNotice error={error} again={again} whole />;
+    return error === undefined ? <Loading /> : <ProblemNotice error={error} retry={retry} whole />;
   const end = async (id: string): Promise<void> => {
-    await act(() => client().value(routes.sessions.end, { params: { id } }), texts.ended);
-    again();
+    await act(() => client().value(routes.sessions.end, { params: { id } }), strings.signedOut);
+    retry();
   };
   return (
     <Table
-      label={texts.columns.who}
+      label={strings.columns.token}
       rows={value ?? []}
       keyOf={({ ID }) => ID}
       columns={[
         {
           key: 'who',
-          title: texts.columns.who,
+          title: strings.columns.token,
           cell: ({ TokenName, AccessorID, Current }) => (
             <>
-              <b>{TokenName || shortId(AccessorID)}</b> {Current && <span class="tag">{texts.current}</span>}
+              <b>{TokenName || shortId(AccessorID)}</b> {Current && <span class="tag">{strings.current}</span>}
             </>
           ),
         },
-        { key: 'address', title: texts.columns.address, cell: ({ Address }) => Address, wide: true },
+        { key: 'address', title: strings.columns.address, cell: ({ Address }) => Address, wide: true },
         {
           key: 'browser',
-          title: texts.columns.browser,
+          title: strings.columns.browser,
           cell: ({ Browser }) => <span class="long">{Browser}</span>,
           wide: true,
         },
         {
           key: 'since',
-          title: texts.columns.since,
-          cell: ({ Created }) => <Time at={timeOf(Created)} />,
+          title: strings.columns.since,
+          cell: ({ Created }) => <Time at={parseTimestamp(Created)} />,
           end: true,
         },
         {
           key: 'ends',
-          title: texts.columns.ends,
-          cell: ({ Expires }) => <Time at={timeOf(Expires)} />,
+          title: strings.columns.expires,
+          cell: ({ Expires }) => <Time at={parseTimestamp(Expires)} />,
           end: true,
           wide: true,
         },
@@ -60,12 +60,12 @@ export function Sessions(): JSX.Element {
           end: true,
           cell: ({ ID }) => (
             <Button small onClick={() => void end(ID)}>
-              {texts.end}
+              {strings.signOut}
             </Button>
           ),
         },
       ]}
-      empty={<Empty title={texts.none} />}
+      empty={<EmptyState title={strings.none} />}
     />
   );
 }

@@ -5,18 +5,18 @@ import { type ACLWho, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ProblemNotice, setQuery, to } from '../../app/index.ts';
-import { Button, Empty, Field, Loading, Section, Table, Time, timeOf } from '../../design/index.ts';
+import { Button, EmptyState, Field, Loading, Section, Table, Time, parseTimestamp } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { accessTexts, whoTexts as texts } from '../../strings/security.ts';
+import { accessStrings, whoCanStrings as strings } from '../../strings/security.ts';
 
 /** Looks up the tokens, roles and policies that allow an action. */
-export function Who({ query }: { readonly query: URLSearchParams }): JSX.Element {
-  const asked = query.get('action') ?? '';
-  const [action, setAction] = useState(asked);
+export function WhoCan({ query }: { readonly query: URLSearchParams }): JSX.Element {
+  const requested = query.get('action') ?? '';
+  const [action, setAction] = useState(requested);
   const { value, error } = useLive(
     routes.aclExplain.who,
-    asked === '' ? undefined : { query: { action: asked } },
+    requested === '' ? undefined : { query: { action: requested } },
   );
   return (
     <>
@@ -27,14 +27,14 @@ export function Who({ query }: { readonly query: URLSearchParams }): JSX.Element
           setQuery({ action: action.trim() }, { replace: false });
         }}
       >
-        <Field label={texts.action} value={action} onChange={setAction} hint={texts.hint} required />
+        <Field label={strings.action} value={action} onChange={setAction} hint={strings.hint} required />
         <Button type="submit" kind="main">
-          {texts.ask}
+          {strings.check}
         </Button>
       </form>
       {error !== undefined && <ProblemNotice error={error} />}
-      {asked !== '' && value === undefined && error === undefined && <Loading />}
-      {value !== undefined && asked !== '' && <Found who={value} />}
+      {requested !== '' && value === undefined && error === undefined && <Loading />}
+      {value !== undefined && requested !== '' && <Found who={value} />}
     </>
   );
 }
@@ -49,12 +49,12 @@ function Found({ who }: { readonly who: ACLWho }): JSX.Element {
         columns={[
           {
             key: 'name',
-            title: accessTexts.columns.name,
-            cell: ({ Name, AccessorID }) => <b>{Name || accessTexts.unnamed(shortId(AccessorID))}</b>,
+            title: accessStrings.columns.name,
+            cell: ({ Name, AccessorID }) => <b>{Name || accessStrings.unnamed(shortId(AccessorID))}</b>,
           },
           {
             key: 'by',
-            title: texts.by,
+            title: strings.allowedBy,
             cell: ({ Policy, Type }) =>
               Policy === '' ? (
                 <span class="tag strong">{Type}</span>
@@ -66,19 +66,19 @@ function Found({ who }: { readonly who: ACLWho }): JSX.Element {
           },
           {
             key: 'ends',
-            title: accessTexts.columns.ends,
-            cell: ({ ExpirationTime }) => <Time at={timeOf(ExpirationTime ?? undefined)} />,
+            title: accessStrings.columns.expires,
+            cell: ({ ExpirationTime }) => <Time at={parseTimestamp(ExpirationTime ?? undefined)} />,
             end: true,
           },
         ]}
-        empty={<Empty title={texts.nobody} />}
+        empty={<EmptyState title={strings.nobody} />}
       />
-      {who.More && <p class="muted">{texts.more}</p>}
-      <Names title={texts.roles} names={who.Roles ?? []} />
+      {who.More && <p class="muted">{strings.more}</p>}
+      <Names title={strings.roles} names={who.Roles ?? []} />
       <Names
-        title={texts.policies}
+        title={strings.policies}
         names={(who.Policies ?? []).map(({ Name, Job }) =>
-          Job === '' ? Name : `${Name} (${texts.tasks(Job)})`,
+          Job === '' ? Name : `${Name} (${strings.tasks(Job)})`,
         )}
       />
     </Section>

@@ -5,23 +5,23 @@ import { type Allocation, type CheckQueryResult, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { Badge, type Column, Section, Table, Time, type Tone } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, serviceTexts as texts } from '../../strings/lists.ts';
+import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';
 
 const everyMs = 5000;
 const tones: Readonly<Record<string, Tone>> = { success: 'good', failure: 'bad', pending: 'busy' };
 
 const columns: readonly Column<CheckQueryResult>[] = [
-  { key: 'service', title: texts.name, cell: ({ Service }) => Service },
-  { key: 'check', title: texts.check, cell: ({ Check }) => Check },
+  { key: 'service', title: strings.name, cell: ({ Service }) => Service },
+  { key: 'check', title: strings.check, cell: ({ Check }) => Check },
   {
     key: 'state',
-    title: listTexts.state,
+    title: listStrings.state,
     cell: ({ Status }) => (
-      <Badge plain tone={tones[Status] ?? 'off'} word={texts.checkStates[Status] ?? Status} />
+      <Badge plain tone={tones[Status] ?? 'off'} label={strings.checkStates[Status] ?? Status} />
     ),
   },
-  { key: 'output', title: texts.output, cell: ({ Output }) => Output.slice(0, 300), wide: true },
-  { key: 'at', title: listTexts.changed, cell: ({ Timestamp }) => <Time at={Timestamp * 1000} />, end: true },
+  { key: 'output', title: strings.output, cell: ({ Output }) => Output.slice(0, 300), wide: true },
+  { key: 'at', title: listStrings.modified, cell: ({ Timestamp }) => <Time at={Timestamp * 1000} />, end: true },
 ];
 
 /** Shows the latest health check results of a running allocation's services. */
@@ -33,8 +33,8 @@ export function Checks({ alloc }: { readonly alloc: Allocation }): JSX.Element |
   );
   if (rows.length === 0) return null;
   return (
-    <Section title={texts.checks}>
-      <Table label={texts.checks} columns={columns} rows={rows} keyOf={({ ID }) => ID} />
+    <Section title={strings.checks}>
+      <Table label={strings.checks} columns={columns} rows={rows} keyOf={({ ID }) => ID} />
     </Section>
   );
 }

@@ -3,10 +3,10 @@
 
 import type { Allocation, TaskEvent } from '@serai/api';
 import type { JSX } from 'preact';
-import { Empty, nanosecondsOf, Shape, Time, type Tone } from '../../design/index.ts';
-import { allocationPageTexts as texts } from '../../strings/allocations.ts';
+import { EmptyState, nanosecondsToMs, StatusIcon, Time, type Tone } from '../../design/index.ts';
+import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 
-interface Happening {
+interface TaskEventRow {
   readonly task: string;
   readonly event: TaskEvent;
 }
@@ -21,25 +21,25 @@ function toneOf({ Type, ExitCode, FailsTask, Details }: TaskEvent): Tone {
 }
 
 /** Describes how a task exited, such as "exit code 3". Returns '' for other event types. */
-export function endText({ Type, ExitCode, Signal, Details }: TaskEvent): string {
+export function describeExit({ Type, ExitCode, Signal, Details }: TaskEvent): string {
   if (Type !== 'Terminated') return '';
-  if (Details?.['oom_killed'] === 'true') return texts.outOfMemory;
-  return Signal > 0 ? texts.signal(Signal) : texts.exit(ExitCode);
+  if (Details?.['oom_killed'] === 'true') return strings.outOfMemory;
+  return Signal > 0 ? strings.signal(Signal) : strings.exit(ExitCode);
 }
 
 /** Lists the task events of an allocation, newest first. */
 export function Events({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const states = Object.entries(alloc.TaskStates ?? {});
-  const all: Happening[] = states
+  const all: TaskEventRow[] = states
     .flatMap(([task, { Events: events }]) => (events ?? []).map((event) => ({ task, event })))
     .sort((a, b) => b.event.Time - a.event.Time);
-  if (all.length === 0) return <Empty title={texts.noEvents} />;
+  if (all.length === 0) return <EmptyState title={strings.noEvents} />;
   return (
     <ol class="events">
       {all.map(({ task, event }) => (
         <li key={`${task} ${event.Time} ${event.Type}`}>
-          <Shape tone={toneOf(event)} />
-          <Time at={nanosecondsOf(event.Time)} />
+          <StatusIcon tone={toneOf(event)} />
+          <Time at={nanosecondsToMs(event.Time)} />
           {states.length > 1 && <span class="muted">{task}</span>}
           <strong>{event.Type}</strong>
           <span>{event.DisplayMessage || event.Message}</span>

@@ -4,13 +4,13 @@
 import { type Allocation, routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, GuardedButton, ProblemNotice, pageOf, to, useActor, useTitle } from '../../app/index.ts';
-import { Badge, Confirm, CopyButton, Loading, PageHead, Tabs } from '../../design/index.ts';
+import { client, GuardedButton, ProblemNotice, linkTo, to, useClusterActions, useTitle } from '../../app/index.ts';
+import { Badge, ConfirmDialog, CopyButton, Loading, PageHeader, Tabs } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationState } from '../../objects/index.ts';
-import { allocationPageTexts as texts } from '../../strings/allocations.ts';
+import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 
-type View = keyof typeof texts.views;
+type View = keyof typeof strings.views;
 
 interface FrameProps {
   readonly id: string;
@@ -20,32 +20,32 @@ interface FrameProps {
 
 /** Loads an allocation and renders its header, actions and tabs around the page content. */
 export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element {
-  const { value: alloc, error, again } = useLive(routes.allocations.get, { params: { id } });
-  useTitle(alloc?.Name ?? texts.title, view === 'overview' ? '' : texts.views[view]);
+  const { value: alloc, error, retry } = useLive(routes.allocations.get, { params: { id } });
+  useTitle(alloc?.Name ?? strings.title, view === 'overview' ? '' : strings.views[view]);
   if (!alloc)
-    return error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} again={again} whole />;
+    return error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} retry={retry} whole />;
   const { JobID, Namespace, Name, ID } = alloc;
   return (
     <>
-      <PageHead
+      <PageHeader
         title={Name}
         crumbs={[
-          { text: texts.jobs, href: to('jobs') },
-          { text: JobID, href: pageOf.job({ ID: JobID, Namespace }) },
+          { text: strings.jobs, href: to('jobs') },
+          { text: JobID, href: linkTo.job({ ID: JobID, Namespace }) },
         ]}
         marks={<Badge {...allocationState(alloc)} />}
         actions={<Actions alloc={alloc} />}
       >
         <code>{ID}</code> <CopyButton text={ID} />
-      </PageHead>
-      {error !== undefined && <ProblemNotice error={error} again={again} />}
+      </PageHeader>
+      {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       <Tabs
-        label={texts.title}
+        label={strings.title}
         current={view}
-        tabs={Object.entries(texts.views).map(([key, text]) => ({
+        tabs={Object.entries(strings.views).map(([key, text]) => ({
           key,
           text,
-          href: pageOf.allocation(ID, key === 'overview' ? '' : key),
+          href: linkTo.allocation(ID, key === 'overview' ? '' : key),
         }))}
       />
       {children(alloc)}
@@ -54,28 +54,28 @@ export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element
 }
 
 /** Whether an allocation's client status is complete, failed or lost. */
-export const isOver = ({ ClientStatus }: Pick<Allocation, 'ClientStatus'>): boolean =>
+export const isTerminal = ({ ClientStatus }: Pick<Allocation, 'ClientStatus'>): boolean =>
   ['complete', 'failed', 'lost'].includes(ClientStatus);
 
 function Actions({ alloc }: { readonly alloc: Allocation }): JSX.Element {
-  const [asked, ask] = useState<'restart' | 'stop' | undefined>(undefined);
-  const { change } = useActor();
-  const refused = isOver(alloc) ? texts.refusedWhileOver : undefined;
-  const right = `alloc-lifecycle on namespace ${alloc.Namespace}`;
+  const [requested, ask] = useState<'restart' | 'stop' | undefined>(undefined);
+  const { change } = useClusterActions();
+  const disabledReason = isTerminal(alloc) ? strings.alreadyStopped : undefined;
+  const permission = `alloc-lifecycle on namespace ${alloc.Namespace}`;
   const params = { id: alloc.ID };
   const tasks = Object.keys(alloc.TaskStates ?? {}).length;
   return (
     <>
-      <GuardedButton right={right} icon="restart" refused={refused} onClick={() => ask('restart')}>
-        {texts.restart}
+      <GuardedButton permission={permission} icon="restart" disabledReason={disabledReason} onClick={() => ask('restart')}>
+        {strings.restart}
       </GuardedButton>
-      <GuardedButton right={right} icon="stop" kind="danger" refused={refused} onClick={() => ask('stop')}>
-        {texts.stop}
+      <GuardedButton permission={permission} icon="stop" kind="danger" disabledReason={disabledReason} onClick={() => ask('stop')}>
+        {strings.stop}
       </GuardedButton>
-      {asked === 'restart' && (
-        <Confirm
-          title={`${texts.restart}: ${alloc.Name}`}
-          action={texts.restart}
+      {requested === 'restart' && (
+        <ConfirmDialog
+          title={`${strings.restart}: ${alloc.Name}`}
+          action={strings.restart}
           onClose={() => ask(undefined)}
           run={() =>
             change(
@@ -84,23 +84,23 @@ function Actions({ alloc }: { readonly alloc: Allocation }): JSX.Element {
                   params,
                   body: { TaskName: '', AllTasks: true },
                 }),
-              texts.restarted,
+              strings.restarted,
             )
           }
         >
-          {texts.restartHint}
-        </Confirm>
+          {strings.restartHint}
+        </ConfirmDialog>
       )}
-      {asked === 'stop' && (
-        <Confirm
+      {requested === 'stop' && (
+        <ConfirmDialog
           danger
-          title={`${texts.stop}: ${alloc.Name}`}
-          action={texts.stop}
+          title={`${strings.stop}: ${alloc.Name}`}
+          action={strings.stop}
           onClose={() => ask(undefined)}
-          run={() => change(() => client().value(routes.allocations.stop, { params }), texts.stopped)}
+          run={() => change(() => client().value(routes.allocations.stop, { params }), strings.stopped)}
         >
-          {texts.stopHint(tasks)}
-        </Confirm>
+          {strings.stopHint(tasks)}
+        </ConfirmDialog>
       )}
     </>
   );

@@ -3,70 +3,70 @@
 
 import { type AllocListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, pageOf } from '../../app/index.ts';
-import { Badge, type Column, nanosecondsOf, Time } from '../../design/index.ts';
+import { type PageProps, linkTo } from '../../app/index.ts';
+import { Badge, type Column, nanosecondsToMs, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationState, lastEnd } from '../../objects/index.ts';
-import { listTexts } from '../../strings/lists.ts';
-import { stateTexts, allocationTexts as texts } from '../../strings/objects.ts';
-import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
+import { allocationState, lastFailedExit } from '../../objects/index.ts';
+import { listStrings } from '../../strings/lists.ts';
+import { stateStrings, allocationStrings as strings } from '../../strings/objects.ts';
+import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
 
 const columns: readonly Column<AllocListStub>[] = [
-  { key: 'name', title: texts.columns.id, sort: 'name', cell: ({ Name }) => Name },
+  { key: 'name', title: strings.columns.id, sort: 'name', cell: ({ Name }) => Name },
   {
     key: 'state',
-    title: texts.columns.state,
+    title: strings.columns.state,
     sort: 'status',
     cell: (alloc) => <Badge plain {...allocationState(alloc)} />,
   },
   {
     key: 'why',
-    title: listTexts.lastEnd,
-    cell: (alloc) => <span class="muted">{lastEnd(alloc.TaskStates)}</span>,
+    title: listStrings.lastExit,
+    cell: (alloc) => <span class="muted">{lastFailedExit(alloc.TaskStates)}</span>,
     wide: true,
   },
   {
     key: 'node',
-    title: texts.columns.node,
+    title: strings.columns.node,
     sort: 'node',
-    cell: ({ NodeID, NodeName }) => <a href={pageOf.node(NodeID)}>{NodeName || NodeID.slice(0, 8)}</a>,
+    cell: ({ NodeID, NodeName }) => <a href={linkTo.node(NodeID)}>{NodeName || NodeID.slice(0, 8)}</a>,
     wide: true,
   },
-  { key: 'namespace', title: listTexts.namespace, cell: ({ Namespace }) => Namespace, wide: true },
+  { key: 'namespace', title: listStrings.namespace, cell: ({ Namespace }) => Namespace, wide: true },
   {
     key: 'created',
-    title: texts.columns.created,
+    title: strings.columns.created,
     sort: 'created',
     end: true,
-    cell: ({ CreateTime }) => <Time at={nanosecondsOf(CreateTime)} />,
+    cell: ({ CreateTime }) => <Time at={nanosecondsToMs(CreateTime)} />,
     wide: true,
   },
   {
     key: 'changed',
-    title: texts.columns.changed,
+    title: strings.columns.modified,
     sort: 'changed',
     end: true,
-    cell: ({ ModifyTime }) => <Time at={nanosecondsOf(ModifyTime)} />,
+    cell: ({ ModifyTime }) => <Time at={nanosecondsToMs(ModifyTime)} />,
   },
 ];
 
 /** The page that lists all allocations, most recently modified first. */
 export function Page({ query }: PageProps): JSX.Element {
-  const chosen = chosenOf(query, 'ClientStatus');
+  const chosen = parseListQuery(query, 'ClientStatus');
   const answer = useLive(routes.allocations.list, {
     query: { sort: chosen.sort.by },
     options: chosen.options,
   });
   return (
     <ListPage
-      title={texts.title}
+      title={strings.title}
       chosen={chosen}
       answer={answer}
-      states={stateTexts.allocations}
+      states={stateStrings.allocations}
       columns={columns}
       keyOf={({ ID }) => ID}
-      href={({ ID }) => pageOf.allocation(ID)}
-      none={{ title: texts.none, hint: '' }}
+      href={({ ID }) => linkTo.allocation(ID)}
+      none={{ title: strings.none, hint: '' }}
     />
   );
 }

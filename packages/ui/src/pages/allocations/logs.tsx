@@ -12,7 +12,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
     <AllocationFrame id={params['id'] ?? ''} view="logs">
       {({ ID, JobID, Namespace, Name }) => (
         <LogViewer
-          question={{
+          request={{
             job: JobID,
             namespace: Namespace,
             allocation: ID,

@@ -3,9 +3,9 @@
 
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, pageOf } from '../../app/index.ts';
-import { type Column, type Fact, Facts, nanosecondsOf, Section, Table, Time } from '../../design/index.ts';
-import { allocationPageTexts as texts } from '../../strings/allocations.ts';
+import { type PageProps, linkTo } from '../../app/index.ts';
+import { type Column, type DescriptionItem, DescriptionList, nanosecondsToMs, Section, Table, Time } from '../../design/index.ts';
+import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 import { LastLines } from '../../widgets/logs/index.ts';
 import { Checks } from './checks.tsx';
 import { Events } from './events.tsx';
@@ -24,11 +24,11 @@ export function Page({ params }: PageProps): JSX.Element {
           )}
           <Checks alloc={alloc} />
           <Ports alloc={alloc} />
-          <Section title={texts.events}>
+          <Section title={strings.events}>
             <Events alloc={alloc} />
           </Section>
           <Section card>
-            <Facts facts={factsOf(alloc)} />
+            <DescriptionList items={detailsOf(alloc)} />
           </Section>
         </>
       )}
@@ -36,21 +36,21 @@ export function Page({ params }: PageProps): JSX.Element {
   );
 }
 
-function factsOf(alloc: Allocation): Fact[] {
+function detailsOf(alloc: Allocation): DescriptionItem[] {
   const other = (id: string): JSX.Element | undefined =>
-    id === '' ? undefined : <a href={pageOf.allocation(id)}>{id.slice(0, 8)}</a>;
+    id === '' ? undefined : <a href={linkTo.allocation(id)}>{id.slice(0, 8)}</a>;
   return [
-    [texts.job, <a href={pageOf.job({ ID: alloc.JobID, Namespace: alloc.Namespace })}>{alloc.JobID}</a>],
-    [texts.group, alloc.TaskGroup],
-    [texts.namespace, alloc.Namespace],
-    [texts.node, <a href={pageOf.node(alloc.NodeID)}>{alloc.NodeName || alloc.NodeID.slice(0, 8)}</a>],
-    [texts.version, alloc.Job ? String(alloc.Job.Version) : undefined],
-    [texts.created, <Time at={nanosecondsOf(alloc.CreateTime)} />],
-    [texts.changed, <Time at={nanosecondsOf(alloc.ModifyTime)} />],
-    [texts.evaluation, <a href={pageOf.evaluation(alloc.EvalID)}>{alloc.EvalID.slice(0, 8)}</a>],
-    [texts.previous, other(alloc.PreviousAllocation)],
-    [texts.next, other(alloc.NextAllocation)],
-    [texts.preempted, other(alloc.PreemptedByAllocation)],
+    [strings.job, <a href={linkTo.job({ ID: alloc.JobID, Namespace: alloc.Namespace })}>{alloc.JobID}</a>],
+    [strings.group, alloc.TaskGroup],
+    [strings.namespace, alloc.Namespace],
+    [strings.node, <a href={linkTo.node(alloc.NodeID)}>{alloc.NodeName || alloc.NodeID.slice(0, 8)}</a>],
+    [strings.version, alloc.Job ? String(alloc.Job.Version) : undefined],
+    [strings.created, <Time at={nanosecondsToMs(alloc.CreateTime)} />],
+    [strings.modified, <Time at={nanosecondsToMs(alloc.ModifyTime)} />],
+    [strings.evaluation, <a href={linkTo.evaluation(alloc.EvalID)}>{alloc.EvalID.slice(0, 8)}</a>],
+    [strings.previous, other(alloc.PreviousAllocation)],
+    [strings.next, other(alloc.NextAllocation)],
+    [strings.preempted, other(alloc.PreemptedByAllocation)],
   ];
 }
 
@@ -68,17 +68,17 @@ const addressOf = ({ host, value }: Port): string => `${host.includes(':') ? `[$
 const linkOf = (port: Port): string => ['http:', '', addressOf(port), ''].join('/');
 
 const portColumns: readonly Column<Port>[] = [
-  { key: 'label', title: texts.port.label, cell: ({ label }) => label },
+  { key: 'label', title: strings.port.label, cell: ({ label }) => label },
   {
     key: 'address',
-    title: texts.port.address,
+    title: strings.port.address,
     cell: (port) => (
       <a href={linkOf(port)} target="_blank" rel="noreferrer">
         {addressOf(port)}
       </a>
     ),
   },
-  { key: 'to', title: texts.port.to, cell: ({ to }) => (to > 0 ? to : ''), wide: true },
+  { key: 'to', title: strings.port.to, cell: ({ to }) => (to > 0 ? to : ''), wide: true },
 ];
 
 function Ports({ alloc }: { readonly alloc: Allocation }): JSX.Element | null {
@@ -90,8 +90,8 @@ function Ports({ alloc }: { readonly alloc: Allocation }): JSX.Element | null {
   }));
   if (ports.length === 0) return null;
   return (
-    <Section title={texts.ports}>
-      <Table label={texts.ports} columns={portColumns} rows={ports} keyOf={({ label }) => label} />
+    <Section title={strings.ports}>
+      <Table label={strings.ports} columns={portColumns} rows={ports} keyOf={({ label }) => label} />
     </Section>
   );
 }

@@ -4,24 +4,24 @@
 import { type Allocation, type AllocResourceUsage, routes, type TaskState } from '@serai/api';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { client, GuardedButton, pageOf, useActor } from '../../app/index.ts';
+import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
 import {
   Badge,
-  bytesText,
+  formatBytes,
   type Column,
   LineChart,
-  mebibytesText,
+  formatMebibytes,
   nowMs,
   type Point,
   Section,
   Table,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationPageTexts as texts } from '../../strings/allocations.ts';
-import { endText } from './events.tsx';
-import { isOver } from './frame.tsx';
+import { allocationPageStrings as strings } from '../../strings/allocations.ts';
+import { describeExit } from './events.tsx';
+import { isTerminal } from './frame.tsx';
 
 const everyMs = 2000;
 /** Samples kept per chart: five minutes. */
@@ -39,7 +39,7 @@ const taskStates = { running: 'good', pending: 'busy', dead: 'off' } as const;
 function lastEvent({ state }: Task): string {
   const last = state.Events?.at(-1);
   if (!last) return '';
-  return endText(last) || last.DisplayMessage || last.Type;
+  return describeExit(last) || last.DisplayMessage || last.Type;
 }
 
 /** Lists an allocation's tasks, with live memory and CPU charts. */
@@ -50,7 +50,7 @@ export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
     running ? { params: { id: alloc.ID }, options: { namespace: alloc.Namespace } } : undefined,
     { everyMs },
   );
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const rows = Object.entries(alloc.TaskStates ?? {}).map(([name, state]): Task => {
     const stats = use?.Tasks?.[name]?.ResourceUsage;
     return { name, state, memory: memoryOf(stats), cpu: stats?.CpuStats?.TotalTicks };
@@ -62,65 +62,65 @@ export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
           params: { id: alloc.ID },
           body: { TaskName: name, AllTasks: false },
         }),
-      texts.restarted,
+      strings.restarted,
     );
   const columns: readonly Column<Task>[] = [
-    { key: 'name', title: texts.task.name, cell: ({ name }) => name },
-    { key: 'state', title: texts.task.state, cell: ({ state }) => <TaskBadge state={state} /> },
-    { key: 'last', title: texts.task.last, cell: lastEvent, wide: true },
+    { key: 'name', title: strings.task.name, cell: ({ name }) => name },
+    { key: 'state', title: strings.task.state, cell: ({ state }) => <TaskBadge state={state} /> },
+    { key: 'last', title: strings.task.lastEvent, cell: lastEvent, wide: true },
     {
       key: 'restarts',
-      title: texts.task.restarts,
+      title: strings.task.restarts,
       cell: ({ state }) => state.Restarts,
       end: true,
       wide: true,
     },
     {
       key: 'memory',
-      title: texts.task.memory,
+      title: strings.task.memory,
       end: true,
-      cell: ({ memory }) => (memory === undefined ? '' : bytesText(memory)),
+      cell: ({ memory }) => (memory === undefined ? '' : formatBytes(memory)),
     },
     {
       key: 'cpu',
-      title: texts.task.cpu,
+      title: strings.task.cpu,
       end: true,
       wide: true,
       cell: ({ cpu }) => (cpu === undefined ? '' : `${Math.round(cpu)} MHz`),
     },
     {
       key: 'started',
-      title: texts.task.started,
-      cell: ({ state }) => <Time at={timeOf(state.StartedAt)} />,
+      title: strings.task.started,
+      cell: ({ state }) => <Time at={parseTimestamp(state.StartedAt)} />,
       end: true,
       wide: true,
     },
     {
       key: 'actions',
-      title: texts.task.actions,
+      title: strings.task.actions,
       end: true,
       cell: ({ name }) => (
         <GuardedButton
-          right={`alloc-lifecycle on namespace ${alloc.Namespace}`}
+          permission={`alloc-lifecycle on namespace ${alloc.Namespace}`}
           small
           kind="quiet"
           icon="restart"
-          label={texts.restartTask(name)}
-          refused={isOver(alloc) ? texts.refusedWhileOver : undefined}
+          label={strings.restartTask(name)}
+          disabledReason={isTerminal(alloc) ? strings.alreadyStopped : undefined}
           onClick={() => void restart(name)}
         />
       ),
     },
   ];
   return (
-    <Section title={texts.tasks}>
+    <Section title={strings.tasks}>
       {running && <Use alloc={alloc} use={use ?? undefined} />}
       <Table
-        label={texts.tasks}
+        label={strings.tasks}
         columns={columns}
         rows={rows}
         keyOf={({ name }) => name}
-        href={({ name }) => pageOf.allocation(alloc.ID, 'logs', { task: rows.length > 1 ? name : '' })}
+        href={({ name }) => linkTo.allocation(alloc.ID, 'logs', { task: rows.length > 1 ? name : '' })}
       />
     </Section>
   );
@@ -128,7 +128,7 @@ export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
 
 function TaskBadge({ state }: { readonly state: TaskState }): JSX.Element {
   const tone = state.Failed ? 'bad' : (taskStates[state.State as keyof typeof taskStates] ?? 'off');
-  return <Badge plain tone={tone} word={state.State} />;
+  return <Badge plain tone={tone} label={state.State} />;
 }
 
 /** Memory usage as the kernel counts it against the limit, or else the RSS. */
@@ -177,13 +177,13 @@ function Use(props: {
   return (
     <div class="columns">
       <LineChart
-        label={`${texts.memory} / ${mebibytesText(mebibytes)}`}
+        label={`${strings.memory} / ${formatMebibytes(mebibytes)}`}
         points={[...memory]}
         most={mebibytes * 2 ** 20}
-        text={bytesText}
+        text={formatBytes}
       />
       <LineChart
-        label={`${texts.cpu} / ${megahertz} MHz`}
+        label={`${strings.cpu} / ${megahertz} MHz`}
         points={[...cpu]}
         most={megahertz}
         text={(value) => `${Math.round(value)} MHz`}

@@ -5,8 +5,8 @@ import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type PageProps, setQuery } from '../../app/index.ts';
-import { Button, Empty, Field, Select } from '../../design/index.ts';
-import { terminalTexts as texts } from '../../strings/logs.ts';
+import { Button, EmptyState, Field, Select } from '../../design/index.ts';
+import { terminalStrings as strings } from '../../strings/logs.ts';
 import { Terminal } from '../../widgets/terminal/index.ts';
 import { AllocationFrame } from './frame.tsx';
 
@@ -26,7 +26,7 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
     State === 'running' ? [name] : [],
   );
   const chosen = running.includes(task) ? task : running[0];
-  if (chosen === undefined) return <Empty title={texts.notRunning}>{texts.notRunningHint}</Empty>;
+  if (chosen === undefined) return <EmptyState title={strings.notRunning}>{strings.notRunningHint}</EmptyState>;
   return (
     <>
       <form
@@ -38,19 +38,19 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
       >
         {running.length > 1 && (
           <Select
-            label={texts.task}
+            label={strings.task}
             value={chosen}
             options={running.map((name) => ({ value: name, text: name }))}
             onChange={(name) => setQuery({ task: name })}
           />
         )}
-        <Field label={texts.command} placeholder={texts.commandHint} value={typed} onChange={setTyped} />
-        <Button type="submit">{texts.open}</Button>
+        <Field label={strings.command} placeholder={strings.commandHint} value={typed} onChange={setTyped} />
+        <Button type="submit">{strings.open}</Button>
       </form>
       <Terminal allocation={alloc.ID} namespace={alloc.Namespace} task={chosen} command={command} />
       <p class="muted">
-        {texts.same}: <code>{`serai alloc exec -task ${chosen} ${alloc.ID.slice(0, 8)} sh`}</code> ·{' '}
-        {texts.leave}
+        {strings.cliEquivalent}: <code>{`serai alloc exec -task ${chosen} ${alloc.ID.slice(0, 8)} sh`}</code> ·{' '}
+        {strings.leave}
       </p>
     </>
   );

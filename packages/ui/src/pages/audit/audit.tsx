@@ -8,21 +8,21 @@ import { type PageProps, ProblemNotice, setQuery, useTitle } from '../../app/ind
 import {
   Badge,
   Button,
-  Empty,
-  Facts,
+  EmptyState,
+  DescriptionList,
   Field,
   Loading,
   Notice,
   nowMs,
-  PageHead,
+  PageHeader,
   Select,
   Table,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { auditTexts as texts } from '../../strings/security.ts';
+import { auditStrings as strings } from '../../strings/security.ts';
 
 /** The filter of each preset. */
 const presets: Readonly<Record<string, (call: RecentCall) => boolean>> = {
@@ -41,22 +41,22 @@ const hoursOf: Readonly<Record<string, number>> = { '1h': 1, '24h': 24, '168h': 
 
 /** The audit log page: recent changes, secret reads, shells and denied requests, with an explanation for each denial. */
 export function Page({ query }: PageProps): JSX.Element {
-  useTitle(texts.title);
+  useTitle(strings.title);
   const preset = query.get('show') ?? '';
   const span = query.get('since') || '24h';
   const since = useMemo(() => Math.floor(nowMs() - (hoursOf[span] ?? 24) * 3_600_000) * 1e6, [span]);
-  const { value, error, again } = useLive(routes.overview.calls, { query: { since } }, { everyMs: 10_000 });
+  const { value, error, retry } = useLive(routes.overview.calls, { query: { since } }, { everyMs: 10_000 });
   const find = query.get('find') ?? '';
   const calls = (value?.Calls ?? []).filter(
     (call) => (presets[preset]?.(call) ?? true) && mentions(call, find.trim().toLowerCase()),
   );
   return (
     <>
-      <PageHead
-        title={texts.title}
+      <PageHeader
+        title={strings.title}
         actions={
           <Button icon="download" onClick={() => saveLines(calls)}>
-            {texts.export}
+            {strings.export}
           </Button>
         }
       />
@@ -64,31 +64,31 @@ export function Page({ query }: PageProps): JSX.Element {
         <Field
           bare
           type="search"
-          label={texts.find}
-          placeholder={texts.find}
+          label={strings.find}
+          placeholder={strings.find}
           value={find}
           onChange={(text) => setQuery({ find: text })}
         />
         <Select
           bare
-          label={texts.columns.what}
+          label={strings.columns.action}
           value={preset}
-          options={Object.entries(texts.presets).map(([key, text]) => ({ value: key, text }))}
+          options={Object.entries(strings.presets).map(([key, text]) => ({ value: key, text }))}
           onChange={(show) => setQuery({ show })}
         />
         <Select
           bare
-          label={texts.since}
+          label={strings.since}
           value={span}
-          options={Object.entries(texts.spans).map(([key, text]) => ({ value: key, text }))}
+          options={Object.entries(strings.durations).map(([key, text]) => ({ value: key, text }))}
           onChange={(next) => setQuery({ since: next })}
         />
       </div>
-      <Refusal asked={query.get('id') ?? ''} />
+      <DenialLookup requested={query.get('id') ?? ''} />
       {value === undefined &&
-        (error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} retry={retry} whole />)}
       {(value?.Silent ?? []).length > 0 && (
-        <Notice tone="warn" title={texts.silent((value?.Silent ?? []).join(', '))} />
+        <Notice tone="warn" title={strings.unresponsive((value?.Silent ?? []).join(', '))} />
       )}
       {value !== undefined && <Calls key={`${preset} ${span} ${find}`} calls={calls} />}
     </>
@@ -124,7 +124,7 @@ function Calls({ calls }: { readonly calls: readonly RecentCall[] }): JSX.Elemen
       <CallTable rows={rows.slice(0, most)} />
       {rows.length > most && (
         <div class="row">
-          <Button onClick={() => setMost(most + 4 * firstRows)}>{texts.more(rows.length - most)}</Button>
+          <Button onClick={() => setMost(most + 4 * firstRows)}>{strings.more(rows.length - most)}</Button>
         </div>
       )}
     </>
@@ -134,26 +134,26 @@ function Calls({ calls }: { readonly calls: readonly RecentCall[] }): JSX.Elemen
 function CallTable({ rows }: { readonly rows: readonly Row[] }): JSX.Element {
   return (
     <Table
-      label={texts.title}
+      label={strings.title}
       rows={rows}
       keyOf={({ ID }) => ID}
       columns={[
-        { key: 'time', title: texts.columns.time, cell: ({ Time: at }) => <Time at={timeOf(at)} /> },
+        { key: 'time', title: strings.columns.time, cell: ({ Time: at }) => <Time at={parseTimestamp(at)} /> },
         {
           key: 'what',
-          title: texts.columns.what,
+          title: strings.columns.action,
           cell: ({ Operation, times }) => (
             <>
               <code>{Operation}</code>
-              {times > 1 && <span class="muted"> {texts.times(times)}</span>}
+              {times > 1 && <span class="muted"> {strings.times(times)}</span>}
             </>
           ),
         },
-        { key: 'outcome', title: texts.columns.outcome, cell: (call) => <Outcome call={call} />, wide: true },
-        { key: 'who', title: texts.columns.who, cell: whoText },
+        { key: 'outcome', title: strings.columns.outcome, cell: (call) => <Outcome call={call} />, wide: true },
+        { key: 'who', title: strings.columns.actor, cell: actorName },
         {
           key: 'object',
-          title: texts.columns.object,
+          title: strings.columns.object,
           cell: ({ Object: name, Namespace }) => (
             <span class="long">
               {Namespace === '' || Namespace === 'default' ? name : `${Namespace}/${name}`}
@@ -161,21 +161,21 @@ function CallTable({ rows }: { readonly rows: readonly Row[] }): JSX.Element {
           ),
           wide: true,
         },
-        { key: 'address', title: texts.columns.address, cell: ({ Address }) => Address, wide: true },
+        { key: 'address', title: strings.columns.address, cell: ({ Address }) => Address, wide: true },
       ]}
-      empty={<Empty title={texts.none}>{texts.noneHint}</Empty>}
+      empty={<EmptyState title={strings.none}>{strings.noneHint}</EmptyState>}
     />
   );
 }
 
-function whoText({ TokenName, AccessorID }: RecentCall): string {
-  return TokenName || (AccessorID === 'anonymous' ? texts.anonymous : shortId(AccessorID));
+function actorName({ TokenName, AccessorID }: RecentCall): string {
+  return TokenName || (AccessorID === 'anonymous' ? strings.anonymous : shortId(AccessorID));
 }
 
 function Outcome({ call }: { readonly call: RecentCall }): JSX.Element {
   if (call.Error === '')
-    return <Badge plain tone="good" word={call.Status === 0 ? texts.running : texts.ok} />;
-  const badge = <Badge plain tone="bad" word={call.Error} />;
+    return <Badge plain tone="good" label={call.Status === 0 ? strings.running : strings.ok} />;
+  const badge = <Badge plain tone="bad" label={call.Error} />;
   if (call.ExplanationID === '') return badge;
   return (
     <button type="button" class="link" onClick={() => setQuery({ id: call.ExplanationID })}>
@@ -193,15 +193,15 @@ function saveLines(calls: readonly RecentCall[]): void {
   URL.revokeObjectURL(link.href);
 }
 
-function Refusal({ asked }: { readonly asked: string }): JSX.Element {
-  const [id, setId] = useState(asked);
+function DenialLookup({ requested }: { readonly requested: string }): JSX.Element {
+  const [id, setId] = useState(requested);
   const { value, error } = useLive(
     routes.aclExplain.refusal,
-    asked === '' ? undefined : { params: { id: asked } },
+    requested === '' ? undefined : { params: { id: requested } },
   );
   return (
-    <details class="disclosure" open={asked !== ''}>
-      <summary>{texts.why}</summary>
+    <details class="disclosure" open={requested !== ''}>
+      <summary>{strings.why}</summary>
       <form
         class="ask"
         onSubmit={(event) => {
@@ -209,31 +209,31 @@ function Refusal({ asked }: { readonly asked: string }): JSX.Element {
           setQuery({ id: id.trim() });
         }}
       >
-        <Field key={asked} label={texts.id} value={id === '' ? asked : id} onChange={setId} />
-        <Button type="submit">{texts.explain}</Button>
+        <Field key={requested} label={strings.id} value={id === '' ? requested : id} onChange={setId} />
+        <Button type="submit">{strings.explain}</Button>
       </form>
-      {asked !== '' && error !== undefined && <ProblemNotice error={error} />}
-      {asked !== '' && value && <Explained refusal={value} />}
+      {requested !== '' && error !== undefined && <ProblemNotice error={error} />}
+      {requested !== '' && value && <Explanation refusal={value} />}
     </details>
   );
 }
 
-function Explained({ refusal }: { readonly refusal: ACLRefusal }): JSX.Element {
+function Explanation({ refusal }: { readonly refusal: ACLRefusal }): JSX.Element {
   const { Operation, TokenName, AccessorID, Needed, Rule, Remedy, Time: at } = refusal;
   return (
     <>
-      <Facts
-        facts={[
-          [texts.columns.time, <Time key="time" at={timeOf(at)} />],
-          [texts.columns.who, TokenName || shortId(AccessorID)],
-          [texts.columns.what, Operation],
-          [texts.needed, Needed],
-          [texts.rule, Rule ? `${Rule.Policy}: ${Rule.Block}` : texts.noRule],
+      <DescriptionList
+        items={[
+          [strings.columns.time, <Time key="time" at={parseTimestamp(at)} />],
+          [strings.columns.actor, TokenName || shortId(AccessorID)],
+          [strings.columns.action, Operation],
+          [strings.requires, Needed],
+          [strings.rule, Rule ? `${Rule.Policy}: ${Rule.Block}` : strings.noRule],
         ]}
       />
       {Remedy !== '' && (
         <>
-          <p class="muted">{texts.remedy}</p>
+          <p class="muted">{strings.remedy}</p>
           <pre class="block">{Remedy}</pre>
         </>
       )}

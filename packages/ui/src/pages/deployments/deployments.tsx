@@ -3,13 +3,13 @@
 
 import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, pageOf } from '../../app/index.ts';
+import { type PageProps, linkTo } from '../../app/index.ts';
 import { Badge, type Column } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { deploymentState } from '../../objects/index.ts';
-import { listTexts, deploymentTexts as texts } from '../../strings/lists.ts';
-import { stateTexts } from '../../strings/objects.ts';
-import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
+import { listStrings, deploymentStrings as strings } from '../../strings/lists.ts';
+import { stateStrings } from '../../strings/objects.ts';
+import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
 
 function healthOf({ TaskGroups }: Deployment): string {
   const groups = Object.values(TaskGroups ?? {});
@@ -19,39 +19,39 @@ function healthOf({ TaskGroups }: Deployment): string {
 }
 
 const columns: readonly Column<Deployment>[] = [
-  { key: 'job', title: listTexts.job, cell: ({ JobID }) => JobID },
+  { key: 'job', title: listStrings.job, cell: ({ JobID }) => JobID },
   {
     key: 'state',
-    title: listTexts.state,
+    title: listStrings.state,
     cell: ({ Status }) => <Badge plain {...deploymentState(Status)} />,
   },
-  { key: 'version', title: texts.version, cell: ({ JobVersion }) => `v${JobVersion}` },
-  { key: 'healthy', title: texts.healthy, cell: healthOf, end: true },
+  { key: 'version', title: strings.version, cell: ({ JobVersion }) => `v${JobVersion}` },
+  { key: 'healthy', title: strings.healthy, cell: healthOf, end: true },
   {
     key: 'description',
-    title: texts.description,
+    title: strings.description,
     cell: ({ StatusDescription }) => StatusDescription,
     wide: true,
   },
-  { key: 'id', title: texts.id, cell: ({ ID }) => <code>{ID.slice(0, 8)}</code>, wide: true },
+  { key: 'id', title: strings.id, cell: ({ ID }) => <code>{ID.slice(0, 8)}</code>, wide: true },
 ];
 
 /** The page that lists the deployments of all jobs. Each links to its job, where it can be promoted or failed. */
 export function Page({ query }: PageProps): JSX.Element {
-  const chosen = chosenOf(query, 'Status');
+  const chosen = parseListQuery(query, 'Status');
   const id = query.get('id') ?? '';
   const options = id === '' ? chosen.options : { ...chosen.options, filter: `ID == ${JSON.stringify(id)}` };
   return (
     <ListPage
-      title={texts.title}
+      title={strings.title}
       chosen={chosen}
       answer={useLive(routes.deployments.list, { options })}
-      states={stateTexts.deployments}
+      states={stateStrings.deployments}
       columns={columns}
       keyOf={({ ID }) => ID}
-      href={({ JobID, Namespace }) => pageOf.job({ ID: JobID, Namespace }, 'deployments')}
+      href={({ JobID, Namespace }) => linkTo.job({ ID: JobID, Namespace }, 'deployments')}
       sortable={false}
-      none={{ title: texts.none, hint: texts.noneHint }}
+      none={{ title: strings.none, hint: strings.noneHint }}
     />
   );
 }

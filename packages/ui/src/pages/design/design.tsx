@@ -7,22 +7,22 @@ import {
   Badge,
   Button,
   type Column,
-  Confirm,
+  ConfirmDialog,
   CopyButton,
-  Empty,
-  Facts,
+  EmptyState,
+  DescriptionList,
   Field,
-  Figure,
+  Statistic,
   LineChart,
   Loading,
   Meter,
   Notice,
-  PageHead,
-  PartsBar,
+  PageHeader,
+  StackedBar,
   Section,
-  Segments,
+  SegmentedControl,
   Select,
-  say,
+  showToast,
   Table,
   Tabs,
   Time,
@@ -45,7 +45,7 @@ const samples: readonly Sample[] = tones.map((tone, i) => ({
 }));
 const columns: readonly Column<Sample>[] = [
   { key: 'name', title: 'Name', sort: 'Name', cell: ({ name }) => name },
-  { key: 'state', title: 'State', cell: ({ tone }) => <Badge plain tone={tone} word={tone} /> },
+  { key: 'state', title: 'State', cell: ({ tone }) => <Badge plain tone={tone} label={tone} /> },
   { key: 'count', title: 'Count', sort: 'Count', end: true, cell: ({ count }) => count },
 ];
 const curve = Array.from({ length: 40 }, (_, i) => ({
@@ -57,10 +57,10 @@ const curve = Array.from({ length: 40 }, (_, i) => ({
 export function Page(): JSX.Element {
   return (
     <>
-      <PageHead
+      <PageHeader
         title={pageTitles.design}
         crumbs={[{ text: 'Breadcrumb', href: '#' }]}
-        marks={<Badge tone="good" word="healthy" />}
+        marks={<Badge tone="good" label="healthy" />}
         actions={
           <>
             <Button icon="restart">Restart</Button>
@@ -72,7 +72,7 @@ export function Page(): JSX.Element {
       >
         All pages share one style: few borders, one accent color, and a label, shape and color for each
         status.
-      </PageHead>
+      </PageHeader>
       <Tabs
         label="Sections"
         current="one"
@@ -98,9 +98,9 @@ export function Page(): JSX.Element {
       <Pictures />
       <Section title="Empty and loading states">
         <div class="columns">
-          <Empty title="No jobs yet" actions={<Button kind="main">Run a job</Button>}>
+          <EmptyState title="No jobs yet" actions={<Button kind="main">Run a job</Button>}>
             A job describes what to run and how many instances.
-          </Empty>
+          </EmptyState>
           <Loading lines={5} />
         </div>
       </Section>
@@ -113,10 +113,10 @@ function States(): JSX.Element {
     <Section title="States">
       <p class="row">
         {tones.map((tone) => (
-          <Badge key={tone} tone={tone} word={tone} />
+          <Badge key={tone} tone={tone} label={tone} />
         ))}
         {tones.map((tone) => (
-          <Badge key={tone} plain tone={tone} word={tone} />
+          <Badge key={tone} plain tone={tone} label={tone} />
         ))}
       </p>
       {tones.map((tone) => (
@@ -148,20 +148,20 @@ function Controls(): JSX.Element {
           Danger…
         </Button>
         <Button kind="quiet">Quiet</Button>
-        <Button refused="Your token lacks submit-job in namespace default">Disabled</Button>
+        <Button disabledReason="Your token lacks submit-job in namespace default">Disabled</Button>
         <Button busy>Busy</Button>
         <Button icon="more" label="More" />
-        <Button small onClick={() => say('good', 'Saved')}>
+        <Button small onClick={() => showToast('good', 'Saved')}>
           Show a toast
         </Button>
         <CopyButton text="copied text" />
       </p>
       <div class="columns">
         <Field label="Name" value={text} onChange={setText} hint="Letters, digits and dashes" required />
-        <Field label="Count" value="x" onChange={() => {}} wrong="Enter a whole number" />
+        <Field label="Count" value="x" onChange={() => {}} error="Enter a whole number" />
         <Select label="Choice" value={choice} options={options} onChange={setChoice} />
       </div>
-      <Segments label="Choice" value={choice} options={options} onChange={setChoice} />
+      <SegmentedControl label="Choice" value={choice} options={options} onChange={setChoice} />
       <Editor
         label="Job file"
         value={file}
@@ -170,7 +170,7 @@ function Controls(): JSX.Element {
         lines={3}
       />
       {asking && (
-        <Confirm
+        <ConfirmDialog
           title="Stop job web?"
           action="Stop job"
           danger
@@ -179,7 +179,7 @@ function Controls(): JSX.Element {
           onClose={() => setAsking(false)}
         >
           <p>3 allocations on 2 nodes will stop.</p>
-        </Confirm>
+        </ConfirmDialog>
       )}
     </Section>
   );
@@ -189,18 +189,18 @@ function Pictures(): JSX.Element {
   return (
     <Section title="Statistics and charts">
       <div class="figures">
-        <Figure value="10,342" name="jobs" href="#jobs" />
-        <Figure value="99.8 %" name="healthy" />
-        <Figure value={<Time at={Date.now() - 200_000} bare />} name="since the last change" />
+        <Statistic value="10,342" name="jobs" href="#jobs" />
+        <Statistic value="99.8 %" name="healthy" />
+        <Statistic value={<Time at={Date.now() - 200_000} bare />} name="since the last change" />
       </div>
-      <PartsBar parts={tones.map((tone, i) => ({ tone, word: tone, count: 12 - 2 * i }))} />
+      <StackedBar parts={tones.map((tone, i) => ({ tone, label: tone, count: 12 - 2 * i }))} />
       <div class="columns">
         <Meter label="Memory" share={0.62} used={0.4} text="20 of 32 GiB" />
         <Meter label="Disk" share={0.97} text="97 of 100 GiB" />
         <LineChart label="CPU" points={curve} most={100} text={(value) => `${Math.round(value)} %`} />
       </div>
-      <Facts
-        facts={[
+      <DescriptionList
+        items={[
           ['Region', 'global'],
           ['Started', <Time key="t" at={Date.now() - 9_000_000} />],
           ['Omitted', ''],

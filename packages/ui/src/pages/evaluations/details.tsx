@@ -3,44 +3,44 @@
 
 import { type AllocMetric, type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, pageOf } from '../../app/index.ts';
-import { Facts, Loading, Notice, nanosecondsOf, Section, Time, timeOf } from '../../design/index.ts';
+import { ProblemNotice, linkTo } from '../../app/index.ts';
+import { DescriptionList, Loading, Notice, nanosecondsToMs, Section, Time, parseTimestamp } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, evaluationTexts as texts } from '../../strings/lists.ts';
+import { listStrings, evaluationStrings as strings } from '../../strings/lists.ts';
 
 /** Shows an evaluation's trigger, status, related evaluations and placement failures. */
 export function EvaluationDetails({ id }: { readonly id: string }): JSX.Element {
-  const { value, error, again } = useLive(routes.evaluations.get, {
+  const { value, error, retry } = useLive(routes.evaluations.get, {
     params: { id },
     query: { related: true },
   });
-  if (error !== undefined) return <ProblemNotice error={error} again={again} />;
+  if (error !== undefined) return <ProblemNotice error={error} retry={retry} />;
   if (!value) return <Loading />;
   const placed = Object.entries(value.FailedTGAllocs ?? {});
   return (
-    <Section card title={`${texts.one} ${value.ID.slice(0, 8)}`}>
-      <Facts
-        facts={[
+    <Section card title={`${strings.one} ${value.ID.slice(0, 8)}`}>
+      <DescriptionList
+        items={[
           [
-            listTexts.job,
-            <a href={pageOf.job({ ID: value.JobID, Namespace: value.Namespace })}>{value.JobID}</a>,
+            listStrings.job,
+            <a href={linkTo.job({ ID: value.JobID, Namespace: value.Namespace })}>{value.JobID}</a>,
           ],
-          [listTexts.state, texts.states[value.Status] ?? value.Status],
-          [texts.cause, texts.causes[value.TriggeredBy] ?? value.TriggeredBy],
-          [listTexts.created, <Time at={nanosecondsOf(value.CreateTime)} />],
-          [texts.waitsUntil, timeOf(value.WaitUntil) && <Time at={timeOf(value.WaitUntil)} />],
+          [listStrings.state, strings.states[value.Status] ?? value.Status],
+          [strings.trigger, strings.triggers[value.TriggeredBy] ?? value.TriggeredBy],
+          [listStrings.created, <Time at={nanosecondsToMs(value.CreateTime)} />],
+          [strings.waitsUntil, parseTimestamp(value.WaitUntil) && <Time at={parseTimestamp(value.WaitUntil)} />],
           [
-            texts.waits,
+            strings.blockedEvaluation,
             value.BlockedEval === '' ? undefined : (
-              <a href={pageOf.evaluation(value.BlockedEval)}>{value.BlockedEval.slice(0, 8)}</a>
+              <a href={linkTo.evaluation(value.BlockedEval)}>{value.BlockedEval.slice(0, 8)}</a>
             ),
           ],
-          [texts.related, <Related evaluation={value} />],
+          [strings.related, <Related evaluation={value} />],
         ]}
       />
       {value.StatusDescription !== '' && <p>{value.StatusDescription}</p>}
       {placed.map(([group, metric]) => (
-        <Notice key={group} tone="warn" title={texts.notPlaced(group)}>
+        <Notice key={group} tone="warn" title={strings.notPlaced(group)}>
           <ul class="bullets">
             {obstaclesOf(metric).map((text) => (
               <li key={text}>{text}</li>
@@ -59,7 +59,7 @@ function Related({ evaluation }: { readonly evaluation: Evaluation }): JSX.Eleme
     <>
       {others.map(({ ID }) => (
         <span key={ID}>
-          <a href={pageOf.evaluation(ID)}>{ID.slice(0, 8)}</a>{' '}
+          <a href={linkTo.evaluation(ID)}>{ID.slice(0, 8)}</a>{' '}
         </span>
       ))}
     </>
@@ -71,9 +71,9 @@ function obstaclesOf(metric: AllocMetric): string[] {
   const most = (counts: Readonly<Record<string, number>> | null): [string, number][] =>
     Object.entries(counts ?? {}).sort(([, a], [, b]) => b - a);
   const found = [
-    ...most(metric.ConstraintFiltered).map(([why, count]) => texts.filtered(count, why)),
-    ...most(metric.DimensionExhausted).map(([what, count]) => texts.exhausted(count, what)),
+    ...most(metric.ConstraintFiltered).map(([why, count]) => strings.filtered(count, why)),
+    ...most(metric.DimensionExhausted).map(([what, count]) => strings.exhausted(count, what)),
   ];
-  if (found.length === 0 && metric.NodesEvaluated === 0) found.push(texts.noNodes);
-  return metric.CoalescedFailures > 0 ? [...found, texts.more(metric.CoalescedFailures)] : found;
+  if (found.length === 0 && metric.NodesEvaluated === 0) found.push(strings.noNodes);
+  return metric.CoalescedFailures > 0 ? [...found, strings.more(metric.CoalescedFailures)] : found;
 }

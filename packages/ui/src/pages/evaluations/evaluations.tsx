@@ -3,11 +3,11 @@
 
 import { type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, pageOf, to } from '../../app/index.ts';
-import { Badge, type Column, nanosecondsOf, Time, type Tone } from '../../design/index.ts';
+import { type PageProps, linkTo, to } from '../../app/index.ts';
+import { Badge, type Column, nanosecondsToMs, Time, type Tone } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, evaluationTexts as texts } from '../../strings/lists.ts';
-import { chosenOf, ListPage } from '../../widgets/lists/index.ts';
+import { listStrings, evaluationStrings as strings } from '../../strings/lists.ts';
+import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
 import { EvaluationDetails } from './details.tsx';
 
 const tones: Readonly<Record<string, Tone>> = {
@@ -18,29 +18,29 @@ const tones: Readonly<Record<string, Tone>> = {
 };
 
 const columns: readonly Column<Evaluation>[] = [
-  { key: 'id', title: texts.id, cell: ({ ID }) => <code>{ID.slice(0, 8)}</code> },
+  { key: 'id', title: strings.id, cell: ({ ID }) => <code>{ID.slice(0, 8)}</code> },
   {
     key: 'state',
-    title: listTexts.state,
+    title: listStrings.state,
     sort: 'status',
-    cell: ({ Status }) => <Badge plain tone={tones[Status] ?? 'off'} word={texts.states[Status] ?? Status} />,
+    cell: ({ Status }) => <Badge plain tone={tones[Status] ?? 'off'} label={strings.states[Status] ?? Status} />,
   },
   {
     key: 'job',
-    title: listTexts.job,
+    title: listStrings.job,
     sort: 'job',
-    cell: ({ JobID, Namespace }) => <a href={pageOf.job({ ID: JobID, Namespace })}>{JobID}</a>,
+    cell: ({ JobID, Namespace }) => <a href={linkTo.job({ ID: JobID, Namespace })}>{JobID}</a>,
   },
   {
     key: 'cause',
-    title: texts.cause,
+    title: strings.trigger,
     sort: 'cause',
-    cell: ({ TriggeredBy }) => texts.causes[TriggeredBy] ?? TriggeredBy,
+    cell: ({ TriggeredBy }) => strings.triggers[TriggeredBy] ?? TriggeredBy,
     wide: true,
   },
   {
     key: 'priority',
-    title: texts.priority,
+    title: strings.priority,
     sort: 'priority',
     end: true,
     cell: ({ Priority }) => Priority,
@@ -48,16 +48,16 @@ const columns: readonly Column<Evaluation>[] = [
   },
   {
     key: 'changed',
-    title: listTexts.changed,
+    title: listStrings.modified,
     sort: 'changed',
     end: true,
-    cell: ({ ModifyTime }) => <Time at={nanosecondsOf(ModifyTime)} />,
+    cell: ({ ModifyTime }) => <Time at={nanosecondsToMs(ModifyTime)} />,
   },
 ];
 
 /** The page that lists all evaluations, with the details of the one selected by `?id=`. */
 export function Page({ query }: PageProps): JSX.Element {
-  const chosen = chosenOf(query, 'Status');
+  const chosen = parseListQuery(query, 'Status');
   const answer = useLive(routes.evaluations.list, {
     query: { sort: chosen.sort.by },
     options: chosen.options,
@@ -65,14 +65,14 @@ export function Page({ query }: PageProps): JSX.Element {
   const id = query.get('id') ?? '';
   return (
     <ListPage
-      title={texts.title}
+      title={strings.title}
       chosen={chosen}
       answer={answer}
-      states={texts.states}
+      states={strings.states}
       columns={columns}
       keyOf={({ ID }) => ID}
       href={({ ID }) => to('evaluations', { id: ID })}
-      none={{ title: texts.none, hint: texts.noneHint }}
+      none={{ title: strings.none, hint: strings.noneHint }}
     >
       {id !== '' && <EvaluationDetails id={id} />}
     </ListPage>

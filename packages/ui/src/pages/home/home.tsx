@@ -6,21 +6,21 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { ProblemNotice, to, useTitle } from '../../app/index.ts';
 import {
-  Empty,
+  EmptyState,
   LinkButton,
   Loading,
   Notice,
   nowMs,
-  PageHead,
-  PartsBar,
+  PageHeader,
+  StackedBar,
   Section,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey, jobState } from '../../objects/index.ts';
-import { homeTexts as texts } from '../../strings/home.ts';
-import { Item } from './item.tsx';
+import { homeStrings as strings } from '../../strings/home.ts';
+import { AttentionRow } from './item.tsx';
 
 const hourMs = 3_600_000;
 /** Number of recent changes shown. The Changes page has the rest. */
@@ -28,23 +28,23 @@ const maxChanges = 5;
 
 /** The overview page: cluster health in one sentence, then the issues by severity, each with its fix. */
 export function Page(): JSX.Element {
-  const { value: attention, error, again, first } = useLive(routes.overview.attention, {});
+  const { value: attention, error, retry, first } = useLive(routes.overview.attention, {});
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
   const soon = total > 0 && total === (attention?.Totals?.['low'] ?? 0);
-  const sentence =
-    attention === undefined ? texts.title : total === 0 ? texts.well : texts.needs(total, soon);
-  useTitle(total === 0 ? texts.title : `(${total}) ${texts.title}`);
-  const quiet = timeOf(attention?.QuietSince);
+  const headline =
+    attention === undefined ? strings.title : total === 0 ? strings.healthy : strings.issuesNeedAttention(total, soon);
+  useTitle(total === 0 ? strings.title : `(${total}) ${strings.title}`);
+  const quiet = parseTimestamp(attention?.QuietSince);
   return (
     <>
-      <PageHead title={sentence}>
+      <PageHeader title={headline}>
         {total === 0 && quiet !== undefined && (
           <>
-            {texts.wellSince} <Time at={quiet} exact />
+            {strings.healthySince} <Time at={quiet} exact />
           </>
         )}
-      </PageHead>
-      {error !== undefined && <ProblemNotice error={error} again={again} />}
+      </PageHeader>
+      {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       {first && <Loading lines={6} />}
       {attention && total > 0 && <Items attention={attention} total={total} />}
       <Jobs />
@@ -60,10 +60,10 @@ function Items({ attention, total }: { readonly attention: Attention; readonly t
     <>
       <ul class="attention">
         {items.map((item) => (
-          <Item key={`${item.Kind} ${item.Namespace} ${item.ID} ${item.What}`} item={item} />
+          <AttentionRow key={`${item.Kind} ${item.Namespace} ${item.ID} ${item.What}`} item={item} />
         ))}
       </ul>
-      {total > items.length && <p class="muted">{texts.more(total - items.length)}</p>}
+      {total > items.length && <p class="muted">{strings.more(total - items.length)}</p>}
     </>
   );
 }
@@ -74,16 +74,16 @@ function Jobs(): JSX.Element | null {
   if (!value) return null;
   if (value.Total === 0)
     return (
-      <Empty
-        title={texts.noJobs}
+      <EmptyState
+        title={strings.noJobs}
         actions={
           <LinkButton kind="main" icon="play" href={to('jobs/run')}>
-            {texts.run}
+            {strings.run}
           </LinkButton>
         }
       >
-        {texts.noJobsHint}
-      </Empty>
+        {strings.noJobsHint}
+      </EmptyState>
     );
   const parts = jobStates.toReversed().map((state) => ({
     ...jobState(state),
@@ -91,8 +91,8 @@ function Jobs(): JSX.Element | null {
     href: to('jobs', { state }),
   }));
   return (
-    <Section title={<a href={to('jobs')}>{texts.jobCount(value.Total)}</a>}>
-      <PartsBar label={texts.jobs} parts={parts} />
+    <Section title={<a href={to('jobs')}>{strings.jobCount(value.Total)}</a>}>
+      <StackedBar label={strings.jobs} parts={parts} />
     </Section>
   );
 }
@@ -102,13 +102,13 @@ function Changed(): JSX.Element | null {
   const since = useMemo(() => (nowMs() - hourMs) * 1e6, []);
   const { value } = useLive(routes.overview.changes, { query: { since } });
   if (!value) return null;
-  const newest = value.filter((change) => (timeOf(change.Time) ?? 0) > nowMs() - hourMs).slice(0, maxChanges);
+  const newest = value.filter((change) => (parseTimestamp(change.Time) ?? 0) > nowMs() - hourMs).slice(0, maxChanges);
   return (
     <Section
-      title={newest.length === 0 ? texts.unchanged : texts.changed}
+      title={newest.length === 0 ? strings.unchanged : strings.changed}
       actions={
         <LinkButton small kind="quiet" href={to('changes')}>
-          {texts.allChanges}
+          {strings.allChanges}
         </LinkButton>
       }
     >
@@ -122,6 +122,6 @@ function Changed(): JSX.Element | null {
 }
 
 function Hidden({ attention }: { readonly attention: Attention }): JSX.Element | null {
-  const parts = (attention.Hidden ?? []).map(({ Part, Needed }) => texts.hiddenPart(Part, Needed));
-  return parts.length === 0 ? null : <Notice tone="off" title={texts.hidden(parts.join(', '))} />;
+  const parts = (attention.Hidden ?? []).map(({ Part, Needed }) => strings.hiddenPart(Part, Needed));
+  return parts.length === 0 ? null : <Notice tone="off" title={strings.hidden(parts.join(', '))} />;
 }

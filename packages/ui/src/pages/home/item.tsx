@@ -4,37 +4,37 @@
 import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { GuardedButton, pageOf, to, useActor } from '../../app/index.ts';
-import { CopyButton, LinkButton, Shape, sentence, Time, type Tone, timeOf } from '../../design/index.ts';
+import { GuardedButton, linkTo, to, useClusterActions } from '../../app/index.ts';
+import { CopyButton, LinkButton, StatusIcon, capitalize, Time, type Tone, parseTimestamp } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { PromoteDeployment, placeAgain, RevertJob } from '../../objects/index.ts';
-import { homeTexts as texts } from '../../strings/home.ts';
-import { actionTexts } from '../../strings/objects.ts';
+import { PromoteDeployment, rescheduleJob, RevertJob } from '../../objects/index.ts';
+import { homeStrings as strings } from '../../strings/home.ts';
+import { actionStrings } from '../../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 
 /** Shows an issue that needs attention: what is wrong, why, for how long, and a button for the next step. */
-export function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
-  const href = placeOf(item);
-  const since = timeOf(item.Since);
-  const until = timeOf(item.Until);
+export function AttentionRow({ item }: { readonly item: AttentionItem }): JSX.Element {
+  const href = detailsLink(item);
+  const since = parseTimestamp(item.Since);
+  const until = parseTimestamp(item.Until);
   return (
     <li>
-      <Shape tone={tones[item.Severity] ?? 'warn'} />
+      <StatusIcon tone={tones[item.Severity] ?? 'warn'} />
       <div>
         <p class="attention-title">
-          <span class="unseen">{texts.severities[item.Severity]}:</span>
+          <span class="unseen">{strings.severities[item.Severity]}:</span>
           {href === undefined ? <strong>{item.What}</strong> : <a href={href}>{item.What}</a>}
           <span class="muted">
             {item.Namespace !== '' && item.Namespace !== 'default' && `${item.Namespace} · `}
-            {until !== undefined ? texts.ends : texts.since}{' '}
+            {until !== undefined ? strings.expires : strings.duration}{' '}
             <Time at={until ?? since} bare={until === undefined} />
           </span>
         </p>
-        <p>{sentence(item.Why)}</p>
+        <p>{capitalize(item.Why)}</p>
         {item.Next !== '' && (
           <p class="muted">
-            {texts.next} {item.Next}
+            {strings.next} {item.Next}
           </p>
         )}
       </div>
@@ -42,21 +42,21 @@ export function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
         <NextStep item={item} />
         {href !== undefined && (
           <LinkButton small href={href}>
-            {texts.open}
+            {strings.details}
           </LinkButton>
         )}
-        {item.Command !== '' && <CopyButton text={item.Command} label={texts.command} />}
+        {item.Command !== '' && <CopyButton text={item.Command} label={strings.command} />}
       </div>
     </li>
   );
 }
 
-function placeOf({ Object: kind, ID, Namespace }: AttentionItem): string | undefined {
+function detailsLink({ Object: kind, ID, Namespace }: AttentionItem): string | undefined {
   switch (kind) {
     case 'job':
-      return pageOf.job({ ID, Namespace });
+      return linkTo.job({ ID, Namespace });
     case 'node':
-      return pageOf.node(ID);
+      return linkTo.node(ID);
     case 'server':
       return to('servers');
     case 'token':
@@ -72,21 +72,21 @@ function placeOf({ Object: kind, ID, Namespace }: AttentionItem): string | undef
 /** The button that fixes or investigates the issue directly. */
 function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | null {
   const [open, setOpen] = useState(false);
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const job = { ID: item.ID, Namespace: item.Namespace || 'default' };
-  const right = `submit-job on namespace ${job.Namespace}`;
+  const permission = `submit-job on namespace ${job.Namespace}`;
   const close = (): void => setOpen(false);
   switch (item.Kind) {
     case 'job-incomplete':
     case 'evaluation-failed':
       return (
         <GuardedButton
-          right={right}
+          permission={permission}
           small
           icon="restart"
-          onClick={() => void act(() => placeAgain(job), actionTexts.againDone)}
+          onClick={() => void act(() => rescheduleJob(job), actionStrings.rescheduling)}
         >
-          {actionTexts.again}
+          {actionStrings.reschedule}
         </GuardedButton>
       );
     case 'task-crashing':
@@ -98,8 +98,8 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
         <Logs job={job} />
       ) : (
         <>
-          <GuardedButton right={right} small icon="revert" onClick={() => setOpen(true)}>
-            {actionTexts.revert}
+          <GuardedButton permission={permission} small icon="revert" onClick={() => setOpen(true)}>
+            {actionStrings.revert}
           </GuardedButton>
           {open && <RevertJob job={job} onClose={close} />}
         </>
@@ -107,8 +107,8 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'deployment-promote':
       return (
         <>
-          <GuardedButton right={right} small kind="main" icon="deploy" onClick={() => setOpen(true)}>
-            {actionTexts.promote}
+          <GuardedButton permission={permission} small kind="main" icon="deploy" onClick={() => setOpen(true)}>
+            {actionStrings.promote}
           </GuardedButton>
           {open && <Promote job={job} onClose={close} />}
         </>
@@ -126,7 +126,7 @@ interface JobName {
 function Logs({ job }: { readonly job: JobName }): JSX.Element {
   return (
     <LinkButton small icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
-      {texts.logs}
+      {strings.logs}
     </LinkButton>
   );
 }

@@ -3,11 +3,11 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, pageOf, to, useTitle } from '../../app/index.ts';
-import { PageHead } from '../../design/index.ts';
+import { type PageProps, linkTo, to, useTitle } from '../../app/index.ts';
+import { PageHeader } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { allocationPageTexts } from '../../strings/allocations.ts';
-import { logTexts as texts } from '../../strings/logs.ts';
+import { allocationPageStrings } from '../../strings/allocations.ts';
+import { logStrings as strings } from '../../strings/logs.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 
 /** The page that streams the logs of all of a job's allocations in one view. */
@@ -16,18 +16,18 @@ export function Page({ query }: PageProps): JSX.Element {
   const namespace = query.get('namespace') ?? 'default';
   const { value } = useLive(routes.jobs.allocations, { params: { id: job }, options: { namespace } });
   const names = new Map((value ?? []).map(({ ID, Name }) => [ID, /\w*\[\d+\]$/.exec(Name)?.[0] ?? Name]));
-  useTitle(job, texts.title);
+  useTitle(job, strings.title);
   return (
     <>
-      <PageHead
-        title={texts.of(job)}
+      <PageHeader
+        title={strings.of(job)}
         crumbs={[
-          { text: allocationPageTexts.jobs, href: to('jobs') },
-          { text: job, href: pageOf.job({ ID: job, Namespace: namespace }) },
+          { text: allocationPageStrings.jobs, href: to('jobs') },
+          { text: job, href: linkTo.job({ ID: job, Namespace: namespace }) },
         ]}
       />
       <LogViewer
-        question={{
+        request={{
           job,
           namespace,
           allocation: '',

@@ -4,27 +4,27 @@
 import { type PkiCertificate, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { client, ProblemNotice, pageOf, useActor, useMay, useTitle } from '../../app/index.ts';
+import { client, ProblemNotice, linkTo, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
 import {
   Badge,
   Button,
-  Confirm,
-  Empty,
-  Facts,
+  ConfirmDialog,
+  EmptyState,
+  DescriptionList,
   Field,
   Loading,
   Notice,
-  PageHead,
+  PageHeader,
   Section,
   Table,
   Time,
-  timeOf,
+  parseTimestamp,
   useNow,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
-import { certificateTexts as texts } from '../../strings/security.ts';
-import { namesOf, newestOfEach } from './holders.ts';
+import { certificateStrings as strings } from '../../strings/security.ts';
+import { namesOf, newestPerSubject } from './holders.ts';
 
 /** A certificate in this last fraction of its lifetime is overdue, because agents renew much earlier. */
 const lastPart = 0.25;
@@ -35,21 +35,21 @@ const manyRows = 15;
 
 /** The page that lists the built-in CA's certificates with their expiration, and revokes them. */
 export function Page(): JSX.Element {
-  useTitle(texts.title);
+  useTitle(strings.title);
   const status = useLive(routes.pki.status, {}, { everyMs: 30_000 });
   const isOn = status.value?.Enabled === true;
   const list = useLive(routes.pki.certificates, isOn ? {} : undefined);
-  const [doomed, setDoomed] = useState<Named | undefined>();
+  const [pending, setPending] = useState<Named | undefined>();
   const error = status.error ?? list.error;
   return (
     <>
-      <PageHead title={texts.title}>{isOn && texts.renews}</PageHead>
-      {error !== undefined && <ProblemNotice error={error} again={list.again} whole={!status.value} />}
+      <PageHeader title={strings.title}>{isOn && strings.renews}</PageHeader>
+      {error !== undefined && <ProblemNotice error={error} retry={list.retry} whole={!status.value} />}
       {!status.value && error === undefined && <Loading lines={6} />}
-      {status.value && !isOn && <Empty title={texts.none}>{texts.noneHint}</Empty>}
+      {status.value && !isOn && <EmptyState title={strings.none}>{strings.noneHint}</EmptyState>}
       {isOn && <Authorities status={status.value} />}
-      {list.value !== undefined && <List certificates={list.value ?? []} onRevoke={setDoomed} />}
-      {doomed && <Revoke {...doomed} onClose={() => setDoomed(undefined)} onDone={list.again} />}
+      {list.value !== undefined && <List certificates={list.value ?? []} onRevoke={setPending} />}
+      {pending && <Revoke {...pending} onClose={() => setPending(undefined)} onDone={list.retry} />}
     </>
   );
 }
@@ -62,14 +62,14 @@ function Authorities(props: {
     .filter(({ State }) => State === 'active')
     .toSorted((a, b) => Number(b.Kind === 'root') - Number(a.Kind === 'root'));
   return (
-    <Section title={texts.authority}>
-      <Facts
-        facts={active.map(({ Kind, NotAfter }) => [
-          Kind === 'root' ? texts.root : texts.signing,
-          <Time key={Kind} at={timeOf(NotAfter)} />,
+    <Section title={strings.authority}>
+      <DescriptionList
+        items={active.map(({ Kind, NotAfter }) => [
+          Kind === 'root' ? strings.root : strings.signing,
+          <Time key={Kind} at={parseTimestamp(NotAfter)} />,
         ])}
       />
-      {(waiting ?? []).length > 0 && <Notice tone="busy" title={texts.moving((waiting ?? []).length)} />}
+      {(waiting ?? []).length > 0 && <Notice tone="busy" title={strings.pendingRotation((waiting ?? []).length)} />}
     </Section>
   );
 }
@@ -83,8 +83,8 @@ interface Named {
 function useNames(): ReadonlyMap<string, string> {
   const [names, setNames] = useState<ReadonlyMap<string, string>>(new Map());
   useEffect(() => {
-    const gone = new AbortController();
-    const { signal } = gone;
+    const abort = new AbortController();
+    const { signal } = abort;
     const api = client();
     void Promise.all([
       api.value(routes.overview.nodeMap, { signal }).catch(() => undefined),
@@ -92,7 +92,7 @@ function useNames(): ReadonlyMap<string, string> {
     ]).then(([nodes, members]) => {
       if (!signal.aborted) setNames(namesOf(nodes, members?.Members ?? []));
     });
-    return () => gone.abort();
+    return () => abort.abort();
   }, []);
   return names;
 }
@@ -101,81 +101,81 @@ function List(props: {
   readonly certificates: readonly PkiCertificate[];
   readonly onRevoke: (named: Named) => void;
 }): JSX.Element {
-  const refused = useMay(['management']).refused('management');
+  const disabledReason = usePermissions(['management']).deniedReason('management');
   const [find, setFind] = useState('');
   const names = useNames();
   const nameOf = ({ Role, Holder }: PkiCertificate): string =>
     names.get(Holder) || (Role === 'cli' ? Holder : shortId(Holder));
-  const newest = newestOfEach(props.certificates);
+  const newest = newestPerSubject(props.certificates);
   const wanted = find.trim().toLowerCase();
   const fitting = newest.filter(
     (each) => nameOf(each).toLowerCase().includes(wanted) || each.Holder.startsWith(wanted),
   );
   return (
-    <Section title={texts.holders}>
+    <Section title={strings.issued}>
       {newest.length > manyRows && (
         <div class="filters">
           <Field
-            label={texts.find}
+            label={strings.find}
             bare
             type="search"
-            placeholder={texts.find}
+            placeholder={strings.find}
             value={find}
             onChange={setFind}
           />
         </div>
       )}
-      <HolderTable
+      <CertificateTable
         rows={fitting.slice(0, maxRows)}
         nameOf={nameOf}
         isNode={({ Role, Holder }) => Role === 'client' && names.has(Holder)}
-        refused={refused}
+        disabledReason={disabledReason}
         onRevoke={props.onRevoke}
       />
-      {fitting.length > maxRows && <p class="muted">{texts.more(fitting.length - maxRows)}</p>}
+      {fitting.length > maxRows && <p class="muted">{strings.more(fitting.length - maxRows)}</p>}
     </Section>
   );
 }
 
-function HolderTable(props: {
+function CertificateTable(props: {
   readonly rows: readonly PkiCertificate[];
   readonly nameOf: (certificate: PkiCertificate) => string;
   readonly isNode: (certificate: PkiCertificate) => boolean;
-  readonly refused: string | undefined;
+  readonly disabledReason: string | undefined;
   readonly onRevoke: (named: Named) => void;
 }): JSX.Element {
-  const { nameOf, isNode, refused, onRevoke } = props;
+  const { nameOf, isNode, disabledReason, onRevoke } = props;
   return (
     <Table
-      label={texts.title}
+      label={strings.title}
       rows={props.rows}
       keyOf={({ Serial }) => Serial}
-      href={(certificate) => (isNode(certificate) ? pageOf.node(certificate.Holder) : undefined)}
-      empty={<Empty title={texts.noMatch} />}
+      href={(certificate) => (isNode(certificate) ? linkTo.node(certificate.Holder) : undefined)}
+      empty={<EmptyState title={strings.noMatch} />}
       columns={[
         {
           key: 'holder',
-          title: texts.columns.holder,
+          title: strings.columns.subject,
           cell: (certificate) => <b title={certificate.Holder}>{nameOf(certificate)}</b>,
         },
         {
           key: 'role',
-          title: texts.columns.role,
-          cell: ({ Role }) => texts.roles[Role] ?? Role,
+          title: strings.columns.role,
+          cell: ({ Role }) => strings.roles[Role] ?? Role,
           wide: true,
         },
         { key: 'state', title: '', cell: (certificate) => <State certificate={certificate} /> },
         {
           key: 'issued',
-          title: texts.columns.issued,
-          cell: ({ Issued }) => <Time at={timeOf(Issued)} />,
+          title: strings.columns.issued,
+          cell: ({ Issued }) => <Time at={parseTimestamp(Issued)} />,
           end: true,
           wide: true,
         },
         {
           key: 'ends',
-          title: texts.columns.ends,
-          cell: ({ NotAfter }) => <Time at={timeOf(NotAfter)} />,
+          title: strings.columns.expires,
+          cell: ({ NotAfter }) => <Time at={parseTimestamp(NotAfter)} />,
           end: true,
         },
         {
@@ -183,14 +183,14 @@ function HolderTable(props: {
           title: '',
           end: true,
           cell: (certificate) =>
-            timeOf(certificate.Revoked) === undefined && (
+            parseTimestamp(certificate.Revoked) === undefined && (
               <Button
                 small
                 kind="quiet"
-                refused={refused}
+                disabledReason={disabledReason}
                 onClick={() => onRevoke({ certificate, name: nameOf(certificate) })}
               >
-                {texts.revoke}
+                {strings.revoke}
               </Button>
             ),
         },
@@ -202,10 +202,10 @@ function HolderTable(props: {
 function State({ certificate }: { readonly certificate: PkiCertificate }): JSX.Element {
   const now = useNow();
   const { Issued, NotAfter, Revoked, Role } = certificate;
-  if (timeOf(Revoked) !== undefined) return <Badge plain tone="off" word={texts.isRevoked} />;
+  if (parseTimestamp(Revoked) !== undefined) return <Badge plain tone="off" label={strings.isRevoked} />;
   const [from, until] = [Date.parse(Issued), Date.parse(NotAfter)];
   const isLate = Role !== 'cli' && until - now < (until - from) * lastPart;
-  return <Badge plain tone={isLate ? 'warn' : 'good'} word={isLate ? texts.late : texts.valid} />;
+  return <Badge plain tone={isLate ? 'warn' : 'good'} label={isLate ? strings.notRenewed : strings.valid} />;
 }
 
 function Revoke(props: {
@@ -215,15 +215,15 @@ function Revoke(props: {
   readonly onDone: () => void;
 }): JSX.Element {
   const { certificate, name, onClose, onDone } = props;
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const body = { Serial: '', NodeID: '', Holder: `${certificate.Role}/${certificate.Holder}`, Reason: '' };
-    await change(() => client().value(routes.pki.revoke, { body }), texts.revoked(name));
+    await change(() => client().value(routes.pki.revoke, { body }), strings.revoked(name));
     onDone();
   };
   return (
-    <Confirm title={texts.revokeTitle(name)} action={texts.revoke} danger run={run} onClose={onClose}>
-      <p>{texts.revokeHint}</p>
-    </Confirm>
+    <ConfirmDialog title={strings.revokeTitle(name)} action={strings.revoke} danger run={run} onClose={onClose}>
+      <p>{strings.revokeHint}</p>
+    </ConfirmDialog>
   );
 }

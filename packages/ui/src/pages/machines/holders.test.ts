@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, PkiCertificate } from '@serai/api';
-import { namesOf, newestOfEach } from './holders.ts';
+import { namesOf, newestPerSubject } from './holders.ts';
 
 const issued = (Role: string, Holder: string, CreateIndex: number): PkiCertificate =>
   make(PkiCertificate, {
@@ -21,7 +21,7 @@ test('a certificate that was renewed stands for those before', () => {
     issued('cli', 'a', 4),
   ];
   assert.deepEqual(
-    newestOfEach(all).map(({ Role, Holder, CreateIndex }) => `${Role} ${Holder} ${CreateIndex}`),
+    newestPerSubject(all).map(({ Role, Holder, CreateIndex }) => `${Role} ${Holder} ${CreateIndex}`),
     ['client b 3', 'cli a 4', 'client a 5'],
   );
 });

@@ -4,7 +4,7 @@
 import type { AgentMember, NodeMap, PkiCertificate } from '@serai/api';
 
 /** Returns the newest certificate of each subject, sorted by expiration. */
-export function newestOfEach(certificates: readonly PkiCertificate[]): readonly PkiCertificate[] {
+export function newestPerSubject(certificates: readonly PkiCertificate[]): readonly PkiCertificate[] {
   const newest = new Map<string, PkiCertificate>();
   for (const certificate of certificates) {
     const holder = `${certificate.Role}/${certificate.Holder}`;

@@ -4,63 +4,63 @@
 import { parseDuration, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, to, useActor, useMay, useTitle } from '../../app/index.ts';
+import { client, ProblemNotice, to, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
 import {
   Button,
   CopyButton,
-  Empty,
+  EmptyState,
   Field,
   Loading,
   Notice,
-  PageHead,
+  PageHeader,
   Section,
-  Segments,
+  SegmentedControl,
   Select,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { nodeTexts } from '../../strings/nodes.ts';
-import { joinTexts as texts } from '../../strings/security.ts';
+import { nodeStrings } from '../../strings/nodes.ts';
+import { joinStrings as strings } from '../../strings/security.ts';
 
-type Role = keyof typeof texts.roles;
+type Role = keyof typeof strings.roles;
 
 /** The page that creates a join token and shows the command to run on a new machine. */
 export function Page(): JSX.Element {
-  useTitle(texts.title);
-  const { value: status, error, again } = useLive(routes.pki.status, {});
+  useTitle(strings.title);
+  const { value: status, error, retry } = useLive(routes.pki.status, {});
   return (
     <>
-      <PageHead title={texts.title} crumbs={[{ text: nodeTexts.title, href: to('clients') }]} />
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={!status} />}
+      <PageHeader title={strings.title} crumbs={[{ text: nodeStrings.title, href: to('clients') }]} />
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={!status} />}
       {!status && error === undefined && <Loading lines={6} />}
-      {status?.Enabled === false && <Empty title={texts.noAuthority}>{texts.noAuthorityHint}</Empty>}
+      {status?.Enabled === false && <EmptyState title={strings.noCa}>{strings.noCaHint}</EmptyState>}
       {status?.Enabled && <Tokens />}
     </>
   );
 }
 
 function Tokens(): JSX.Element {
-  const { value, error, again } = useLive(routes.pki.joinTokens, {}, { everyMs: 10_000 });
+  const { value, error, retry } = useLive(routes.pki.joinTokens, {}, { everyMs: 10_000 });
   return (
     <>
-      <NewMachine onMade={again} />
-      <Section title={texts.open}>
+      <NewMachine onCreated={retry} />
+      <Section title={strings.active}>
         {error !== undefined && <ProblemNotice error={error} />}
-        <Open tokens={value ?? []} again={again} />
+        <Open tokens={value ?? []} retry={retry} />
       </Section>
     </>
   );
 }
 
-function NewMachine({ onMade }: { readonly onMade: () => void }): JSX.Element {
+function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Element {
   const [role, setRole] = useState<Role>('client');
   const [pool, setPool] = useState('');
   const [uses, setUses] = useState('1');
   const [span, setSpan] = useState('1h');
   const [token, setToken] = useState('');
-  const refused = useMay(['management']).refused('management');
-  const { act } = useActor();
+  const disabledReason = usePermissions(['management']).deniedReason('management');
+  const { act } = useClusterActions();
   const create = (): Promise<void> =>
     act(async () => {
       const body = {
@@ -71,7 +71,7 @@ function NewMachine({ onMade }: { readonly onMade: () => void }): JSX.Element {
         Uses: Number(uses) || 1,
       };
       setToken((await client().value(routes.pki.createJoinToken, { body })).Token);
-      onMade();
+      onCreated();
     }, '');
   return (
     <>
@@ -79,33 +79,33 @@ function NewMachine({ onMade }: { readonly onMade: () => void }): JSX.Element {
         class="form"
         onSubmit={(event) => {
           event.preventDefault();
-          if (refused === undefined) void create();
+          if (disabledReason === undefined) void create();
         }}
       >
         <div>
-          <Segments
-            label={texts.role}
+          <SegmentedControl
+            label={strings.role}
             value={role}
-            options={Object.entries(texts.roles).map(([value, text]) => ({ value, text }))}
+            options={Object.entries(strings.roles).map(([value, text]) => ({ value, text }))}
             onChange={(value) => setRole(value as Role)}
           />
-          <p class="muted">{texts.roleHint[role]}</p>
+          <p class="muted">{strings.roleHint[role]}</p>
         </div>
         <div class="row">
           {role === 'client' && (
-            <Field label={texts.pool} value={pool} onChange={setPool} placeholder="default" />
+            <Field label={strings.pool} value={pool} onChange={setPool} placeholder="default" />
           )}
-          <Field label={texts.uses} type="number" value={uses} onChange={setUses} />
+          <Field label={strings.uses} type="number" value={uses} onChange={setUses} />
           <Select
-            label={texts.lasts}
+            label={strings.validFor}
             value={span}
-            options={Object.entries(texts.spans).map(([value, text]) => ({ value, text }))}
+            options={Object.entries(strings.durations).map(([value, text]) => ({ value, text }))}
             onChange={setSpan}
           />
         </div>
         <div class="actions">
-          <Button type="submit" kind="main" refused={refused}>
-            {texts.make}
+          <Button type="submit" kind="main" disabledReason={disabledReason}>
+            {strings.create}
           </Button>
         </div>
       </form>
@@ -121,37 +121,37 @@ function JoinCommand({ token, role }: { readonly token: string; readonly role: R
   const command = `serai join ${role === 'server' ? '-server ' : ''}${token}@${server}`;
   return (
     <Section card>
-      <p>{texts.run}</p>
+      <p>{strings.run}</p>
       <p class="command">
         <code class="long">{command}</code>
         <CopyButton text={command} />
       </p>
       <p class="muted">
-        {texts.once} {texts.install}
+        {strings.once} {strings.install}
       </p>
-      {/^(127\.|\[::1\])/.test(leader) && <Notice tone="warn" title={texts.onlyHere} />}
+      {/^(127\.|\[::1\])/.test(leader) && <Notice tone="warn" title={strings.loopbackOnly} />}
     </Section>
   );
 }
 
 function Open(props: {
   readonly tokens: NonNullable<ReturnType<typeof useLive<typeof routes.pki.joinTokens>>['value']>;
-  readonly again: () => void;
+  readonly retry: () => void;
 }): JSX.Element {
-  const { act } = useActor();
-  if (props.tokens.length === 0) return <p class="muted">{texts.none}</p>;
+  const { act } = useClusterActions();
+  if (props.tokens.length === 0) return <p class="muted">{strings.none}</p>;
   const end = async (id: string): Promise<void> => {
-    await act(() => client().value(routes.pki.deleteJoinToken, { params: { id } }), texts.deleted);
-    props.again();
+    await act(() => client().value(routes.pki.deleteJoinToken, { params: { id } }), strings.deleted);
+    props.retry();
   };
   return (
     <ul class="plain-list">
       {props.tokens.map(({ ID, Role, UsesLeft, Expires }) => (
         <li key={ID} class="row">
-          <code>{ID}</code> {Role} <span class="muted">{texts.left(UsesLeft)}</span>
-          <Time at={timeOf(Expires)} />
+          <code>{ID}</code> {Role} <span class="muted">{strings.left(UsesLeft)}</span>
+          <Time at={parseTimestamp(Expires)} />
           <Button small kind="quiet" onClick={() => void end(ID)}>
-            {texts.delete}
+            {strings.delete}
           </Button>
         </li>
       ))}

@@ -9,14 +9,14 @@ import {
   Button,
   CopyButton,
   Loading,
-  PageHead,
+  PageHeader,
   Section,
   Time,
   type Tone,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { postureTexts as texts } from '../../strings/security.ts';
+import { postureStrings as strings } from '../../strings/security.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 /** Maximum number of locations listed per finding. */
@@ -24,26 +24,26 @@ const maxPlaces = 5;
 
 /** The security page: the score, findings with their fixes, and credentials that expire soon. */
 export function Page(): JSX.Element {
-  useTitle(texts.title);
-  const { value: report, error, again } = useLive(routes.operator.posture, {}, { everyMs: 10 * 60_000 });
+  useTitle(strings.title);
+  const { value: report, error, retry } = useLive(routes.operator.posture, {}, { everyMs: 10 * 60_000 });
   const findings = report?.Findings ?? [];
   return (
     <>
-      <PageHead
-        title={texts.title}
+      <PageHeader
+        title={strings.title}
         actions={
-          <Button icon="restart" onClick={again}>
-            {texts.again}
+          <Button icon="restart" onClick={retry}>
+            {strings.checkAgain}
           </Button>
         }
       />
       {!report && error === undefined && (
         <>
-          <p class="muted">{texts.looking}</p>
+          <p class="muted">{strings.checking}</p>
           <Loading lines={6} />
         </>
       )}
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={!report} />}
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={!report} />}
       {report && <Score report={report} count={byCheck(findings).length} />}
       <ul class="findings">
         {byCheck(findings).map((group) => (
@@ -60,10 +60,10 @@ function Score({ report, count }: { readonly report: PostureReport; readonly cou
   return (
     <div class={`score ${tone}`}>
       <strong>{report.Score}</strong>
-      <span>{texts.score}</span>
+      <span>{strings.score}</span>
       <p>
-        {count === 0 ? texts.safe : texts.found(count)}
-        <span class="muted"> · {texts.count(report.Agents, report.Checks)}</span>
+        {count === 0 ? strings.noFindings : strings.findings(count)}
+        <span class="muted"> · {strings.count(report.Agents, report.Checks)}</span>
       </p>
     </div>
   );
@@ -88,18 +88,18 @@ function Finding({ group }: { readonly group: readonly PostureFinding[] }): JSX.
         <summary>
           <Badge
             tone={tones[first.Severity] ?? 'warn'}
-            word={texts.severities[first.Severity] ?? first.Severity}
+            label={strings.severities[first.Severity] ?? first.Severity}
           />
           <span>
             <span class="muted">
-              {group.length === 1 ? first.Where : `${first.Where} ${texts.more(group.length - 1)}`}:{' '}
+              {group.length === 1 ? first.Where : `${first.Where} ${strings.more(group.length - 1)}`}:{' '}
             </span>
             <b>{first.What}</b>
           </span>
         </summary>
-        <p class="about">{texts.why}</p>
+        <p class="about">{strings.why}</p>
         <p>{first.Why}</p>
-        <p class="about">{texts.fix}</p>
+        <p class="about">{strings.fix}</p>
         <ul class="plain-list">
           {group.slice(0, maxPlaces).map(({ Where, Fix }) => (
             <li key={Where}>
@@ -108,7 +108,7 @@ function Finding({ group }: { readonly group: readonly PostureFinding[] }): JSX.
             </li>
           ))}
         </ul>
-        {group.length > maxPlaces && <p class="muted">{texts.more(group.length - maxPlaces)}</p>}
+        {group.length > maxPlaces && <p class="muted">{strings.more(group.length - maxPlaces)}</p>}
       </details>
     </li>
   );
@@ -121,9 +121,9 @@ function Ending(): JSX.Element | null {
     ['token', 'certificate', 'authority'].includes(kind),
   );
   return (
-    <Section title={texts.ends}>
+    <Section title={strings.expiring}>
       {items.length === 0 ? (
-        <p class="muted">{texts.nothingEnds}</p>
+        <p class="muted">{strings.nothingExpiring}</p>
       ) : (
         <ul class="findings">{items.map(ending)}</ul>
       )}
@@ -134,9 +134,9 @@ function Ending(): JSX.Element | null {
 function ending(item: AttentionItem): JSX.Element {
   return (
     <li key={`${item.Kind} ${item.ID}`} class="row">
-      <Badge tone={tones[item.Severity] ?? 'warn'} word={texts.severities[item.Severity] ?? item.Severity} />
+      <Badge tone={tones[item.Severity] ?? 'warn'} label={strings.severities[item.Severity] ?? item.Severity} />
       <b>{item.What}</b>
-      <Time at={timeOf(item.Until)} />
+      <Time at={parseTimestamp(item.Until)} />
       <span class="muted">{item.Next}</span>
     </li>
   );

@@ -3,20 +3,20 @@
 
 import { ApiError, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, ProblemNotice, region, to, useActor, useMay, useTitle } from '../../app/index.ts';
+import { client, ProblemNotice, region, to, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
 import {
   Badge,
   Button,
   Loading,
   Notice,
-  PageHead,
+  PageHeader,
   Section,
   Table,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { serverTexts as texts } from '../../strings/nodes.ts';
+import { serverStrings as strings } from '../../strings/nodes.ts';
 
 type Health = ResponseOf<typeof routes.operator.autopilotHealth>;
 type Server = NonNullable<Health['Servers']>[number];
@@ -26,43 +26,43 @@ const everyMs = 5_000;
 
 /** The servers page: leader, health and failure tolerance, then regions, gossip keys and snapshots. */
 export function Page(): JSX.Element {
-  useTitle(texts.title);
-  const { value, error, again } = useLive(routes.operator.autopilotHealth, {}, { everyMs });
-  const health = value ?? unwell(error);
+  useTitle(strings.title);
+  const { value, error, retry } = useLive(routes.operator.autopilotHealth, {}, { everyMs });
+  const health = value ?? healthFromError(error);
   const servers = health?.Servers ?? [];
   return (
     <>
-      <PageHead title={texts.title}>
-        {health && (health.Healthy ? texts.wellWith(health.FailureTolerance) : texts.unwell)}
-      </PageHead>
+      <PageHeader title={strings.title}>
+        {health && (health.Healthy ? strings.allHealthy(health.FailureTolerance) : strings.needsAttention)}
+      </PageHeader>
       {!health &&
-        (error === undefined ? <Loading lines={4} /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading lines={4} /> : <ProblemNotice error={error} retry={retry} whole />)}
       {health && (
         <Table
-          label={texts.title}
+          label={strings.title}
           rows={servers.toSorted((a, b) => (a.Name < b.Name ? -1 : 1))}
           keyOf={({ ID }) => ID}
           columns={[
-            { key: 'name', title: texts.columns.name, cell: ({ Name }) => <b>{Name}</b> },
-            { key: 'state', title: texts.columns.state, cell: (server) => <State server={server} /> },
+            { key: 'name', title: strings.columns.name, cell: ({ Name }) => <b>{Name}</b> },
+            { key: 'state', title: strings.columns.state, cell: (server) => <State server={server} /> },
             {
               key: 'role',
-              title: texts.columns.role,
-              cell: ({ Leader }) => (Leader ? texts.leader : texts.follower),
+              title: strings.columns.role,
+              cell: ({ Leader }) => (Leader ? strings.leader : strings.follower),
             },
-            { key: 'address', title: texts.columns.address, cell: ({ Address }) => Address, wide: true },
-            { key: 'version', title: texts.columns.version, cell: ({ Version }) => Version, wide: true },
+            { key: 'address', title: strings.columns.address, cell: ({ Address }) => Address, wide: true },
+            { key: 'version', title: strings.columns.version, cell: ({ Version }) => Version, wide: true },
             {
               key: 'contact',
-              title: texts.columns.contact,
+              title: strings.columns.contact,
               cell: ({ LastContact }) => LastContact,
               wide: true,
               end: true,
             },
             {
               key: 'since',
-              title: texts.columns.since,
-              cell: ({ StableSince }) => <Time at={timeOf(StableSince)} bare />,
+              title: strings.columns.since,
+              cell: ({ StableSince }) => <Time at={parseTimestamp(StableSince)} bare />,
               end: true,
             },
           ]}
@@ -81,7 +81,7 @@ export function Page(): JSX.Element {
 }
 
 /** Extracts the health report from an error. An unhealthy region returns it with status 429. */
-function unwell(error: unknown): Health | undefined {
+function healthFromError(error: unknown): Health | undefined {
   if (!(error instanceof ApiError) || error.status !== 429) return undefined;
   try {
     const found = JSON.parse(error.text) as Partial<Health>;
@@ -94,10 +94,10 @@ function unwell(error: unknown): Health | undefined {
 function State({ server }: { readonly server: Server }): JSX.Element {
   if (!server.Healthy)
     return (
-      <Badge plain tone="bad" word={server.SerfStatus === 'alive' ? texts.troubled : server.SerfStatus} />
+      <Badge plain tone="bad" label={server.SerfStatus === 'alive' ? strings.unhealthy : server.SerfStatus} />
     );
-  const isTroubled = (server.Troubles ?? []).length > 0;
-  return <Badge plain tone={isTroubled ? 'warn' : 'good'} word={isTroubled ? texts.troubled : texts.well} />;
+  const hasConditions = (server.Troubles ?? []).length > 0;
+  return <Badge plain tone={hasConditions ? 'warn' : 'good'} label={hasConditions ? strings.unhealthy : strings.healthy} />;
 }
 
 function Regions(): JSX.Element | null {
@@ -106,12 +106,12 @@ function Regions(): JSX.Element | null {
   if (!value || value.length < 2) return null;
   const shown = region() || own;
   return (
-    <Section title={texts.regions}>
+    <Section title={strings.regions}>
       <ul class="plain-list">
         {value.map((name) => (
           <li key={name}>
             <a href={to('servers', { region: name })}>{name}</a>
-            {name === shown && <span class="muted"> {texts.thisRegion}</span>}
+            {name === shown && <span class="muted"> {strings.thisRegion}</span>}
           </li>
         ))}
       </ul>
@@ -124,40 +124,40 @@ function Gossip(): JSX.Element | null {
   if (!value) return null;
   const keys = Object.entries(value.Keys ?? {});
   return (
-    <Section title={texts.gossip}>
-      <p class="muted">{texts.gossipHint}</p>
+    <Section title={strings.gossip}>
+      <p class="muted">{strings.gossipHint}</p>
       <ul class="plain-list">
         {keys.map(([id, members]) => (
           <li key={id} class="row">
-            <code>{id}</code> <span class="muted">{texts.keyOn(members, value.NumNodes)}</span>
-            {Object.hasOwn(value.PrimaryKeys ?? {}, id) && <Badge plain tone="good" word={texts.primary} />}
+            <code>{id}</code> <span class="muted">{strings.keyOn(members, value.NumNodes)}</span>
+            {Object.hasOwn(value.PrimaryKeys ?? {}, id) && <Badge plain tone="good" label={strings.primary} />}
           </li>
         ))}
       </ul>
       <p class="muted">
-        {texts.gossipCommand} <code>{texts.gossipList}</code>
+        {strings.gossipCommand} <code>{strings.gossipList}</code>
       </p>
     </Section>
   );
 }
 
 function Snapshot(): JSX.Element {
-  const refused = useMay(['management']).refused('management');
-  const { act } = useActor();
+  const disabledReason = usePermissions(['management']).deniedReason('management');
+  const { act } = useClusterActions();
   const name = `serai-${new Date().toISOString().slice(0, 10)}.snap`;
   return (
-    <Section title={texts.snapshot}>
-      <p class="muted">{texts.snapshotHint}</p>
+    <Section title={strings.snapshot}>
+      <p class="muted">{strings.snapshotHint}</p>
       <div class="row">
         <Button
           icon="download"
-          refused={refused}
-          onClick={() => void act(() => save(name), texts.saved(name))}
+          disabledReason={disabledReason}
+          onClick={() => void act(() => save(name), strings.saved(name))}
         >
-          {texts.save}
+          {strings.save}
         </Button>
         <span class="muted">
-          {texts.restore} <code>{texts.restoreCommand}</code>
+          {strings.restore} <code>{strings.restoreCommand}</code>
         </span>
       </div>
     </Section>

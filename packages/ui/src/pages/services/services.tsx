@@ -3,10 +3,10 @@
 
 import { routes, type ServiceRegistration } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, pageOf, to, useTitle } from '../../app/index.ts';
-import { type Column, Empty, Loading, PageHead, Table } from '../../design/index.ts';
+import { type PageProps, ProblemNotice, linkTo, to, useTitle } from '../../app/index.ts';
+import { type Column, EmptyState, Loading, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { listTexts, serviceTexts as texts } from '../../strings/lists.ts';
+import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';
 
 interface Service {
   readonly name: string;
@@ -15,9 +15,9 @@ interface Service {
 }
 
 const columns: readonly Column<Service>[] = [
-  { key: 'name', title: texts.name, cell: ({ name }) => name },
-  { key: 'tags', title: texts.tags, cell: ({ tags }) => tags.join(', ') },
-  { key: 'namespace', title: listTexts.namespace, cell: ({ namespace }) => namespace, wide: true },
+  { key: 'name', title: strings.name, cell: ({ name }) => name },
+  { key: 'tags', title: strings.tags, cell: ({ tags }) => tags.join(', ') },
+  { key: 'namespace', title: listStrings.namespace, cell: ({ namespace }) => namespace, wide: true },
 ];
 
 /** The page that lists registered services, or the instances of the one selected by `?name=`. */
@@ -27,7 +27,7 @@ export function Page({ query }: PageProps): JSX.Element {
 }
 
 function All(): JSX.Element {
-  const { value, error, again } = useLive(routes.services.list, { options: { namespace: '*' } });
+  const { value, error, retry } = useLive(routes.services.list, { options: { namespace: '*' } });
   const rows = (value ?? []).flatMap(({ Namespace, Services }) =>
     (Services ?? []).map(({ ServiceName, Tags }) => ({
       name: ServiceName,
@@ -37,17 +37,17 @@ function All(): JSX.Element {
   );
   return (
     <>
-      <PageHead title={texts.title} />
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={value === undefined} />}
+      <PageHeader title={strings.title} />
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={value === undefined} />}
       {value === undefined && error === undefined && <Loading lines={8} />}
       {value !== undefined && (
         <Table
-          label={texts.title}
+          label={strings.title}
           columns={columns}
           rows={rows}
           keyOf={({ name, namespace }) => `${namespace}/${name}`}
           href={({ name, namespace }) => to('services', { name, namespace })}
-          empty={<Empty title={texts.none}>{texts.noneHint}</Empty>}
+          empty={<EmptyState title={strings.none}>{strings.noneHint}</EmptyState>}
         />
       )}
     </>
@@ -57,38 +57,38 @@ function All(): JSX.Element {
 const instanceColumns: readonly Column<ServiceRegistration>[] = [
   {
     key: 'address',
-    title: texts.address,
+    title: strings.address,
     cell: ({ Address, Port }) =>
       Port === 0 ? Address : `${Address.includes(':') ? `[${Address}]` : Address}:${Port}`,
   },
-  { key: 'tags', title: texts.tags, cell: ({ Tags }) => (Tags ?? []).join(', '), wide: true },
+  { key: 'tags', title: strings.tags, cell: ({ Tags }) => (Tags ?? []).join(', '), wide: true },
   {
     key: 'job',
-    title: listTexts.job,
-    cell: ({ JobID, Namespace }) => <a href={pageOf.job({ ID: JobID, Namespace })}>{JobID}</a>,
+    title: listStrings.job,
+    cell: ({ JobID, Namespace }) => <a href={linkTo.job({ ID: JobID, Namespace })}>{JobID}</a>,
   },
   {
     key: 'node',
-    title: texts.node,
-    cell: ({ NodeID }) => <a href={pageOf.node(NodeID)}>{NodeID.slice(0, 8)}</a>,
+    title: strings.node,
+    cell: ({ NodeID }) => <a href={linkTo.node(NodeID)}>{NodeID.slice(0, 8)}</a>,
     wide: true,
   },
 ];
 
 function One({ name, namespace }: { readonly name: string; readonly namespace: string }): JSX.Element {
-  useTitle(name, texts.title);
-  const { value, error, again } = useLive(routes.services.get, { params: { name }, options: { namespace } });
+  useTitle(name, strings.title);
+  const { value, error, retry } = useLive(routes.services.get, { params: { name }, options: { namespace } });
   return (
     <>
-      <PageHead title={name} crumbs={[{ text: texts.title, href: to('services') }]} />
-      {error !== undefined && <ProblemNotice error={error} again={again} whole />}
+      <PageHeader title={name} crumbs={[{ text: strings.title, href: to('services') }]} />
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole />}
       {value && (
         <Table
-          label={texts.instances}
+          label={strings.instances}
           columns={instanceColumns}
           rows={value}
           keyOf={({ ID }) => ID}
-          href={({ AllocID }) => pageOf.allocation(AllocID)}
+          href={({ AllocID }) => linkTo.allocation(AllocID)}
         />
       )}
     </>

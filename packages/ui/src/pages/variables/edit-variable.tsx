@@ -4,9 +4,9 @@
 import { ApiError, make, routes, Variable, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, useActor } from '../../app/index.ts';
+import { client, useClusterActions } from '../../app/index.ts';
 import { Button, Field, Notice } from '../../design/index.ts';
-import { variableTexts as texts } from '../../strings/security.ts';
+import { variableStrings as strings } from '../../strings/security.ts';
 
 interface EditProps {
   /** Undefined creates a new variable. */
@@ -25,7 +25,7 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
     ['', ''],
   ]);
   const [failure, setFailure] = useState('');
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const set = (at: number, pair: Pair): void => setPairs(pairs.map((old, i) => (i === at ? pair : old)));
   const save = async (): Promise<void> => {
     setFailure('');
@@ -37,11 +37,11 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
       options: { namespace },
     };
     try {
-      onSaved(await change(() => client().value(routes.variables.put, input), texts.saved(path)));
+      onSaved(await change(() => client().value(routes.variables.put, input), strings.saved(path)));
     } catch (error) {
       const cause = error instanceof Error ? error.cause : undefined;
       const isOld = cause instanceof ApiError && cause.status === 409;
-      setFailure(isOld ? texts.conflict : error instanceof Error ? error.message : String(error));
+      setFailure(isOld ? strings.conflict : error instanceof Error ? error.message : String(error));
     }
   };
   return (
@@ -54,16 +54,16 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
     >
       {variable === undefined && (
         <div class="row">
-          <Field label={texts.path} value={path} onChange={setPath} placeholder="nomad/jobs/web" required />
-          <Field label={texts.namespace} value={namespace} onChange={setNamespace} />
+          <Field label={strings.path} value={path} onChange={setPath} placeholder="nomad/jobs/web" required />
+          <Field label={strings.namespace} value={namespace} onChange={setNamespace} />
         </div>
       )}
       {pairs.map(([key, value], at) => (
         // Rows have no stable ID, so the index is the key.
         <div class="pair" key={at}>
-          <Field label={texts.key} bare={at > 0} value={key} onChange={(next) => set(at, [next, value])} />
+          <Field label={strings.key} bare={at > 0} value={key} onChange={(next) => set(at, [next, value])} />
           <Field
-            label={texts.value}
+            label={strings.value}
             bare={at > 0}
             value={value}
             onChange={(next) => set(at, [key, next])}
@@ -72,7 +72,7 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
           <Button
             kind="quiet"
             icon="close"
-            label={texts.remove}
+            label={strings.remove}
             onClick={() => setPairs(pairs.filter((_, i) => i !== at))}
           />
         </div>
@@ -80,10 +80,10 @@ export function EditVariable({ variable, onSaved }: EditProps): JSX.Element {
       {failure !== '' && <Notice tone="bad" title={failure} />}
       <div class="actions">
         <Button icon="plus" onClick={() => setPairs([...pairs, ['', '']])}>
-          {texts.add}
+          {strings.add}
         </Button>
-        <Button type="submit" kind="main" refused={path.trim() === '' ? texts.needsPath : undefined}>
-          {texts.save}
+        <Button type="submit" kind="main" disabledReason={path.trim() === '' ? strings.needsPath : undefined}>
+          {strings.save}
         </Button>
       </div>
     </form>

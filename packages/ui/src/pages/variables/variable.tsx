@@ -4,12 +4,12 @@
 import { routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, go, type PageProps, segment, to, useActor, useMay, useTitle } from '../../app/index.ts';
-import { Button, Confirm, CopyButton, Empty, PageHead, Table } from '../../design/index.ts';
-import { variableTexts as texts } from '../../strings/security.ts';
+import { client, navigate, type PageProps, encodePathSegment, to, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
+import { Button, ConfirmDialog, CopyButton, EmptyState, PageHeader, Table } from '../../design/index.ts';
+import { variableStrings as strings } from '../../strings/security.ts';
 import { EditVariable } from './edit-variable.tsx';
 
-interface Place {
+interface VariableId {
   readonly path: string;
   readonly namespace: string;
 }
@@ -18,31 +18,31 @@ interface Place {
 export function Page({ params }: PageProps): JSX.Element {
   const { path = '', namespace = 'default' } = params;
   const isNew = path === '';
-  useTitle(isNew ? texts.create : path, texts.title);
-  const crumbs = [{ text: texts.title, href: to('variables') }];
+  useTitle(isNew ? strings.create : path, strings.title);
+  const crumbs = [{ text: strings.title, href: to('variables') }];
   if (isNew)
     return (
       <>
-        <PageHead title={texts.create} crumbs={crumbs} />
+        <PageHeader title={strings.create} crumbs={crumbs} />
         <EditVariable
           variable={undefined}
           onSaved={({ Path, Namespace }) =>
-            go(to(`variables/var/${segment(Path)}@${Namespace}`), { replace: true })
+            navigate(to(`variables/var/${encodePathSegment(Path)}@${Namespace}`), { replace: true })
           }
         />
       </>
     );
-  return <Variable key={`${namespace} ${path}`} place={{ path, namespace }} />;
+  return <Variable key={`${namespace} ${path}`} id={{ path, namespace }} />;
 }
 
-function Variable({ place }: { readonly place: Place }): JSX.Element {
-  const { path, namespace } = place;
+function Variable({ id }: { readonly id: VariableId }): JSX.Element {
+  const { path, namespace } = id;
   const [shown, setShown] = useState<VariableResponse | undefined>();
   const [mode, setMode] = useState<'look' | 'edit' | 'delete'>('look');
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const object = `variable ${JSON.stringify(path)} of namespace ${JSON.stringify(namespace)}`;
   const actions = [`variable.put on ${object}`, `variable.delete on ${object}`];
-  const may = useMay(actions);
+  const permissions = usePermissions(actions);
   const read = (next: 'look' | 'edit'): Promise<void> =>
     act(async () => {
       setShown(await client().value(routes.variables.get, { params: { path }, options: { namespace } }));
@@ -50,26 +50,26 @@ function Variable({ place }: { readonly place: Place }): JSX.Element {
     }, '');
   return (
     <>
-      <PageHead
+      <PageHeader
         title={path}
-        crumbs={[{ text: texts.title, href: to('variables') }]}
+        crumbs={[{ text: strings.title, href: to('variables') }]}
         actions={
           <>
             <Button onClick={() => (shown ? setShown(undefined) : void read('look'))}>
-              {shown ? texts.hide : texts.show}
+              {shown ? strings.hide : strings.show}
             </Button>
-            <Button icon="edit" refused={may.refused(actions[0] ?? '')} onClick={() => void read('edit')}>
-              {texts.edit}
+            <Button icon="edit" disabledReason={permissions.deniedReason(actions[0] ?? '')} onClick={() => void read('edit')}>
+              {strings.edit}
             </Button>
-            <Button kind="danger" refused={may.refused(actions[1] ?? '')} onClick={() => setMode('delete')}>
-              {texts.delete}
+            <Button kind="danger" disabledReason={permissions.deniedReason(actions[1] ?? '')} onClick={() => setMode('delete')}>
+              {strings.delete}
             </Button>
           </>
         }
       >
-        {namespace} · {texts.readBy} {readersOf(path)}
-      </PageHead>
-      {shown === undefined && <Empty title={texts.hidden} />}
+        {namespace} · {strings.readBy} {readersOf(path)}
+      </PageHeader>
+      {shown === undefined && <EmptyState title={strings.hidden} />}
       {shown !== undefined && mode !== 'edit' && <Items items={shown.Items ?? {}} />}
       {shown !== undefined && mode === 'edit' && (
         <EditVariable
@@ -80,14 +80,14 @@ function Variable({ place }: { readonly place: Place }): JSX.Element {
           }}
         />
       )}
-      {mode === 'delete' && <Delete place={place} onClose={() => setMode('look')} />}
+      {mode === 'delete' && <Delete id={id} onClose={() => setMode('look')} />}
     </>
   );
 }
 
 /** Describes which tasks can read a variable implicitly, based on its path below `nomad/jobs`. */
 function readersOf(path: string): string {
-  const { readers } = texts;
+  const { readers } = strings;
   const parts = path.split('/');
   if (parts[0] !== 'nomad' || parts[1] !== 'jobs') return readers.policies;
   const [, , job, group, task] = parts;
@@ -99,30 +99,30 @@ function readersOf(path: string): string {
 function Items({ items }: { readonly items: Readonly<Record<string, string>> }): JSX.Element {
   return (
     <Table
-      label={texts.value}
+      label={strings.value}
       rows={Object.entries(items)}
       keyOf={([key]) => key}
       columns={[
-        { key: 'key', title: texts.key, cell: ([key]) => <code>{key}</code> },
-        { key: 'value', title: texts.value, cell: ([, value]) => <code class="long">{value}</code> },
+        { key: 'key', title: strings.key, cell: ([key]) => <code>{key}</code> },
+        { key: 'value', title: strings.value, cell: ([, value]) => <code class="long">{value}</code> },
         { key: 'copy', title: '', cell: ([, value]) => <CopyButton text={value} />, end: true },
       ]}
     />
   );
 }
 
-function Delete({ place, onClose }: { readonly place: Place; readonly onClose: () => void }): JSX.Element {
-  const { path, namespace } = place;
-  const { change } = useActor();
+function Delete({ id, onClose }: { readonly id: VariableId; readonly onClose: () => void }): JSX.Element {
+  const { path, namespace } = id;
+  const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const remove = (): Promise<unknown> =>
       client().value(routes.variables.delete, { params: { path }, options: { namespace } });
-    await change(remove, texts.deleted(path));
-    go(to('variables'));
+    await change(remove, strings.deleted(path));
+    navigate(to('variables'));
   };
   return (
-    <Confirm title={texts.deleteTitle(path)} action={texts.delete} danger run={run} onClose={onClose}>
-      <p>{texts.deleteHint}</p>
-    </Confirm>
+    <ConfirmDialog title={strings.deleteTitle(path)} action={strings.delete} danger run={run} onClose={onClose}>
+      <p>{strings.deleteHint}</p>
+    </ConfirmDialog>
   );
 }

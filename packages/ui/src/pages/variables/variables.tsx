@@ -3,40 +3,40 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, segment, setQuery, to, useTitle } from '../../app/index.ts';
+import { type PageProps, ProblemNotice, encodePathSegment, setQuery, to, useTitle } from '../../app/index.ts';
 import {
-  Empty,
+  EmptyState,
   Field,
   LinkButton,
   Loading,
-  nanosecondsOf,
-  PageHead,
+  nanosecondsToMs,
+  PageHeader,
   Pager,
   Table,
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { variableTexts as texts } from '../../strings/security.ts';
+import { variableStrings as strings } from '../../strings/security.ts';
 
 const rowsPerPage = 50;
 
 /** The page that lists variables by path, without fetching their values. */
 export function Page({ query }: PageProps): JSX.Element {
-  useTitle(texts.title);
+  useTitle(strings.title);
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after') ?? '';
-  const { value, error, again, nextToken } = useLive(
+  const { value, error, retry, nextToken } = useLive(
     routes.variables.list,
     { options: { namespace: '*', prefix, perPage: rowsPerPage, nextToken: after } },
     { everyMs: 10_000 },
   );
   return (
     <>
-      <PageHead
-        title={texts.title}
+      <PageHeader
+        title={strings.title}
         actions={
           <LinkButton kind="main" icon="plus" href={to('variables/new')}>
-            {texts.create}
+            {strings.create}
           </LinkButton>
         }
       />
@@ -44,49 +44,49 @@ export function Page({ query }: PageProps): JSX.Element {
         <Field
           bare
           type="search"
-          label={texts.find}
-          placeholder={texts.find}
+          label={strings.find}
+          placeholder={strings.find}
           value={prefix}
           onChange={(text) => setQuery({ prefix: text, after: '' })}
         />
       </div>
       {value === undefined &&
-        (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />)}
       {value !== undefined && (
         <Table
-          label={texts.title}
+          label={strings.title}
           rows={value ?? []}
           keyOf={({ Namespace, Path }) => `${Namespace} ${Path}`}
-          href={({ Namespace, Path }) => to(`variables/var/${segment(Path)}@${Namespace}`)}
+          href={({ Namespace, Path }) => to(`variables/var/${encodePathSegment(Path)}@${Namespace}`)}
           columns={[
             {
               key: 'path',
-              title: texts.columns.path,
+              title: strings.columns.path,
               cell: ({ Path, Lock }) => (
                 <>
-                  {Path} {Lock && <span class="tag">{texts.locked}</span>}
+                  {Path} {Lock && <span class="tag">{strings.locked}</span>}
                 </>
               ),
             },
             {
               key: 'namespace',
-              title: texts.columns.namespace,
+              title: strings.columns.namespace,
               cell: ({ Namespace }) => Namespace,
               wide: true,
             },
             {
               key: 'changed',
-              title: texts.columns.changed,
-              cell: ({ ModifyTime }) => <Time at={nanosecondsOf(ModifyTime)} />,
+              title: strings.columns.modified,
+              cell: ({ ModifyTime }) => <Time at={nanosecondsToMs(ModifyTime)} />,
               end: true,
             },
           ]}
           list={`${prefix} ${after}`}
           empty={
             prefix === '' ? (
-              <Empty title={texts.none}>{texts.noneHint}</Empty>
+              <EmptyState title={strings.none}>{strings.noneHint}</EmptyState>
             ) : (
-              <Empty title={texts.noMatch} />
+              <EmptyState title={strings.noMatch} />
             )
           }
         />

@@ -13,8 +13,8 @@ import { EditorView, keymap } from '@codemirror/view';
 import type { JSX } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { withStyleSheets } from '../own-styles.ts';
-import { type Mark, placeOf, setMarks } from './marks.ts';
-import { setup } from './setup.ts';
+import { type Diagnostic, offsetOf, setDiagnostics } from './marks.ts';
+import { baseExtensions } from './setup.ts';
 
 /** Props of the HCL editor. */
 export interface EditorProps {
@@ -22,7 +22,7 @@ export interface EditorProps {
   readonly value: string;
   /** Undefined makes the editor read-only. */
   readonly onChange?: ((value: string) => void) | undefined;
-  readonly marks?: readonly Mark[];
+  readonly marks?: readonly Diagnostic[];
   /** Called on Ctrl-Enter. */
   readonly onSubmit?: (() => void) | undefined;
   /** Minimum number of visible lines. */
@@ -31,21 +31,21 @@ export interface EditorProps {
 
 /** Marks changes that come from the `value` prop rather than from typing. */
 const fromPage = Annotation.define<boolean>();
-const noMarks: readonly Mark[] = [];
+const noMarks: readonly Diagnostic[] = [];
 
 /** An HCL editor that highlights lines with errors and lists the messages below. */
 export function Editor(props: EditorProps): JSX.Element {
   const { value, marks = noMarks, lines = 12 } = props;
-  const room = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | undefined>(undefined);
   const described = useId();
   const attributes = useRef(new Compartment());
   const latest = useRef(props);
   latest.current = props;
   useLayoutEffect(() => {
-    const parent = room.current;
+    const parent = container.current;
     if (!parent) return;
-    const extensions = [attributes.current.of([]), ofPage(latest), setup];
+    const extensions = [attributes.current.of([]), ofPage(latest), baseExtensions];
     const state = EditorState.create({ doc: latest.current.value, extensions });
     const made = withStyleSheets(document, () => new EditorView({ state, parent }));
     view.current = made;
@@ -54,11 +54,11 @@ export function Editor(props: EditorProps): JSX.Element {
   useLayoutEffect(() => {
     const isWrong = marks.length > 0;
     const of = attributesOf(props, isWrong ? described : undefined);
-    const effects: StateEffect<unknown>[] = [attributes.current.reconfigure(of), setMarks.of(marks)];
+    const effects: StateEffect<unknown>[] = [attributes.current.reconfigure(of), setDiagnostics.of(marks)];
     const [first] = marks;
     // Don't scroll while the user is typing.
     if (view.current && first && !view.current.hasFocus)
-      effects.push(EditorView.scrollIntoView(placeOf(view.current.state, first), { y: 'center' }));
+      effects.push(EditorView.scrollIntoView(offsetOf(view.current.state, first), { y: 'center' }));
     view.current?.dispatch({ effects });
   }, [JSON.stringify(marks), props.label, props.onChange === undefined]);
   useLayoutEffect(() => {
@@ -69,7 +69,7 @@ export function Editor(props: EditorProps): JSX.Element {
   }, [value]);
   return (
     <div class="editor">
-      <div class="editor-room" ref={room} style={{ '--lines': String(lines) }} />
+      <div class="editor-room" ref={container} style={{ '--lines': String(lines) }} />
       {marks.length > 0 && (
         <ul class="editor-marks" id={described}>
           {marks.map((mark) => (
@@ -114,7 +114,7 @@ function attributesOf({ label, onChange }: EditorProps, describedBy: string | un
   ];
 }
 
-function goTo(view: EditorView, mark: Mark): void {
-  view.dispatch({ selection: { anchor: placeOf(view.state, mark) }, scrollIntoView: true });
+function goTo(view: EditorView, mark: Diagnostic): void {
+  view.dispatch({ selection: { anchor: offsetOf(view.state, mark) }, scrollIntoView: true });
   view.focus();
 }

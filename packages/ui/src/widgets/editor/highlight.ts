@@ -2,11 +2,11 @@
 // HCL syntax highlighting. Pure, and tolerant of invalid input.
 
 /** The syntax category of a highlighted HCL token. */
-export type PieceKind = 'text' | 'comment' | 'string' | 'number' | 'block' | 'key' | 'value';
+export type TokenKind = 'text' | 'comment' | 'string' | 'number' | 'block' | 'key' | 'value';
 
 /** A run of HCL source with one syntax category. */
-export interface Piece {
-  readonly kind: PieceKind;
+export interface HclToken {
+  readonly kind: TokenKind;
   readonly text: string;
 }
 
@@ -18,9 +18,9 @@ const pattern =
 const kinds = ['comment', 'string', undefined, 'number', 'value', 'key', 'block'] as const;
 
 /** Splits HCL source into tokens for syntax highlighting. */
-export function highlight(text: string): Piece[] {
+export function highlight(text: string): HclToken[] {
   if (text.length > maxHighlighted) return [{ kind: 'text', text }];
-  const pieces: Piece[] = [];
+  const pieces: HclToken[] = [];
   let at = 0;
   for (const match of text.matchAll(pattern)) {
     const groups = match.slice(1);

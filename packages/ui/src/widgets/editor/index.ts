@@ -2,4 +2,4 @@
 // The editor for job files and policies. Only pages that use it load it, because CodeMirror is as large as the rest of the UI.
 
 export { Editor } from './editor.tsx';
-export type { Mark } from './marks.ts';
+export type { Diagnostic } from './marks.ts';

@@ -12,20 +12,20 @@ import { Decoration, type DecorationSet, EditorView, GutterMarker, gutterLineCla
 import { highlight } from './highlight.ts';
 
 /** An error or warning at a position in the editor. Lines and columns start at 1. */
-export interface Mark {
+export interface Diagnostic {
   readonly line: number;
   readonly column?: number | undefined;
   readonly message: string;
 }
 
 /** Returns the document offset of a diagnostic, clamped to its line and the document. */
-export function placeOf({ doc }: EditorState, { line, column = 1 }: Mark): number {
+export function offsetOf({ doc }: EditorState, { line, column = 1 }: Diagnostic): number {
   const { from, to } = doc.line(Math.min(Math.max(line, 1), doc.lines));
   return Math.min(from + column - 1, to);
 }
 
 /** CodeMirror effect that replaces the editor's diagnostics. */
-export const setMarks = StateEffect.define<readonly Mark[]>();
+export const setDiagnostics = StateEffect.define<readonly Diagnostic[]>();
 
 const wrongLine = Decoration.line({ class: 'cm-wrong' });
 const wrongNumber = new (class extends GutterMarker {
@@ -35,9 +35,9 @@ const wrongNumber = new (class extends GutterMarker {
 const markedLines = StateField.define<readonly number[]>({
   create: () => [],
   update: (places, { effects, changes, state }) => {
-    const set = effects.find((effect) => effect.is(setMarks));
+    const set = effects.find((effect) => effect.is(setDiagnostics));
     // Markers move with their lines when text above them is edited.
-    const now = set ? set.value.map((mark) => placeOf(state, mark)) : places.map((at) => changes.mapPos(at));
+    const now = set ? set.value.map((mark) => offsetOf(state, mark)) : places.map((at) => changes.mapPos(at));
     return [...new Set(now.map((at) => state.doc.lineAt(at).from))].sort((a, b) => a - b);
   },
   provide: (field) => [

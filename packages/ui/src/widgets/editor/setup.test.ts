@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { depthOf } from './setup.ts';
+import { indentationOf } from './setup.ts';
 
 test('a new line stands where its block wants it', () => {
-  assert.equal(depthOf('job "web" {', ''), 2);
-  assert.equal(depthOf('  group "a" { # all', ''), 4);
-  assert.equal(depthOf('    count = 3', ''), 4);
-  assert.equal(depthOf('    count = 3', '}'), 2);
-  assert.equal(depthOf('  group "a" {', '}'), 2);
-  assert.equal(depthOf('\tcount = 3', ''), 2);
-  assert.equal(depthOf('', '}'), 0);
+  assert.equal(indentationOf('job "web" {', ''), 2);
+  assert.equal(indentationOf('  group "a" { # all', ''), 4);
+  assert.equal(indentationOf('    count = 3', ''), 4);
+  assert.equal(indentationOf('    count = 3', '}'), 2);
+  assert.equal(indentationOf('  group "a" {', '}'), 2);
+  assert.equal(indentationOf('\tcount = 3', ''), 2);
+  assert.equal(indentationOf('', '}'), 0);
 });

@@ -6,14 +6,14 @@ import { bracketMatching, indentOnInput, indentService, indentUnit } from '@code
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search';
 import { EditorState, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, lineNumbers } from '@codemirror/view';
-import { editorTexts as texts } from '../../strings/editor.ts';
+import { editorStrings as strings } from '../../strings/editor.ts';
 import { marks } from './marks.ts';
 
 /** Spaces per indentation level. */
 const step = 2;
 
 /** Returns a line's indentation in spaces: that of the line above, adjusted for opening and closing brackets. */
-export function depthOf(above: string, line: string): number {
+export function indentationOf(above: string, line: string): number {
   const before = /^\s*/.exec(above)?.[0].replaceAll('\t', ' '.repeat(step)).length ?? 0;
   const opens = /[{([]\s*(?:#.*|\/\/.*)?$/.test(above) ? step : 0;
   const closes = /^\s*[})\]]/.test(line) ? step : 0;
@@ -28,7 +28,7 @@ const indentation = indentService.of((context, at) => {
     number -= 1;
     above = doc.line(number).text;
   }
-  return depthOf(above, context.textAfterPos(at));
+  return indentationOf(above, context.textAfterPos(at));
 });
 
 const hcl = EditorState.languageData.of(() => [
@@ -58,13 +58,13 @@ const replacing = EditorView.domEventHandlers({
 });
 
 /** The CodeMirror extensions of every editor: line numbers, history, indentation, search and highlighting. */
-export const setup: Extension = [
+export const baseExtensions: Extension = [
   lineNumbers(),
   history(),
   drawSelection(),
   indentUnit.of(' '.repeat(step)),
   EditorState.tabSize.of(step),
-  EditorState.phrases.of(texts.phrases),
+  EditorState.phrases.of(strings.phrases),
   indentation,
   indentOnInput(),
   hcl,

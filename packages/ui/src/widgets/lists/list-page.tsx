@@ -6,21 +6,21 @@ import { ProblemNotice, setQuery } from '../../app/index.ts';
 import {
   Button,
   type Column,
-  Empty,
+  EmptyState,
   Field,
   Loading,
-  PageHead,
+  PageHeader,
   Pager,
   Select,
   Table,
 } from '../../design/index.ts';
-import type { LiveAnswer } from '../../live/index.ts';
-import { listTexts as texts } from '../../strings/lists.ts';
+import type { LiveResult } from '../../live/index.ts';
+import { listStrings as strings } from '../../strings/lists.ts';
 
 const rowsPerPage = 50;
 
 /** The filter, sort order and page of a list, with the matching API request options. */
-export interface Chosen {
+export interface ListQuery {
   readonly job: string;
   readonly state: string;
   readonly sort: { readonly by: string; readonly reverse: boolean };
@@ -37,21 +37,21 @@ export interface Chosen {
 const choose = (changes: Readonly<Record<string, string>>): void => setQuery({ ...changes, after: '' });
 
 /** Reads a list's filter, sort order and page from the URL. `state` is the API field that the state filter compares. */
-export function chosenOf(query: URLSearchParams, state: string): Chosen {
-  const asked = (name: string): string => query.get(name) ?? '';
+export function parseListQuery(query: URLSearchParams, state: string): ListQuery {
+  const requested = (name: string): string => query.get(name) ?? '';
   const reverse = query.get('reverse') !== 'no';
   const filters = [
-    asked('job') === '' ? '' : `JobID contains ${JSON.stringify(asked('job'))}`,
-    asked('state') === '' ? '' : `${state} == ${JSON.stringify(asked('state'))}`,
+    requested('job') === '' ? '' : `JobID contains ${JSON.stringify(requested('job'))}`,
+    requested('state') === '' ? '' : `${state} == ${JSON.stringify(requested('state'))}`,
   ];
   return {
-    job: asked('job'),
-    state: asked('state'),
-    sort: { by: asked('sort') || 'changed', reverse },
+    job: requested('job'),
+    state: requested('state'),
+    sort: { by: requested('sort') || 'changed', reverse },
     options: {
       namespace: '*',
       perPage: rowsPerPage,
-      nextToken: asked('after'),
+      nextToken: requested('after'),
       reverse,
       filter: filters.filter((text) => text !== '').join(' and '),
     },
@@ -60,8 +60,8 @@ export function chosenOf(query: URLSearchParams, state: string): Chosen {
 
 interface ListPageProps<T> {
   readonly title: string;
-  readonly chosen: Chosen;
-  readonly answer: LiveAnswer<readonly T[] | null>;
+  readonly chosen: ListQuery;
+  readonly answer: LiveResult<readonly T[] | null>;
   readonly states: Readonly<Record<string, string>>;
   readonly columns: readonly Column<T>[];
   readonly keyOf: (row: T) => string;
@@ -76,42 +76,42 @@ interface ListPageProps<T> {
 /** A list page with a job filter, a state filter, a sortable table and pagination. */
 export function ListPage<T>(props: ListPageProps<T>): JSX.Element {
   const { title, chosen, answer, columns, none, children } = props;
-  const { value, error, again, nextToken } = answer;
+  const { value, error, retry, nextToken } = answer;
   const { job, state, sort, options } = chosen;
   const isFiltered = job !== '' || state !== '';
   const empty = isFiltered ? (
-    <Empty
-      title={texts.noMatch}
-      actions={<Button onClick={() => choose({ job: '', state: '' })}>{texts.clear}</Button>}
+    <EmptyState
+      title={strings.noMatch}
+      actions={<Button onClick={() => choose({ job: '', state: '' })}>{strings.clear}</Button>}
     />
   ) : (
-    <Empty title={none.title}>{none.hint}</Empty>
+    <EmptyState title={none.title}>{none.hint}</EmptyState>
   );
   return (
     <>
-      <PageHead title={title} />
+      <PageHeader title={title} />
       {children}
       <div class="filters">
         <Field
           bare
           type="search"
-          label={texts.search}
-          placeholder={texts.search}
+          label={strings.search}
+          placeholder={strings.search}
           value={job}
           onChange={(text) => choose({ job: text })}
         />
         <Select
           bare
-          label={texts.state}
+          label={strings.state}
           value={state}
           onChange={(text) => choose({ state: text })}
           options={[
-            { value: '', text: texts.anyState },
+            { value: '', text: strings.anyState },
             ...Object.entries(props.states).map(([key, text]) => ({ value: key, text })),
           ]}
         />
       </div>
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={value === undefined} />}
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={value === undefined} />}
       {value === undefined && error === undefined && <Loading lines={8} />}
       {value !== undefined && (
         <Table

@@ -2,10 +2,10 @@
 // Parses ANSI escape sequences in log lines. Colors and text styles are kept; other sequences are dropped. Pure.
 
 /** A run of log text with one ANSI style. */
-export interface Span {
+export interface AnsiSpan {
   readonly text: string;
   /** CSS classes, or '' for plain text. */
-  readonly look: string;
+  readonly style: string;
 }
 
 const esc = '\u001b';
@@ -15,7 +15,7 @@ const bell = '\u0007';
 export function plainText(line: string): string {
   if (!hasControls(line)) return line;
   let text = '';
-  for (const span of spansOf(line)) text += span.text;
+  for (const span of parseAnsi(line)) text += span.text;
   return text;
 }
 
@@ -29,13 +29,13 @@ function hasControls(line: string): boolean {
 }
 
 /** Splits a log line into styled spans according to its ANSI escape sequences. */
-export function spansOf(line: string): readonly Span[] {
-  if (!hasControls(line)) return [{ text: line, look: '' }];
-  const spans: Span[] = [];
-  let look: Look = noLook;
+export function parseAnsi(line: string): readonly AnsiSpan[] {
+  if (!hasControls(line)) return [{ text: line, style: '' }];
+  const spans: AnsiSpan[] = [];
+  let style: AnsiStyle = defaultStyle;
   let text = '';
   const flush = (): void => {
-    if (text !== '') spans.push({ text, look: classesOf(look) });
+    if (text !== '') spans.push({ text, style: classesOf(style) });
     text = '';
   };
   for (let at = 0; at < line.length; ) {
@@ -44,7 +44,7 @@ export function spansOf(line: string): readonly Span[] {
       const end = endOfSequence(line, at);
       if (line.charAt(at + 1) === '[' && line.charAt(end - 1) === 'm') {
         flush();
-        look = lookAfter(look, line.slice(at + 2, end - 1));
+        style = applySgr(style, line.slice(at + 2, end - 1));
       }
       at = end;
       continue;
@@ -83,22 +83,22 @@ function endOfSequence(line: string, at: number): number {
 
 const isWithin = (sign: string, from: string, to: string): boolean => sign >= from && sign <= to;
 
-interface Look {
+interface AnsiStyle {
   readonly color: string;
-  readonly ground: string;
+  readonly background: string;
   readonly bold: boolean;
   readonly dim: boolean;
   readonly italic: boolean;
   readonly under: boolean;
 }
 
-const noLook: Look = { color: '', ground: '', bold: false, dim: false, italic: false, under: false };
+const defaultStyle: AnsiStyle = { color: '', background: '', bold: false, dim: false, italic: false, under: false };
 const names = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'] as const;
 
-function classesOf({ color, ground, bold, dim, italic, under }: Look): string {
+function classesOf({ color, background, bold, dim, italic, under }: AnsiStyle): string {
   const classes = [
     color && `ink-${color}`,
-    ground && `ground-${ground}`,
+    background && `ground-${background}`,
     bold && 'bold',
     dim && 'dim',
     italic && 'italic',
@@ -107,36 +107,36 @@ function classesOf({ color, ground, bold, dim, italic, under }: Look): string {
   return classes.filter(Boolean).join(' ');
 }
 
-function lookAfter(before: Look, parameters: string): Look {
+function applySgr(before: AnsiStyle, parameters: string): AnsiStyle {
   const codes = parameters.split(/[;:]/).map((text) => Number(text) || 0);
-  let look = before;
+  let style = before;
   for (let i = 0; i < codes.length; i++) {
     const code = codes[i] ?? 0;
     if (code === 38 || code === 48) {
       const { name, length } = wideColor(codes.slice(i + 1));
-      look = code === 38 ? { ...look, color: name } : { ...look, ground: name };
+      style = code === 38 ? { ...style, color: name } : { ...style, background: name };
       i += length;
-    } else look = withCode(look, code);
+    } else style = withCode(style, code);
   }
-  return look;
+  return style;
 }
 
-function withCode(look: Look, code: number): Look {
-  if (code === 0) return noLook;
-  if (code === 1) return { ...look, bold: true };
-  if (code === 2) return { ...look, dim: true };
-  if (code === 3) return { ...look, italic: true };
-  if (code === 4) return { ...look, under: true };
-  if (code === 22) return { ...look, bold: false, dim: false };
-  if (code === 23) return { ...look, italic: false };
-  if (code === 24) return { ...look, under: false };
-  if (code === 39) return { ...look, color: '' };
-  if (code === 49) return { ...look, ground: '' };
+function withCode(style: AnsiStyle, code: number): AnsiStyle {
+  if (code === 0) return defaultStyle;
+  if (code === 1) return { ...style, bold: true };
+  if (code === 2) return { ...style, dim: true };
+  if (code === 3) return { ...style, italic: true };
+  if (code === 4) return { ...style, under: true };
+  if (code === 22) return { ...style, bold: false, dim: false };
+  if (code === 23) return { ...style, italic: false };
+  if (code === 24) return { ...style, under: false };
+  if (code === 39) return { ...style, color: '' };
+  if (code === 49) return { ...style, background: '' };
   const name = names[code % 10] ?? '';
   const tens = Math.floor(code / 10);
-  if (tens === 3 || tens === 9) return { ...look, color: name };
-  if (tens === 4 || tens === 10) return { ...look, ground: name };
-  return look;
+  if (tens === 3 || tens === 9) return { ...style, color: name };
+  if (tens === 4 || tens === 10) return { ...style, background: name };
+  return style;
 }
 
 /** Maps 256-color and 24-bit codes to the nearest of eight colors that are readable in both themes. */
@@ -159,12 +159,12 @@ function nearest(red: number, green: number, blue: number): string {
 }
 
 /** A styled span of log text that is either inside or outside a search match. */
-export interface MarkedSpan extends Span {
+export interface MatchedSpan extends AnsiSpan {
   readonly hit: boolean;
 }
 
 /** Splits styled spans at the boundaries of the pattern's matches and flags the matching parts. */
-export function marked(spans: readonly Span[], pattern: RegExp): readonly MarkedSpan[] {
+export function splitAtMatches(spans: readonly AnsiSpan[], pattern: RegExp): readonly MatchedSpan[] {
   const text = spans.map((span) => span.text).join('');
   const all = new RegExp(pattern.source, `${pattern.flags}g`);
   const hits = [...text.matchAll(all)].filter(([found]) => found !== '');
@@ -176,7 +176,7 @@ export function marked(spans: readonly Span[], pattern: RegExp): readonly Marked
     const parts = cuts.slice(1).map((to, i) => {
       const from = cuts[i] ?? 0;
       const isHit = hits.some(({ index, 0: found }) => from >= index && to <= index + found.length);
-      return { text: text.slice(from, to), look: span.look, hit: isHit };
+      return { text: text.slice(from, to), style: span.style, hit: isHit };
     });
     start = end;
     return parts;

@@ -4,9 +4,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../app/index.ts';
-import { logTexts as texts } from '../../strings/logs.ts';
-import { spansOf } from './ansi.ts';
-import { LogBook } from './log-book.ts';
+import { logStrings as strings } from '../../strings/logs.ts';
+import { parseAnsi } from './ansi.ts';
+import { LogBuffer } from './log-book.ts';
 import { LogFeed } from './log-feed.ts';
 
 const maxShown = 12;
@@ -21,26 +21,26 @@ interface LastLinesProps {
 
 /** Shows the last log lines of an allocation. Renders nothing if the logs are empty or unreadable. */
 export function LastLines({ job, namespace, allocation }: LastLinesProps): JSX.Element | null {
-  const [book, setBook] = useState<LogBook>();
+  const [buffer, setBuffer] = useState<LogBuffer>();
   useEffect(() => {
-    const gone = new AbortController();
-    const found = new LogBook();
-    const feed = new LogFeed({ client: client(), book: found, signal: gone.signal, changed: () => {} });
+    const abort = new AbortController();
+    const found = new LogBuffer();
+    const feed = new LogFeed({ client: client(), buffer: found, signal: abort.signal, changed: () => {} });
     feed
       .read({ job, namespace, allocation, group: '', task: '', back, follow: false })
-      .then(() => setBook(found))
+      .then(() => setBuffer(found))
       .catch(() => {});
-    return () => gone.abort();
+    return () => abort.abort();
   }, [job, namespace, allocation]);
-  if (!book || book.length === 0) return null;
+  if (!buffer || buffer.length === 0) return null;
   return (
     <figure class="last-lines">
-      <figcaption>{texts.last(allocation.slice(0, 8))}</figcaption>
+      <figcaption>{strings.last(allocation.slice(0, 8))}</figcaption>
       <pre>
-        {book.shown.slice(-maxShown).map((at) => (
+        {buffer.shown.slice(-maxShown).map((at) => (
           <span key={at}>
-            {spansOf(book.line(at)?.text ?? '').map(({ text, look }, i) => (
-              <span key={i} class={look || undefined}>
+            {parseAnsi(buffer.line(at)?.text ?? '').map(({ text, style }, i) => (
+              <span key={i} class={style || undefined}>
                 {text}
               </span>
             ))}

@@ -18,7 +18,7 @@ export interface LogLine {
 }
 
 /** Selects the log lines to show, by search pattern and source. */
-export interface Wanted {
+export interface LogFilter {
   /** Undefined matches all lines. */
   readonly pattern: RegExp | undefined;
   /** `mark` highlights matches, `with` shows only matching lines, and `without` hides them. */
@@ -27,13 +27,13 @@ export interface Wanted {
 }
 
 /** The log filter that shows every line. */
-export const everything: Wanted = { pattern: undefined, mode: 'mark', hidden: new Set() };
+export const noFilter: LogFilter = { pattern: undefined, mode: 'mark', hidden: new Set() };
 
 /** A bounded buffer of log lines in arrival order, with a filtered view. */
-export class LogBook {
+export class LogBuffer {
   #lines: LogLine[] = [];
   #shown: number[] = [];
-  #wanted: Wanted = everything;
+  #wanted: LogFilter = noFilter;
   /** Number of lines dropped because the buffer was full. */
   dropped = 0;
 
@@ -58,7 +58,7 @@ export class LogBook {
     if (this.#lines.length > maxLines) this.#dropOldest();
   }
 
-  want(wanted: Wanted): void {
+  setFilter(wanted: LogFilter): void {
     this.#wanted = wanted;
     this.#shown = [];
     for (let at = 0; at < this.#lines.length; at++) this.#show(at);
@@ -81,7 +81,7 @@ export class LogBook {
     return -1;
   }
 
-  *texts(name: (source: number) => string): Generator<string> {
+  *plainLines(name: (source: number) => string): Generator<string> {
     for (const at of this.#shown) {
       const line = this.#lines[at];
       if (line) yield `${name(line.source)}${plainText(line.text)}\n`;
@@ -103,12 +103,12 @@ export class LogBook {
     const count = Math.ceil(maxLines / 10);
     this.#lines = this.#lines.slice(count);
     this.dropped += count;
-    this.want(this.#wanted);
+    this.setFilter(this.#wanted);
   }
 }
 
 /** Parses a log search: `/text/` is a regular expression and anything else is literal. Undefined if empty or invalid. */
-export function patternOf(text: string): RegExp | undefined {
+export function parseSearchPattern(text: string): RegExp | undefined {
   const typed = /^\/(.+)\/$/.exec(text)?.[1];
   if (text.trim() === '') return undefined;
   try {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiClient } from '@serai/api';
-import { LogBook } from './log-book.ts';
+import { LogBuffer } from './log-book.ts';
 import { LogFeed } from './log-feed.ts';
 
 /** Lines that arrive together: many times more than fit into one turn. */
@@ -18,15 +18,15 @@ async function* log(): AsyncGenerator<string> {
 
 test('the page gets its turns while a long log comes', async () => {
   const client = { open: () => Promise.resolve({ textChunks: log }) } as unknown as ApiClient;
-  const book = new LogBook();
+  const buffer = new LogBuffer();
   const signal = new AbortController().signal;
-  const feed = new LogFeed({ client, book, signal, changed: () => {} });
+  const feed = new LogFeed({ client, buffer, signal, changed: () => {} });
   let turns = 0;
   const timer = setInterval(() => {
     turns += 1;
   });
   await feed.read({ job: 'web', namespace: 'default', allocation: '', group: '', task: '', back: 1 });
   clearInterval(timer);
-  assert.equal(book.length, chunks * 50);
+  assert.equal(buffer.length, chunks * 50);
   assert.ok(turns > 2, `${turns} turns`);
 });

@@ -2,7 +2,7 @@
 // Streams a job's logs from the API.
 
 import { type ApiClient, type JobLogLine, routes } from '@serai/api';
-import type { LogBook } from './log-book.ts';
+import type { LogBuffer } from './log-book.ts';
 
 /** One log stream: the stdout or stderr of a task in an allocation. */
 export interface LogSource {
@@ -12,7 +12,7 @@ export interface LogSource {
 }
 
 /** Selects which logs of a job to stream, and from where. */
-export interface LogQuestion {
+export interface LogRequest {
   readonly job: string;
   readonly namespace: string;
   /** '' selects all allocations. */
@@ -29,9 +29,9 @@ export interface LogQuestion {
 const workMs = 8;
 
 /** Dependencies of a log feed. */
-export interface FeedParts {
+export interface LogFeedDependencies {
   readonly client: ApiClient;
-  readonly book: LogBook;
+  readonly buffer: LogBuffer;
   readonly signal: AbortSignal;
   /** Called when there are new lines, sources or failures. */
   readonly changed: () => void;
@@ -39,18 +39,18 @@ export interface FeedParts {
 
 /** Streams the logs of all of a job's allocations into a buffer, over one connection. */
 export class LogFeed {
-  readonly #parts: FeedParts;
+  readonly #parts: LogFeedDependencies;
   readonly #known = new Map<string, number>();
   readonly sources: LogSource[] = [];
   readonly failures: string[] = [];
   open = false;
 
-  constructor(parts: FeedParts) {
+  constructor(parts: LogFeedDependencies) {
     this.#parts = parts;
   }
 
   /** Resolves when the stream has ended. */
-  async read({ job, namespace, allocation, group, task, back, follow = true }: LogQuestion): Promise<void> {
+  async read({ job, namespace, allocation, group, task, back, follow = true }: LogRequest): Promise<void> {
     const { client, signal, changed } = this.#parts;
     const response = await client.open(routes.overview.logs, {
       params: { id: job },
@@ -78,7 +78,7 @@ export class LogFeed {
     if (Alloc === undefined) return;
     const source = this.#indexOf({ allocation: Alloc, task: Task, type: Stream });
     if (failure) this.failures.push(failure);
-    else this.#parts.book.add({ source, text: Text, at: Time === '' ? undefined : Date.parse(Time) });
+    else this.#parts.buffer.add({ source, text: Text, at: Time === '' ? undefined : Date.parse(Time) });
   }
 
   #indexOf(source: LogSource): number {

@@ -3,11 +3,11 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
-import { Button, exactText, type Zone } from '../../design/index.ts';
-import { logTexts as texts } from '../../strings/logs.ts';
-import { marked, plainText, spansOf } from './ansi.ts';
-import type { LogBook, LogLine } from './log-book.ts';
-import { Rows } from './rows.ts';
+import { Button, formatDateTime, type Zone } from '../../design/index.ts';
+import { logStrings as strings } from '../../strings/logs.ts';
+import { splitAtMatches, plainText, parseAnsi } from './ansi.ts';
+import type { LogBuffer, LogLine } from './log-book.ts';
+import { WrappedRows } from './rows.ts';
 
 /** Row height in pixels. Must match the style sheet. */
 const rowPx = 18;
@@ -18,7 +18,7 @@ const timeColumns = 9;
 
 interface LinesProps {
   readonly label: string;
-  readonly book: LogBook;
+  readonly buffer: LogBuffer;
   readonly pattern: RegExp | undefined;
   readonly wrap: boolean;
   readonly times: Zone | undefined;
@@ -30,32 +30,32 @@ interface LinesProps {
 
 /** Renders only the visible log lines, and follows new output while scrolled to the end. */
 export function LogLines(props: LinesProps): JSX.Element {
-  const { book, wrap, target, label } = props;
-  const room = useRef<HTMLDivElement>(null);
+  const { buffer, wrap, target, label } = props;
+  const container = useRef<HTMLDivElement>(null);
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const redraw = (): void => draw(undefined as never);
   const atEnd = useRef(true);
   const seen = useRef(0);
   const names = nameColumns(props);
-  const columns = useColumns(room, redraw) - names - (props.times ? timeColumns : 0) - 1;
-  const rows = useRows(book, wrap ? Math.max(20, columns) : 0);
-  const height = room.current?.clientHeight ?? 600;
-  const top = atEnd.current ? Math.max(0, rows.total * rowPx - height) : (room.current?.scrollTop ?? 0);
+  const columns = useColumns(container, redraw) - names - (props.times ? timeColumns : 0) - 1;
+  const rows = useRows(buffer, wrap ? Math.max(20, columns) : 0);
+  const height = container.current?.clientHeight ?? 600;
+  const top = atEnd.current ? Math.max(0, rows.total * rowPx - height) : (container.current?.scrollTop ?? 0);
   const first = rows.lineAt(Math.max(0, Math.floor(top / rowPx) - marginRows));
   const last = rows.lineAt(Math.ceil((top + height) / rowPx) + marginRows);
   useLayoutEffect(() => {
-    if (!atEnd.current || !room.current) return;
-    room.current.scrollTop = room.current.scrollHeight;
-    seen.current = book.shown.length;
+    if (!atEnd.current || !container.current) return;
+    container.current.scrollTop = container.current.scrollHeight;
+    seen.current = buffer.shown.length;
   });
   useEffect(() => {
-    if (!target || !room.current) return;
+    if (!target || !container.current) return;
     atEnd.current = false;
-    room.current.scrollTop = Math.max(0, rows.before(target.row) * rowPx - height / 2);
+    container.current.scrollTop = Math.max(0, rows.before(target.row) * rowPx - height / 2);
     redraw();
   }, [target]);
   const scroll = (): void => {
-    const { scrollTop = 0, scrollHeight = 0, clientHeight = 0 } = room.current ?? {};
+    const { scrollTop = 0, scrollHeight = 0, clientHeight = 0 } = container.current ?? {};
     atEnd.current = scrollHeight - scrollTop - clientHeight < rowPx * 2;
     redraw();
   };
@@ -67,7 +67,7 @@ export function LogLines(props: LinesProps): JSX.Element {
     <div class="log-room">
       <div
         class={wrap ? 'log wrapped' : 'log'}
-        ref={room}
+        ref={container}
         role="log"
         aria-label={label}
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it has to be scrolled with the keyboard
@@ -76,8 +76,8 @@ export function LogLines(props: LinesProps): JSX.Element {
       >
         <div class="log-length" style={{ height: `${rows.total * rowPx}px` }}>
           <div class="log-part" style={{ top: `${rows.before(first) * rowPx}px` }}>
-            {book.shown.slice(first, last + 1).map((at, i) => {
-              const line = book.line(at);
+            {buffer.shown.slice(first, last + 1).map((at, i) => {
+              const line = buffer.line(at);
               const number = first + i;
               return (
                 line && (
@@ -98,7 +98,7 @@ export function LogLines(props: LinesProps): JSX.Element {
       {!atEnd.current && (
         <div class="log-end">
           <Button small icon="down" onClick={toEnd}>
-            {texts.toEnd(Math.max(0, book.shown.length - seen.current))}
+            {strings.toEnd(Math.max(0, buffer.shown.length - seen.current))}
           </Button>
         </div>
       )}
@@ -114,12 +114,12 @@ interface LineProps extends Pick<LinesProps, 'pattern' | 'times' | 'nameOf'> {
 }
 
 function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): JSX.Element {
-  const spans = spansOf(line.text);
-  const parts = pattern ? marked(spans, pattern) : spans.map((span) => ({ ...span, hit: false }));
+  const spans = parseAnsi(line.text);
+  const parts = pattern ? splitAtMatches(spans, pattern) : spans.map((span) => ({ ...span, hit: false }));
   return (
     <div class={aimed ? 'log-line aimed' : 'log-line'} style={{ height: `${rows * rowPx}px` }}>
       {times && (
-        <span class="log-time">{line.at === undefined ? '' : exactText(line.at, times).slice(11, 19)}</span>
+        <span class="log-time">{line.at === undefined ? '' : formatDateTime(line.at, times).slice(11, 19)}</span>
       )}
       {names > 0 && (
         <span class={`log-name source-${line.source % 6}`} style={{ width: `${names}ch` }}>
@@ -127,15 +127,15 @@ function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): 
         </span>
       )}
       <span class="log-text">
-        {parts.map(({ text, look, hit }, i) =>
+        {parts.map(({ text, style, hit }, i) =>
           hit ? (
-            <mark key={i} class={look}>
+            <mark key={i} class={style}>
               {text}
             </mark>
-          ) : look === '' ? (
+          ) : style === '' ? (
             text
           ) : (
-            <span key={i} class={look}>
+            <span key={i} class={style}>
               {text}
             </span>
           ),
@@ -146,16 +146,16 @@ function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): 
 }
 
 /** Width of the longest source label among the recent lines, in characters. */
-function nameColumns({ book, nameOf }: LinesProps): number {
-  const sources = new Set(book.shown.slice(-2000).map((at) => book.line(at)?.source ?? 0));
+function nameColumns({ buffer, nameOf }: LinesProps): number {
+  const sources = new Set(buffer.shown.slice(-2000).map((at) => buffer.line(at)?.source ?? 0));
   return Math.min(28, Math.max(0, ...[...sources].map((source) => nameOf(source).length + 1)) || 0);
 }
 
 /** Returns how many characters fit in one row. */
-function useColumns(room: { readonly current: HTMLDivElement | null }, redraw: () => void): number {
+function useColumns(container: { readonly current: HTMLDivElement | null }, redraw: () => void): number {
   const [columns, setColumns] = useState(120);
   useEffect(() => {
-    const element = room.current;
+    const element = container.current;
     if (!element) return;
     const canvas = document.createElement('canvas').getContext('2d');
     const style = getComputedStyle(element);
@@ -172,14 +172,14 @@ function useColumns(room: { readonly current: HTMLDivElement | null }, redraw: (
 }
 
 /** Computes the wrapped rows of each line, incrementally while the list is unchanged. `columns` of 0 disables wrapping. */
-function useRows(book: LogBook, columns: number): Rows {
-  const rows = useRef(new Rows()).current;
+function useRows(buffer: LogBuffer, columns: number): WrappedRows {
+  const rows = useRef(new WrappedRows()).current;
   const known = useRef<{ list: readonly number[]; columns: number }>({ list: [], columns: -1 });
-  const { shown } = book;
+  const { shown } = buffer;
   if (known.current.list !== shown || known.current.columns !== columns) rows.clear();
   known.current = { list: shown, columns };
   for (let i = rows.lines; i < shown.length; i++) {
-    const text = columns === 0 ? '' : plainText(book.line(shown[i] ?? 0)?.text ?? '');
+    const text = columns === 0 ? '' : plainText(buffer.line(shown[i] ?? 0)?.text ?? '');
     rows.push(columns === 0 ? 1 : Math.ceil(text.length / columns));
   }
   return rows;

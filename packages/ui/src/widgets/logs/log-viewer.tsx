@@ -3,11 +3,11 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { setQuery, useAddress } from '../../app/index.ts';
-import { Badge, Button, Check, Empty, Field, Notice, Select, usePreference } from '../../design/index.ts';
-import { logTexts as texts } from '../../strings/logs.ts';
-import { type LogBook, patternOf, type Wanted } from './log-book.ts';
-import type { LogQuestion, LogSource } from './log-feed.ts';
+import { setQuery, useLocation } from '../../app/index.ts';
+import { Badge, Button, Checkbox, EmptyState, Field, Notice, Select, usePreference } from '../../design/index.ts';
+import { logStrings as strings } from '../../strings/logs.ts';
+import { type LogBuffer, parseSearchPattern, type LogFilter } from './log-book.ts';
+import type { LogRequest, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';
 import { useLogs } from './use-logs.ts';
 
@@ -15,89 +15,89 @@ import { useLogs } from './use-logs.ts';
 const allBytes = 2 ** 40;
 
 interface ViewerProps {
-  readonly question: Omit<LogQuestion, 'back'>;
+  readonly request: Omit<LogRequest, 'back'>;
   /** Returns the display name of an allocation. */
   readonly nameOf: (allocation: string) => string;
 }
 
-const modes = Object.entries(texts.modes).map(([value, text]) => ({ value, text }));
-const backs = Object.entries(texts.backs).map(([value, text]) => ({ value, text }));
+const modes = Object.entries(strings.modes).map(([value, text]) => ({ value, text }));
+const backs = Object.entries(strings.ranges).map(([value, text]) => ({ value, text }));
 
 /** Streams a job's or allocation's logs, with search, filtering, line wrapping and download. */
-export function LogViewer({ question, nameOf }: ViewerProps): JSX.Element {
-  const { query } = useAddress();
+export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
+  const { query } = useLocation();
   const back = query.get('back') ?? '65536';
-  const logs = useLogs({ ...question, back: back === 'all' ? allBytes : Number(back) || 65_536 });
-  const { book, feed, state, problem } = logs;
+  const logs = useLogs({ ...request, back: back === 'all' ? allBytes : Number(back) || 65_536 });
+  const { buffer, feed, state, problem } = logs;
   const sources = feed?.sources ?? [];
-  const wanted = useWanted(query, sources.length);
-  useMemo(() => book.want(wanted), [wanted, book]);
+  const wanted = useLogFilter(query, sources.length);
+  useMemo(() => buffer.setFilter(wanted), [wanted, buffer]);
   const [target, setTarget] = useState<{ readonly row: number } | undefined>(undefined);
   const [times, setTimes] = useState(false);
   const [wrap, setWrap] = useState(true);
   const zone = usePreference('zone');
   const names = sources.map((source) => sourceName(source, sources, nameOf));
-  const go = (step: 1 | -1): void => setTarget({ row: book.find(target?.row ?? -1, step) });
+  const navigate = (step: 1 | -1): void => setTarget({ row: buffer.find(target?.row ?? -1, step) });
   useEffect(() => setTarget(undefined), [wanted]);
   return (
     <div class="logs">
       <div class="log-tools">
-        <Finder text={query.get('find') ?? ''} mode={wanted.mode} onMove={go} />
+        <Finder text={query.get('find') ?? ''} mode={wanted.mode} onMove={navigate} />
         <Select
           bare
-          label={texts.back}
+          label={strings.range}
           value={back}
           options={backs}
           onChange={(value) => setQuery({ back: value === '65536' ? '' : value })}
         />
-        <Check label={texts.wrap} checked={wrap} onChange={setWrap} />
-        <span title={texts.timesHint}>
-          <Check label={texts.times} checked={times} onChange={setTimes} />
+        <Checkbox label={strings.wrap} checked={wrap} onChange={setWrap} />
+        <span title={strings.timestampsHint}>
+          <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />
         </span>
         <Button
           kind="quiet"
           icon="download"
-          label={texts.download}
+          label={strings.download}
           onClick={() =>
-            save(book, `${question.job || 'task'}.log`, (at) => (names[at] ? `${names[at]} ` : ''))
+            save(buffer, `${request.job || 'task'}.log`, (at) => (names[at] ? `${names[at]} ` : ''))
           }
         />
         <span class="log-state">
           <Badge
             plain
             tone={state === 'open' ? 'good' : state === 'ended' ? 'off' : 'busy'}
-            word={state === 'open' ? texts.live : state === 'ended' ? texts.ended : texts.connecting}
+            label={state === 'open' ? strings.live : state === 'ended' ? strings.closed : strings.connecting}
           />
         </span>
       </div>
       {sources.length > 1 && <Sources names={names} hidden={wanted.hidden} />}
-      {target?.row === -1 && <p class="muted">{texts.nothingFound}</p>}
+      {target?.row === -1 && <p class="muted">{strings.noMatches}</p>}
       {(problem !== '' || state === 'ended') && (
         <Notice
           tone={problem === '' ? 'off' : 'warn'}
-          title={problem === '' ? texts.ended : problem}
+          title={problem === '' ? strings.closed : problem}
           actions={
-            <Button small onClick={logs.again}>
-              {texts.again}
+            <Button small onClick={logs.retry}>
+              {strings.reconnect}
             </Button>
           }
         >
-          {texts.endedHint}
+          {strings.closedHint}
         </Notice>
       )}
       {(feed?.failures.length ?? 0) > 0 && (
-        <Notice tone="warn" title={texts.unreadable}>
+        <Notice tone="warn" title={strings.unreadable}>
           {[...new Set(feed?.failures)].slice(0, 3).join(' · ')}
         </Notice>
       )}
-      {book.shown.length === 0 && state !== 'connecting' ? (
-        <Empty title={book.length === 0 ? texts.empty : texts.noMatch}>
-          {book.length === 0 && state === 'open' ? texts.emptyHint : undefined}
-        </Empty>
+      {buffer.shown.length === 0 && state !== 'connecting' ? (
+        <EmptyState title={buffer.length === 0 ? strings.empty : strings.noMatch}>
+          {buffer.length === 0 && state === 'open' ? strings.emptyHint : undefined}
+        </EmptyState>
       ) : (
         <LogLines
-          label={texts.title}
-          book={book}
+          label={strings.title}
+          buffer={buffer}
           pattern={wanted.pattern}
           wrap={wrap}
           times={times ? zone : undefined}
@@ -106,7 +106,7 @@ export function LogViewer({ question, nameOf }: ViewerProps): JSX.Element {
         />
       )}
       <p class="muted log-count">
-        {[texts.lines(book.shown.length, book.length), book.dropped > 0 ? texts.dropped(book.dropped) : '']
+        {[strings.lines(buffer.shown.length, buffer.length), buffer.dropped > 0 ? strings.dropped(buffer.dropped) : '']
           .filter(Boolean)
           .join(' · ')}
       </p>
@@ -115,14 +115,14 @@ export function LogViewer({ question, nameOf }: ViewerProps): JSX.Element {
 }
 
 /** Reads the log filter from the query parameters `find`, `lines` and `hide`. */
-function useWanted(query: URLSearchParams, sources: number): Wanted {
+function useLogFilter(query: URLSearchParams, sources: number): LogFilter {
   const text = query.get('find') ?? '';
   const mode = query.get('lines') ?? 'mark';
   const hide = query.get('hide') ?? '';
   return useMemo(() => {
     const numbers = hide === '' ? [] : hide.split('.').map(Number);
     return {
-      pattern: patternOf(text),
+      pattern: parseSearchPattern(text),
       mode: mode === 'with' || mode === 'without' ? mode : 'mark',
       hidden: new Set(numbers.filter((at) => at < sources)),
     };
@@ -146,8 +146,8 @@ function Finder(props: {
       <Field
         bare
         type="search"
-        label={texts.find}
-        placeholder={`${texts.find}: ${texts.findHint}`}
+        label={strings.find}
+        placeholder={`${strings.find}: ${strings.findHint}`}
         value={text}
         onChange={(find) => setQuery({ find })}
       />
@@ -155,13 +155,13 @@ function Finder(props: {
         <>
           <Select
             bare
-            label={texts.mode}
+            label={strings.mode}
             value={mode}
             options={modes}
             onChange={(lines) => setQuery({ lines: lines === 'mark' ? '' : lines })}
           />
-          <Button kind="quiet" icon="up" label={texts.previous} onClick={() => onMove(-1)} />
-          <Button kind="quiet" icon="down" label={texts.next} onClick={() => onMove(1)} />
+          <Button kind="quiet" icon="up" label={strings.previous} onClick={() => onMove(-1)} />
+          <Button kind="quiet" icon="down" label={strings.next} onClick={() => onMove(1)} />
         </>
       )}
     </form>
@@ -181,9 +181,9 @@ function Sources({
   };
   return (
     <fieldset class="log-sources">
-      <legend class="unseen">{texts.sources}</legend>
+      <legend class="unseen">{strings.sources}</legend>
       {names.map((name, at) => (
-        <Check
+        <Checkbox
           key={name}
           label={<span class={`source-${at % 6}`}>{name}</span>}
           checked={!hidden.has(at)}
@@ -204,14 +204,14 @@ function sourceName(
   return [
     differ('allocation') && nameOf(allocation),
     differ('task') && task,
-    differ('type') && (type === 'stderr' ? texts.stderr : texts.stdout),
+    differ('type') && (type === 'stderr' ? strings.stderr : strings.stdout),
   ]
     .filter(Boolean)
     .join(' ');
 }
 
-function save(book: LogBook, name: string, nameOf: (source: number) => string): void {
-  const url = URL.createObjectURL(new Blob([...book.texts(nameOf)], { type: 'text/plain' }));
+function save(buffer: LogBuffer, name: string, nameOf: (source: number) => string): void {
+  const url = URL.createObjectURL(new Blob([...buffer.plainLines(nameOf)], { type: 'text/plain' }));
   const link = document.createElement('a');
   link.href = url;
   link.download = name.replaceAll(/[^\w.-]+/g, '-');

@@ -3,19 +3,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { marked, plainText, spansOf } from './ansi.ts';
-import { everything, LogBook, maxLineLength, patternOf } from './log-book.ts';
-import { Rows } from './rows.ts';
+import { splitAtMatches, plainText, parseAnsi } from './ansi.ts';
+import { noFilter, LogBuffer, maxLineLength, parseSearchPattern } from './log-book.ts';
+import { WrappedRows } from './rows.ts';
 
 const esc = '\u001b';
 
 test('colours are read, everything else that terminals do is dropped', () => {
-  assert.deepEqual(spansOf(`${esc}[1;31mfailed${esc}[0m at ${esc}[38;5;46mnoon${esc}[m`), [
-    { text: 'failed', look: 'ink-red bold' },
-    { text: ' at ', look: '' },
-    { text: 'noon', look: 'ink-green' },
+  assert.deepEqual(parseAnsi(`${esc}[1;31mfailed${esc}[0m at ${esc}[38;5;46mnoon${esc}[m`), [
+    { text: 'failed', style: 'ink-red bold' },
+    { text: ' at ', style: '' },
+    { text: 'noon', style: 'ink-green' },
   ]);
-  assert.deepEqual(spansOf(`${esc}[48;2;250;10;10mx`), [{ text: 'x', look: 'ground-red' }]);
+  assert.deepEqual(parseAnsi(`${esc}[48;2;250;10;10mx`), [{ text: 'x', style: 'ground-red' }]);
   assert.equal(
     plainText(`${esc}]0;title\u0007a${esc}]8;;http://x${esc}\\link${esc}]8;;${esc}\\ ${esc}[2Jb`),
     'alink b',
@@ -35,32 +35,32 @@ test('no line makes the reader fail, and none keeps a code', () => {
   );
 });
 
-const push = (book: LogBook, source: number, ...lines: readonly string[]): void => {
-  for (const text of lines) book.add({ source, text, at: undefined });
+const push = (buffer: LogBuffer, source: number, ...lines: readonly string[]): void => {
+  for (const text of lines) buffer.add({ source, text, at: undefined });
 };
 
-const all = (book: LogBook): string[] => book.shown.map((at) => book.line(at)?.text ?? '');
+const all = (buffer: LogBuffer): string[] => buffer.shown.map((at) => buffer.line(at)?.text ?? '');
 
 test('a line that is too long is cut, and says so', () => {
-  const book = new LogBook();
-  push(book, 0, `${'x'.repeat(maxLineLength)}yyy`);
-  assert.match(all(book)[0] ?? '', /x … 3 more$/);
+  const buffer = new LogBuffer();
+  push(buffer, 0, `${'x'.repeat(maxLineLength)}yyy`);
+  assert.match(all(buffer)[0] ?? '', /x … 3 more$/);
 });
 
 test('what is searched for is marked within its colours', () => {
-  assert.deepEqual(marked(spansOf(`a${esc}[31mbc`), /ab/), [
-    { text: 'a', look: '', hit: true },
-    { text: 'b', look: 'ink-red', hit: true },
-    { text: 'c', look: 'ink-red', hit: false },
+  assert.deepEqual(splitAtMatches(parseAnsi(`a${esc}[31mbc`), /ab/), [
+    { text: 'a', style: '', hit: true },
+    { text: 'b', style: 'ink-red', hit: true },
+    { text: 'c', style: 'ink-red', hit: false },
   ]);
   assert.deepEqual(
-    marked([{ text: 'aXa', look: '' }], /a|$/).map(({ hit }) => hit),
+    splitAtMatches([{ text: 'aXa', style: '' }], /a|$/).map(({ hit }) => hit),
     [true, false, true],
   );
 });
 
 test('wrapped lines take several rows', () => {
-  const rows = new Rows();
+  const rows = new WrappedRows();
   for (const count of [1, 3, 0, 2]) rows.push(count);
   assert.deepEqual([rows.total, rows.before(0), rows.before(2), rows.before(9)], [7, 0, 4, 7]);
   assert.deepEqual(
@@ -70,19 +70,19 @@ test('wrapped lines take several rows', () => {
 });
 
 test('lines are found by text or pattern, left out, and hidden by source', () => {
-  const book = new LogBook();
-  push(book, 0, 'GET /a 200', 'GET /b 500');
-  push(book, 1, `${esc}[31mGET${esc}[0m /c 500`);
-  const pattern = patternOf('get /');
-  book.want({ ...everything, pattern });
-  assert.deepEqual([book.find(-1, 1), book.find(2, 1), book.find(0, -1)], [0, 0, 2]);
-  book.want({ ...everything, pattern: patternOf('/ 5\\d\\d$/'), mode: 'with' });
-  assert.equal(book.shown.length, 2);
-  push(book, 0, 'GET /d 503', 'GET /e 200');
-  assert.equal(book.shown.length, 3);
-  book.want({ pattern: patternOf('500'), mode: 'without', hidden: new Set([1]) });
-  assert.deepEqual(all(book), ['GET /a 200', 'GET /d 503', 'GET /e 200']);
-  assert.deepEqual([...book.texts((source) => `${source} `)][0], '0 GET /a 200\n');
-  assert.equal(patternOf('/(/'), undefined);
-  assert.equal(patternOf('a.c')?.test('abc'), false);
+  const buffer = new LogBuffer();
+  push(buffer, 0, 'GET /a 200', 'GET /b 500');
+  push(buffer, 1, `${esc}[31mGET${esc}[0m /c 500`);
+  const pattern = parseSearchPattern('get /');
+  buffer.setFilter({ ...noFilter, pattern });
+  assert.deepEqual([buffer.find(-1, 1), buffer.find(2, 1), buffer.find(0, -1)], [0, 0, 2]);
+  buffer.setFilter({ ...noFilter, pattern: parseSearchPattern('/ 5\\d\\d$/'), mode: 'with' });
+  assert.equal(buffer.shown.length, 2);
+  push(buffer, 0, 'GET /d 503', 'GET /e 200');
+  assert.equal(buffer.shown.length, 3);
+  buffer.setFilter({ pattern: parseSearchPattern('500'), mode: 'without', hidden: new Set([1]) });
+  assert.deepEqual(all(buffer), ['GET /a 200', 'GET /d 503', 'GET /e 200']);
+  assert.deepEqual([...buffer.plainLines((source) => `${source} `)][0], '0 GET /a 200\n');
+  assert.equal(parseSearchPattern('/(/'), undefined);
+  assert.equal(parseSearchPattern('a.c')?.test('abc'), false);
 });

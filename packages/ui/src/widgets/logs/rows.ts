@@ -2,7 +2,7 @@
 // Row positions of wrapped log lines.
 
 /** Maps between log lines and screen rows, where a wrapped line takes several rows. */
-export class Rows {
+export class WrappedRows {
   #ends: number[] = [];
 
   get lines(): number {

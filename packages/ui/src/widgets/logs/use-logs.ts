@@ -2,36 +2,36 @@
 // The hook that streams logs into a component.
 
 import { useEffect, useReducer, useRef, useState } from 'preact/hooks';
-import { client, problemText } from '../../app/index.ts';
-import { LogBook } from './log-book.ts';
-import { LogFeed, type LogQuestion } from './log-feed.ts';
+import { client, problemMessage } from '../../app/index.ts';
+import { LogBuffer } from './log-book.ts';
+import { LogFeed, type LogRequest } from './log-feed.ts';
 
 /** Minimum time between renders of a growing log, in milliseconds. */
 const drawMs = 100;
 
 /** What `useLogs` returns: the buffered lines and the connection's state. */
-export interface Logs {
-  readonly book: LogBook;
+export interface LogsState {
+  readonly buffer: LogBuffer;
   readonly feed: LogFeed | undefined;
   readonly state: 'connecting' | 'open' | 'ended';
   /** The error that closed the stream, or ''. */
   readonly problem: string;
-  readonly again: () => void;
+  readonly retry: () => void;
   /** Forces a render after the buffer has changed. */
   readonly redraw: () => void;
 }
 
 /** Streams logs into a buffer for as long as the component is mounted. */
-export function useLogs(question: LogQuestion): Logs {
+export function useLogs(request: LogRequest): LogsState {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const [attempt, setAttempt] = useState(0);
   const [problem, setProblem] = useState('');
   const [ended, setEnded] = useState(false);
-  const book = useRef(new LogBook()).current;
+  const buffer = useRef(new LogBuffer()).current;
   const feed = useRef<LogFeed | undefined>(undefined);
-  const key = JSON.stringify(question);
+  const key = JSON.stringify(request);
   useEffect(() => {
-    const gone = new AbortController();
+    const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const changed = (): void => {
       timer ??= setTimeout(() => {
@@ -39,26 +39,26 @@ export function useLogs(question: LogQuestion): Logs {
         draw(undefined as never);
       }, drawMs);
     };
-    book.clear();
+    buffer.clear();
     setProblem('');
     setEnded(false);
-    const reading = new LogFeed({ client: client(), book, signal: gone.signal, changed });
+    const reading = new LogFeed({ client: client(), buffer, signal: abort.signal, changed });
     feed.current = reading;
     reading
-      .read(question)
-      .catch((error: unknown) => !gone.signal.aborted && setProblem(problemText(error)))
-      .finally(() => !gone.signal.aborted && setEnded(true));
+      .read(request)
+      .catch((error: unknown) => !abort.signal.aborted && setProblem(problemMessage(error)))
+      .finally(() => !abort.signal.aborted && setEnded(true));
     return () => {
-      gone.abort();
+      abort.abort();
       clearTimeout(timer);
     };
   }, [key, attempt]);
   return {
-    book,
+    buffer,
     feed: feed.current,
     state: ended ? 'ended' : feed.current?.open ? 'open' : 'connecting',
     problem,
-    again: () => setAttempt((count) => count + 1),
+    retry: () => setAttempt((count) => count + 1),
     redraw: () => draw(undefined as never),
   };
 }

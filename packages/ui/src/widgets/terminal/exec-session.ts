@@ -5,7 +5,7 @@
 const heartbeatMs = 10_000;
 
 /** How an exec session ended. */
-export interface ExecEnd {
+export interface ExecResult {
   /** Undefined if the connection closed before an exit code arrived. */
   readonly exitCode: number | undefined;
   /** The agent's reason for closing the session, or '' if the connection was lost. */
@@ -13,11 +13,11 @@ export interface ExecEnd {
 }
 
 /** The WebSocket URL and callbacks of an exec session. */
-export interface ExecParts {
+export interface ExecSessionOptions {
   readonly address: string;
   readonly onOpen: () => void;
   readonly onOutput: (bytes: Uint8Array) => void;
-  readonly onEnd: (end: ExecEnd) => void;
+  readonly onEnd: (end: ExecResult) => void;
 }
 
 interface Message {
@@ -33,7 +33,7 @@ export class ExecSession {
   readonly #heartbeat: ReturnType<typeof setInterval>;
   #exitCode: number | undefined;
 
-  constructor({ address, onOpen, onOutput, onEnd }: ExecParts) {
+  constructor({ address, onOpen, onOutput, onEnd }: ExecSessionOptions) {
     this.#socket = new WebSocket(address);
     this.#heartbeat = setInterval(() => this.#tell({}), heartbeatMs);
     this.#socket.onopen = onOpen;

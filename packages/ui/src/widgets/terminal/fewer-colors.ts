@@ -8,7 +8,7 @@ const looks = /\u001b\[[\d;:]*m/g;
 const wide = /([34]8)[;:]2[;:](?::|-1[;:])?(\d{1,3})[;:](\d{1,3})[;:](\d{1,3})/g;
 
 /** Rewrites 24-bit color sequences in terminal output to the nearest of 256 colors. */
-export class FewerColors {
+export class TrueColorDownsampler {
   #rest = '';
 
   push(bytes: Uint8Array): Uint8Array {

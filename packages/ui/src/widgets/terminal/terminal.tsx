@@ -6,13 +6,13 @@ import { FitAddon } from '@xterm/addon-fit';
 import { Terminal as Screen } from '@xterm/xterm';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { apiSocket } from '../../app/index.ts';
+import { apiSocketUrl } from '../../app/index.ts';
 import { Button, Notice } from '../../design/index.ts';
-import { terminalTexts as texts } from '../../strings/logs.ts';
+import { terminalStrings as strings } from '../../strings/logs.ts';
 import { withStyleSheets } from '../own-styles.ts';
-import { type ExecEnd, ExecSession } from './exec-session.ts';
-import { FewerColors } from './fewer-colors.ts';
-import { wordsOf } from './words.ts';
+import { type ExecResult, ExecSession } from './exec-session.ts';
+import { TrueColorDownsampler } from './fewer-colors.ts';
+import { splitCommand } from './words.ts';
 
 /** Lines that can be scrolled back to. */
 const scrollback = 10_000;
@@ -25,7 +25,7 @@ interface TerminalProps {
   readonly command: string;
 }
 
-interface End extends ExecEnd {
+interface End extends ExecResult {
   /** Whether the command produced any output. */
   readonly began: boolean;
 }
@@ -33,28 +33,28 @@ interface End extends ExecEnd {
 /** An interactive terminal in a running task. Connects on mount and explains connection failures. */
 export function Terminal(props: TerminalProps): JSX.Element {
   const { allocation, namespace, task, command } = props;
-  const room = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const [attempt, setAttempt] = useState(0);
   const [end, setEnd] = useState<End | undefined>(undefined);
   useEffect(() => {
-    if (!room.current) return;
+    if (!container.current) return;
     setEnd(undefined);
-    const query = { namespace, task, tty: 'true', command: JSON.stringify(wordsOf(command)) };
-    const address = apiSocket(routes.client.allocExec.path.replace(':id', allocation), query);
-    return connect(room.current, address, setEnd);
+    const query = { namespace, task, tty: 'true', command: JSON.stringify(splitCommand(command)) };
+    const address = apiSocketUrl(routes.client.allocExec.path.replace(':id', allocation), query);
+    return connect(container.current, address, setEnd);
   }, [allocation, namespace, task, command, attempt]);
   return (
     <>
-      {end && <Ended end={end} again={() => setAttempt((count) => count + 1)} />}
-      <div class="terminal-room" ref={room} />
+      {end && <Ended end={end} retry={() => setAttempt((count) => count + 1)} />}
+      <div class="terminal-room" ref={container} />
     </>
   );
 }
 
 /** Opens the terminal and its exec session. Returns a cleanup function. */
-function connect(room: HTMLElement, address: string, onEnd: (end: End) => void): () => void {
-  const { screen, fit } = open(room);
-  const colors = new FewerColors();
+function connect(container: HTMLElement, address: string, onEnd: (end: End) => void): () => void {
+  const { screen, fit } = open(container);
+  const colors = new TrueColorDownsampler();
   let began = false;
   const session = new ExecSession({
     address,
@@ -68,7 +68,7 @@ function connect(room: HTMLElement, address: string, onEnd: (end: End) => void):
   screen.onData((text) => session.type(text));
   screen.onResize((size) => session.resize(size));
   const measure = new ResizeObserver(() => fit.fit());
-  measure.observe(room);
+  measure.observe(container);
   // Ctrl+W deletes a word in a shell, but would also close the tab.
   const stay = (event: BeforeUnloadEvent): void => event.preventDefault();
   addEventListener('beforeunload', stay);
@@ -80,10 +80,10 @@ function connect(room: HTMLElement, address: string, onEnd: (end: End) => void):
   };
 }
 
-function open(room: HTMLElement): { readonly screen: Screen; readonly fit: FitAddon } {
+function open(container: HTMLElement): { readonly screen: Screen; readonly fit: FitAddon } {
   const screen = new Screen({
     cursorBlink: true,
-    fontFamily: getComputedStyle(room).getPropertyValue('--mono'),
+    fontFamily: getComputedStyle(container).getPropertyValue('--mono'),
     fontSize: 13,
     scrollback,
     screenReaderMode: true,
@@ -93,28 +93,28 @@ function open(room: HTMLElement): { readonly screen: Screen; readonly fit: FitAd
   screen.attachCustomKeyEventHandler(({ key, shiftKey }) => key !== 'Tab' || !shiftKey);
   const fit = new FitAddon();
   screen.loadAddon(fit);
-  withStyleSheets(document, () => screen.open(room));
+  withStyleSheets(document, () => screen.open(container));
   fit.fit();
   screen.focus();
   return { screen, fit };
 }
 
-function Ended({ end, again }: { readonly end: End; readonly again: () => void }): JSX.Element {
+function Ended({ end, retry }: { readonly end: End; readonly retry: () => void }): JSX.Element {
   const { exitCode, reason, began } = end;
   const isCut = reason === '' && exitCode === undefined;
   const isMissing = !began && /not found|no such file|executable/i.test(reason);
-  const how = isCut ? texts.cut : texts.ended(exitCode ?? 0);
+  const how = isCut ? strings.connectionLost : strings.exited(exitCode ?? 0);
   return (
     <Notice
       tone={reason !== '' ? 'bad' : isCut ? 'warn' : 'off'}
-      title={reason === '' ? how : `${texts.refused}: ${reason}`}
+      title={reason === '' ? how : `${strings.openFailed}: ${reason}`}
       actions={
-        <Button small onClick={again}>
-          {texts.again}
+        <Button small onClick={retry}>
+          {strings.reopen}
         </Button>
       }
     >
-      {isMissing ? texts.noShell : isCut ? texts.cutHint : undefined}
+      {isMissing ? strings.noShell : isCut ? strings.connectionLostHint : undefined}
     </Notice>
   );
 }

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FewerColors } from './fewer-colors.ts';
-import { wordsOf } from './words.ts';
+import { TrueColorDownsampler } from './fewer-colors.ts';
+import { splitCommand } from './words.ts';
 
 test('a command is cut where a shell would', () => {
-  assert.deepEqual(wordsOf(" psql -c \"select 1; --'x'\"  --user='a b' "), [
+  assert.deepEqual(splitCommand(" psql -c \"select 1; --'x'\"  --user='a b' "), [
     'psql',
     '-c',
     "select 1; --'x'",
     '--user=a b',
   ]);
-  assert.equal(wordsOf('  ')[0], '/bin/sh');
+  assert.equal(splitCommand('  ')[0], '/bin/sh');
 });
 
 test('colours of 24 bits become those that the terminal may draw, however the text is cut', () => {
@@ -20,9 +20,9 @@ test('colours of 24 bits become those that the terminal may draw, however the te
   const bytes = new TextEncoder().encode(text);
   const wanted = '\u001b[1;38;5;208mé\u001b[48;5;21m \u001b[0m8;2;1;2;3';
   for (let size = 1; size <= bytes.length; size++) {
-    const filter = new FewerColors();
-    const said: number[] = [];
-    for (let at = 0; at < bytes.length; at += size) said.push(...filter.push(bytes.subarray(at, at + size)));
-    assert.equal(new TextDecoder().decode(Uint8Array.from(said)), wanted);
+    const filter = new TrueColorDownsampler();
+    const summary: number[] = [];
+    for (let at = 0; at < bytes.length; at += size) summary.push(...filter.push(bytes.subarray(at, at + size)));
+    assert.equal(new TextDecoder().decode(Uint8Array.from(summary)), wanted);
   }
 });

@@ -3,14 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { eventually, patienceMs } from '../../stage/program.ts';
-import { accessible, open, type Stop, tour, type UiCheck, type UiStage, visit } from '../stage.ts';
+import { assertAccessible, open, type PageVisit, visitPages, type UiCheck, type UiFixture, visit } from '../stage.ts';
 
 interface Found {
   readonly ID: string;
   readonly ClientStatus: string;
 }
 
-async function allocationsOf({ agent, admin }: UiStage, job: string): Promise<readonly Found[]> {
+async function allocationsOf({ agent, admin }: UiFixture, job: string): Promise<readonly Found[]> {
   const response = await fetch(`http://${agent.address}:4646/v1/job/${job}/allocations`, {
     headers: { 'x-nomad-token': admin },
   });
@@ -18,13 +18,13 @@ async function allocationsOf({ agent, admin }: UiStage, job: string): Promise<re
 }
 
 /** Waits for a running allocation of the job and returns its ID. */
-const runningOf = (stage: UiStage, job: string): Promise<string> =>
+const runningOf = (stage: UiFixture, job: string): Promise<string> =>
   eventually(`${job} runs`, patienceMs, async () => {
     const found = await allocationsOf(stage, job);
     return found.find(({ ClientStatus }) => ClientStatus === 'running')?.ID;
   });
 
-const lists: readonly Stop[] = [
+const lists: readonly PageVisit[] = [
   ['allocations?job=web', 'web.main[0]'],
   ['services', 'shop', 'list of services'],
   ['deployments', 'shop/checkout'],
@@ -38,13 +38,13 @@ export const allocationChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, '');
       const { page } = opened;
-      await tour(page, lists);
+      await visitPages(page, lists);
       await page
         .getByRole('row', { name: /job submitted/ })
         .locator('.row-link')
         .click();
       await page.getByText('main could not be placed').waitFor();
-      await accessible(page, 'an evaluation');
+      await assertAccessible(page, 'an evaluation');
     },
   },
   {
@@ -57,7 +57,7 @@ export const allocationChecks: readonly UiCheck[] = [
       await log.getByText('GET / 200').first().waitFor();
       await page.getByLabel('Find in logs').fill('GET');
       await log.locator('mark').first().waitFor();
-      await accessible(page, 'logs');
+      await assertAccessible(page, 'logs');
       await page.getByLabel('Matching lines').selectOption('without');
       await page.getByText('No matching lines').waitFor();
       assert.match(page.url(), /find=GET.*lines=without/);
@@ -70,7 +70,7 @@ export const allocationChecks: readonly UiCheck[] = [
       await using opened = await open(stage, `allocations/${id}`);
       const { page } = opened;
       await page.getByRole('img', { name: /^Memory \/ 16 MiB: [\d.]+ [KM]iB/ }).waitFor();
-      await accessible(page, 'an allocation');
+      await assertAccessible(page, 'an allocation');
 
       await visit(page, `allocations/${id}/files`);
       for (const name of ['alloc/', 'logs/', 'server.stdout.0'])
@@ -82,7 +82,7 @@ export const allocationChecks: readonly UiCheck[] = [
       await terminal.getByText(/[#$]/).first().waitFor();
       await page.keyboard.type('echo $((40 + 2))0\n');
       await terminal.getByText('420').waitFor();
-      await accessible(page, 'a terminal');
+      await assertAccessible(page, 'a terminal');
       await page.keyboard.press('Shift+Tab');
       await page.locator('button:focus').getByText('Open').waitFor();
 

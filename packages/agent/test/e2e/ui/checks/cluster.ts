@@ -4,10 +4,10 @@
 import assert from 'node:assert/strict';
 import { Stage } from '../../stage/stage.ts';
 import { TestBrowser } from '../browser.ts';
-import { ownCluster } from '../own-cluster.ts';
-import { accessible, open, type Stop, signedIn, tour, type UiCheck, visit } from '../stage.ts';
+import { startBuiltInCaCluster } from '../own-cluster.ts';
+import { assertAccessible, open, type PageVisit, signedInContext, visitPages, type UiCheck, visit } from '../stage.ts';
 
-const stops: readonly Stop[] = [
+const stops: readonly PageVisit[] = [
   ['clients', /Memory allocated/, 'picture of nodes'],
   ['clients?view=list', 'Datacenter'],
   ['clients?view=list&state=draining', 'No nodes match this filter'],
@@ -38,7 +38,7 @@ export const clusterChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, 'clients');
       await opened.page.getByRole('heading', { level: 1 }).waitFor();
-      await tour(opened.page, stops);
+      await visitPages(opened.page, stops);
     },
   },
   {
@@ -92,7 +92,7 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.getByLabel('Name').fill('night-shift');
       await page.getByRole('button', { name: 'submit-job on namespace default' }).click();
       await page.getByText('denied', { exact: true }).waitFor();
-      await accessible(page, 'new policy');
+      await assertAccessible(page, 'new policy');
       const rules = page.getByRole('textbox', { name: 'Rules' });
       await rules.fill('namespace "default" {\n  policy = "write"\n}\n');
       await page.getByText('allowed', { exact: true }).waitFor();
@@ -124,28 +124,28 @@ export const clusterChecks: readonly UiCheck[] = [
   {
     name: 'a cluster with its own CA shows who has a certificate, and brings in a new machine by one command',
     run: async (_, t) => {
-      await using own = await ownCluster(new Stage(t));
+      await using own = await startBuiltInCaCluster(new Stage(t));
       await using browser = await TestBrowser.start(new URL(own.link).origin);
       const context = await browser.context();
       const page = await context.newPage();
       await page.goto(own.link);
       await page.getByRole('link', { name: 'Certificates', exact: true }).click();
       await page.getByRole('row', { name: /CLI valid/ }).waitFor();
-      await accessible(page, 'certificates');
+      await assertAccessible(page, 'certificates');
       await visit(page, 'machines/join');
       await page.getByRole('button', { name: 'Create a join token' }).click();
       await page.getByText(/^serai join \S+@127\.\S+$/).waitFor();
       await page.getByText('1 use left').waitFor();
-      await accessible(page, 'a new machine');
+      await assertAccessible(page, 'a new machine');
       await page.getByRole('button', { name: 'Delete' }).click();
       await page.getByText('No active join tokens.').waitFor();
-      assert.deepEqual(browser.complaints, []);
+      assert.deepEqual(browser.errors, []);
     },
   },
   {
     name: 'who may only read is not offered what he would be refused',
     run: async (stage) => {
-      const context = await signedIn(stage, stage.reader);
+      const context = await signedInContext(stage, stage.reader);
       const page = await context.newPage();
       await page.goto('/ui/access-control');
       await page.getByText('Permission denied').first().waitFor();

@@ -8,7 +8,7 @@ import { client, startProvider } from '../../../integration/acl/oidc-provider.ts
 import { put } from '../access.ts';
 import { TestBrowser } from '../browser.ts';
 import { jobs, submit } from '../scene.ts';
-import { accessible, open, signedIn, type UiCheck } from '../stage.ts';
+import { assertAccessible, open, signedInContext, type UiCheck } from '../stage.ts';
 
 /** Maximum compressed size of the first page's scripts, in bytes. */
 const maxScriptBytes = 150_000;
@@ -22,7 +22,7 @@ export const frameChecks: readonly UiCheck[] = [
       const page = await context.newPage();
       await page.goto('/ui/jobs?state=failing');
       await page.getByRole('heading', { name: 'Sign in to Serai' }).waitFor();
-      await accessible(page, 'sign-in');
+      await assertAccessible(page, 'sign-in');
       await page.getByLabel('Secret ID of a token').fill('wrong');
       await page.getByRole('button', { name: 'Sign in', exact: true }).click();
       await page.getByText('This secret ID is invalid').waitFor();
@@ -59,7 +59,7 @@ export const frameChecks: readonly UiCheck[] = [
       await page.keyboard.type('checkout');
       await machine.send('Emulation.setCPUThrottlingRate', { rate: 1 });
       await page.getByRole('link', { name: /^shop\/checkout default Jobs/ }).waitFor();
-      await accessible(page, 'search');
+      await assertAccessible(page, 'search');
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'shop/checkout' }).waitFor();
       await page.keyboard.press('g');
@@ -73,7 +73,7 @@ export const frameChecks: readonly UiCheck[] = [
   {
     name: 'the first page needs little script, none of other pages, and asks nothing twice',
     run: async (stage) => {
-      const context = await signedIn(stage, stage.admin);
+      const context = await signedInContext(stage, stage.admin);
       const page = await context.newPage();
       const scripts: Promise<number>[] = [];
       const questions: string[] = [];
@@ -123,7 +123,7 @@ export const frameChecks: readonly UiCheck[] = [
         await page.getByRole('link', { name: 'Versions' }).click();
         await page.getByText('This is the oldest stored version.').waitFor();
         assert.match(page.url(), /\/tools\/serai\/ui\/jobs\/shop\/checkout@default\/versions$/);
-        assert.deepEqual(browser.complaints, []);
+        assert.deepEqual(browser.errors, []);
       } finally {
         proxy.closeAllConnections();
         proxy.close();
@@ -133,7 +133,7 @@ export const frameChecks: readonly UiCheck[] = [
   {
     name: 'who may only read is told what he lacks',
     run: async (stage) => {
-      const context = await signedIn(stage, stage.reader);
+      const context = await signedInContext(stage, stage.reader);
       const page = await context.newPage();
       await page.goto('/ui/jobs/web@default');
       const stop = page.getByTitle(/^Requires submit-job/);
@@ -174,13 +174,13 @@ export const frameChecks: readonly UiCheck[] = [
       await enter();
       await page.getByRole('heading', { name: 'Jobs' }).waitFor();
       await page.getByText('mailer').waitFor();
-      assert.deepEqual(browser.complaints, []);
+      assert.deepEqual(browser.errors, []);
     },
   },
   {
     name: 'tabs of one browser share one stream of events, and all of them show what changes',
     run: async (stage) => {
-      const context = await signedIn(stage, stage.admin);
+      const context = await signedInContext(stage, stage.admin);
       let streams = 0;
       context.on('request', (request) => {
         if (request.url().includes('/v1/event/stream')) streams += 1;

@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { eventually, patienceMs } from '../../stage/program.ts';
 import { jobs, submit } from '../scene.ts';
-import { accessible, open, type Stop, tour, type UiCheck, type UiStage } from '../stage.ts';
+import { assertAccessible, open, type PageVisit, visitPages, type UiCheck, type UiFixture } from '../stage.ts';
 
-const stops: readonly Stop[] = [
+const stops: readonly PageVisit[] = [
   ['', /need attention/, 'overview'],
   ['jobs', /8 jobs/, 'list'],
   ['jobs/search@default', /Any of these changes would allow placement/, 'job'],
@@ -24,7 +24,7 @@ const stops: readonly Stop[] = [
 ];
 
 async function jobOf(
-  { agent, admin }: UiStage,
+  { agent, admin }: UiFixture,
   id: string,
 ): Promise<{ Version: number; Stop: boolean; TaskGroups: { Count: number }[] }> {
   const response = await fetch(`http://${agent.address}:4646/v1/job/${id}`, {
@@ -45,7 +45,7 @@ export const jobChecks: readonly UiCheck[] = [
     name: 'pages of jobs show what is there, and can be read by everybody',
     run: async (stage) => {
       await using opened = await open(stage, '');
-      await tour(opened.page, stops);
+      await visitPages(opened.page, stops);
     },
   },
   {
@@ -65,7 +65,7 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByLabel('Job file').fill(good);
       await press(page, 'Plan');
       await page.getByText('2 to create').waitFor();
-      await accessible(page, 'a plan');
+      await assertAccessible(page, 'a plan');
       await press(page, 'Run');
       await page.getByRole('heading', { name: 'fresh' }).waitFor();
       await list.page.getByRole('link', { name: 'fresh' }).waitFor();
@@ -81,7 +81,7 @@ export const jobChecks: readonly UiCheck[] = [
       await press(page, 'Scale');
       await page.getByLabel('New count').fill('3');
       await page.getByText('There is capacity for 1 more.').waitFor();
-      await accessible(page, 'a dialog');
+      await assertAccessible(page, 'a dialog');
       await confirm(page, 'Scale');
       await page.getByText('Scaled “a” to 3').waitFor();
       assert.equal((await jobOf(stage, 'fresh')).TaskGroups[0]?.Count, 3);
@@ -102,7 +102,7 @@ export const jobChecks: readonly UiCheck[] = [
       await confirm(page, 'Stop job');
       await press(page, 'Start');
       await page.getByText('Starting fresh').waitFor();
-      assert.equal((await jobOf(stage, 'fresh')).Stop, false);
+      assert.equal((await jobOf(stage, 'fresh')).PageVisit, false);
 
       await press(page, 'Stop');
       await page.getByLabel('Also purge the job').check();

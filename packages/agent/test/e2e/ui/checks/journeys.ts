@@ -3,10 +3,10 @@
 
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
-import { open, type UiCheck, type UiStage } from '../stage.ts';
+import { open, type UiCheck, type UiFixture } from '../stage.ts';
 
 /** A way to operate the page: keyboard or mouse. */
-interface Hands {
+interface InputDevice {
   /** Activates a link or button. */
   readonly use: (page: Page, name: string) => Promise<void>;
   readonly write: (page: Page, field: string, text: string) => Promise<void>;
@@ -19,7 +19,7 @@ const thing = (page: Page, name: string): Locator =>
     .or(page.getByRole('button', { name, exact: true }))
     .first();
 
-const byMouse: Hands = {
+const byMouse: InputDevice = {
   use: (page, name) => thing(page, name).click(),
   write: (page, field, text) => page.getByLabel(field).fill(text),
   goHome: (page) => thing(page, 'Overview').click(),
@@ -48,7 +48,7 @@ interface Node {
   compareDocumentPosition(other: unknown): number;
 }
 
-const byKeys: Hands = {
+const byKeys: InputDevice = {
   use: async (page, name) => {
     await tabTo(page, thing(page, name));
     await page.keyboard.press('Enter');
@@ -94,7 +94,7 @@ const jobFile = (id: string, script: string): string => `job "${id}" {
 }
 `;
 
-async function breakAndFix(stage: UiStage, id: string, { use, write, goHome }: Hands): Promise<void> {
+async function breakAndFix(stage: UiFixture, id: string, { use, write, goHome }: InputDevice): Promise<void> {
   await using opened = await open(stage, 'jobs');
   const { page } = opened;
   const submit = async (script: string): Promise<void> => {

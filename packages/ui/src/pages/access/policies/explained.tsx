@@ -6,31 +6,31 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Badge, Button, Field, Loading, Notice } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { policyTexts as texts } from '../../../strings/security.ts';
-import type { Mark } from '../../../widgets/editor/index.ts';
+import { policyStrings as strings } from '../../../strings/security.ts';
+import type { Diagnostic } from '../../../widgets/editor/index.ts';
 
 /** Delay between the last keystroke and the check, in milliseconds. */
-const restMs = 300;
+const debounceMs = 300;
 
 /** Has the server validate unsaved policy rules and test an action against them. Debounced. */
-export function useCheck(rules: string, action: string): ACLPolicyCheck | undefined {
-  const [asked, ask] = useState({ rules, action });
+export function usePolicyCheck(rules: string, action: string): ACLPolicyCheck | undefined {
+  const [requested, ask] = useState({ rules, action });
   useEffect(() => {
-    const timer = setTimeout(() => ask({ rules, action }), restMs);
+    const timer = setTimeout(() => ask({ rules, action }), debounceMs);
     return () => clearTimeout(timer);
   }, [rules, action]);
-  const Actions = asked.action.trim() === '' ? [] : [asked.action.trim()];
-  const { value, error } = useLive(routes.aclExplain.check, { body: { Rules: asked.rules, Actions } });
+  const Actions = requested.action.trim() === '' ? [] : [requested.action.trim()];
+  const { value, error } = useLive(routes.aclExplain.check, { body: { Rules: requested.rules, Actions } });
   // If the action is invalid, check the rules without it.
   const plain = useLive(
     routes.aclExplain.check,
-    error === undefined ? undefined : { body: { Rules: asked.rules, Actions: [] } },
+    error === undefined ? undefined : { body: { Rules: requested.rules, Actions: [] } },
   );
   return error === undefined ? value : plain.value;
 }
 
 /** Converts a policy's error and warnings to editor diagnostics. Positions look like `policy:3,5-8: …` or `3:5: …`. */
-export function marksOf(check: ACLPolicyCheck | undefined): readonly Mark[] {
+export function policyDiagnostics(check: ACLPolicyCheck | undefined): readonly Diagnostic[] {
   const messages = check ? [check.Problem, ...(check.Warnings ?? [])].filter((text) => text !== '') : [];
   return messages.map((message) => {
     const [, line = '1', column] = /(\d+)[:,](\d+)/.exec(message) ?? [];
@@ -38,27 +38,27 @@ export function marksOf(check: ACLPolicyCheck | undefined): readonly Mark[] {
   });
 }
 
-interface ExplainedProps {
+interface ExplanationProps {
   readonly check: ACLPolicyCheck | undefined;
   readonly action: string;
   readonly onAction: (action: string) => void;
 }
 
 /** Lists what each rule of a policy grants, with a field to test an action. */
-export function Explained({ check, action, onAction }: ExplainedProps): JSX.Element {
+export function Explanation({ check, action, onAction }: ExplanationProps): JSX.Element {
   const rules = check?.Rules ?? [];
   const answer = action.trim() === '' ? undefined : check?.Answers?.[0];
   return (
     <div class="explained">
-      <h2>{texts.allows}</h2>
+      <h2>{strings.allows}</h2>
       {check === undefined && <Loading />}
       {check?.Problem !== undefined && check.Problem !== '' && <Notice tone="bad" title={check.Problem} />}
-      {check?.Problem === '' && rules.length === 0 && <p class="muted">{texts.allowsNothing}</p>}
+      {check?.Problem === '' && rules.length === 0 && <p class="muted">{strings.allowsNothing}</p>}
       <dl class="rules">
         {rules.map(({ Block, Line, Grants }) => (
           <div key={Line}>
             <dt>
-              <code>{Block}</code> <span class="muted">{texts.line(Line)}</span>
+              <code>{Block}</code> <span class="muted">{strings.line(Line)}</span>
             </dt>
             <dd class="tags">
               {(Grants ?? []).map((grant) => (
@@ -70,10 +70,10 @@ export function Explained({ check, action, onAction }: ExplainedProps): JSX.Elem
           </div>
         ))}
       </dl>
-      <h2>{texts.tryIt}</h2>
-      <Field label={texts.tryHint} value={action} onChange={onAction} />
+      <h2>{strings.test}</h2>
+      <Field label={strings.testHint} value={action} onChange={onAction} />
       <div class="tags">
-        {texts.examples.map((example) => (
+        {strings.examples.map((example) => (
           <Button key={example} small kind="quiet" onClick={() => onAction(example)}>
             {example}
           </Button>
@@ -87,11 +87,11 @@ export function Explained({ check, action, onAction }: ExplainedProps): JSX.Elem
 function Answer({ answer }: { readonly answer: ACLExplanation }): JSX.Element {
   return (
     <div>
-      <Badge tone={answer.Allowed ? 'good' : 'bad'} word={answer.Allowed ? texts.yes : texts.no} />{' '}
+      <Badge tone={answer.Allowed ? 'good' : 'bad'} label={answer.Allowed ? strings.allowed : strings.denied} />{' '}
       <span>{answer.Needed}</span>
       {answer.Remedy !== '' && (
         <>
-          <p class="muted">{texts.wanted}</p>
+          <p class="muted">{strings.requiredRule}</p>
           <pre class="block">{answer.Remedy}</pre>
         </>
       )}

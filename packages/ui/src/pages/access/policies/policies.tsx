@@ -3,37 +3,37 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, to, useMay } from '../../../app/index.ts';
-import { Empty, LinkButton, Loading, Table } from '../../../design/index.ts';
+import { ProblemNotice, to, usePermissions } from '../../../app/index.ts';
+import { EmptyState, LinkButton, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts as texts } from '../../../strings/security.ts';
+import { accessStrings as strings } from '../../../strings/security.ts';
 
 /** Lists all ACL policies. */
 export function Policies(): JSX.Element {
-  const { value, error, again } = useLive(routes.aclPolicies.list, {});
-  const manages = useMay(['management']).refused('management') === undefined;
+  const { value, error, retry } = useLive(routes.aclPolicies.list, {});
+  const manages = usePermissions(['management']).deniedReason('management') === undefined;
   return (
     <>
       {manages && (
         <div class="row">
           <LinkButton kind="main" icon="plus" href={to('access-control/policies/new')}>
-            {texts.newPolicy}
+            {strings.newPolicy}
           </LinkButton>
         </div>
       )}
       {value === undefined &&
-        (error === undefined ? <Loading /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading /> : <ProblemNotice error={error} retry={retry} whole />)}
       {value !== undefined && (
         <Table
-          label={texts.views.policies}
+          label={strings.views.policies}
           rows={value ?? []}
           keyOf={({ Name }) => Name}
           href={({ Name }) => to(`access-control/policies/${encodeURIComponent(Name)}`)}
           columns={[
-            { key: 'name', title: texts.columns.name, cell: ({ Name }) => Name },
-            { key: 'description', title: texts.columns.description, cell: ({ Description }) => Description },
+            { key: 'name', title: strings.columns.name, cell: ({ Name }) => Name },
+            { key: 'description', title: strings.columns.description, cell: ({ Description }) => Description },
           ]}
-          empty={<Empty title={texts.noPolicies}>{texts.noPoliciesHint}</Empty>}
+          empty={<EmptyState title={strings.noPolicies}>{strings.noPoliciesHint}</EmptyState>}
         />
       )}
     </>

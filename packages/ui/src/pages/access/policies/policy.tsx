@@ -6,29 +6,29 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
   client,
-  go,
+  navigate,
   type PageProps,
   ProblemNotice,
   to,
-  useActor,
-  useMay,
+  useClusterActions,
+  usePermissions,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, Confirm, CopyButton, Dialog, Field, Loading, PageHead } from '../../../design/index.ts';
+import { Button, ConfirmDialog, CopyButton, Dialog, Field, Loading, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts, policyTexts as texts } from '../../../strings/security.ts';
+import { accessStrings, policyStrings as strings } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { Explained, marksOf, useCheck } from './explained.tsx';
+import { Explanation, policyDiagnostics, usePolicyCheck } from './explained.tsx';
 
 /** The page to create or edit an ACL policy. It shows what the rules allow before they are saved. */
 export function Page({ params }: PageProps): JSX.Element {
   const name = params['name'] ?? 'new';
   const isNew = name === 'new';
-  const { value, error, again } = useLive(routes.aclPolicies.get, isNew ? undefined : { params: { name } });
-  useTitle(isNew ? accessTexts.newPolicy : name, accessTexts.title);
+  const { value, error, retry } = useLive(routes.aclPolicies.get, isNew ? undefined : { params: { name } });
+  useTitle(isNew ? accessStrings.newPolicy : name, accessStrings.title);
   if (!isNew && value === undefined)
-    return error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} again={again} whole />;
-  const policy = value ?? make(ACLPolicy, { Rules: texts.example });
+    return error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} retry={retry} whole />;
+  const policy = value ?? make(ACLPolicy, { Rules: strings.example });
   return <Policy key={name} policy={policy} isNew={isNew} />;
 }
 
@@ -37,44 +37,44 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
   const [description, setDescription] = useState(policy.Description);
   const [rules, setRules] = useState(policy.Rules);
   const [action, setAction] = useState('');
-  const check = useCheck(rules, action);
-  const refused = useMay(['management']).refused('management');
-  const { act } = useActor();
-  const problem = name.trim() === '' ? texts.noName : check?.Problem || undefined;
+  const check = usePolicyCheck(rules, action);
+  const disabledReason = usePermissions(['management']).deniedReason('management');
+  const { act } = useClusterActions();
+  const problem = name.trim() === '' ? strings.noName : check?.Problem || undefined;
   const save = (): Promise<void> =>
     act(async () => {
       const body = { ...policy, Name: name.trim(), Description: description, Rules: rules };
       await client().value(routes.aclPolicies.put, { params: { name: body.Name }, body });
-      if (isNew) go(to(`access-control/policies/${encodeURIComponent(body.Name)}`), { replace: true });
-    }, accessTexts.saved(name));
+      if (isNew) navigate(to(`access-control/policies/${encodeURIComponent(body.Name)}`), { replace: true });
+    }, accessStrings.saved(name));
   return (
     <>
-      <PageHead
-        title={isNew ? accessTexts.newPolicy : policy.Name}
-        crumbs={[{ text: accessTexts.views.policies, href: to('access-control/policies') }]}
+      <PageHeader
+        title={isNew ? accessStrings.newPolicy : policy.Name}
+        crumbs={[{ text: accessStrings.views.policies, href: to('access-control/policies') }]}
         actions={
           <>
-            {!isNew && <PolicyActions name={policy.Name} refused={refused} />}
-            <Button kind="main" refused={refused ?? problem} onClick={() => void save()}>
-              {accessTexts.save}
+            {!isNew && <PolicyActions name={policy.Name} disabledReason={disabledReason} />}
+            <Button kind="main" disabledReason={disabledReason ?? problem} onClick={() => void save()}>
+              {accessStrings.save}
             </Button>
           </>
         }
       />
       <div class="row">
-        {isNew && <Field label={accessTexts.name} value={name} onChange={setName} required />}
-        <Field label={accessTexts.description} value={description} onChange={setDescription} />
+        {isNew && <Field label={accessStrings.name} value={name} onChange={setName} required />}
+        <Field label={accessStrings.description} value={description} onChange={setDescription} />
       </div>
       <div class="side-by-side">
         <Editor
-          label={texts.rules}
+          label={strings.rules}
           value={rules}
-          onChange={refused === undefined ? setRules : undefined}
-          marks={marksOf(check)}
+          onChange={disabledReason === undefined ? setRules : undefined}
+          marks={policyDiagnostics(check)}
           lines={18}
           onSubmit={() => void save()}
         />
-        <Explained check={check} action={action} onAction={setAction} />
+        <Explanation check={check} action={action} onAction={setAction} />
       </div>
     </>
   );
@@ -82,18 +82,18 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
 
 function PolicyActions({
   name,
-  refused,
+  disabledReason,
 }: {
   readonly name: string;
-  readonly refused: string | undefined;
+  readonly disabledReason: string | undefined;
 }): JSX.Element {
   const [open, setOpen] = useState(false);
   const [secret, setSecret] = useState('');
-  const { act, change } = useActor();
+  const { act, change } = useClusterActions();
   const tryIt = (): Promise<void> =>
     act(async () => {
       const body = make(ACLToken, {
-        Name: `${texts.testToken}: ${name}`,
+        Name: `${strings.testToken}: ${name}`,
         Type: 'client',
         Policies: [name],
         ExpirationTTL: 600_000_000_000,
@@ -102,15 +102,15 @@ function PolicyActions({
     }, '');
   return (
     <>
-      <Button refused={refused} onClick={() => void tryIt()}>
-        {texts.testToken}
+      <Button disabledReason={disabledReason} onClick={() => void tryIt()}>
+        {strings.testToken}
       </Button>
-      <Button kind="danger" refused={refused} onClick={() => setOpen(true)}>
-        {accessTexts.delete}
+      <Button kind="danger" disabledReason={disabledReason} onClick={() => setOpen(true)}>
+        {accessStrings.delete}
       </Button>
       {secret !== '' && (
-        <Dialog title={accessTexts.secret} onClose={() => setSecret('')}>
-          <p>{accessTexts.secretHint}</p>
+        <Dialog title={accessStrings.secret} onClose={() => setSecret('')}>
+          <p>{accessStrings.secretHint}</p>
           <p class="command">
             <code>{secret}</code>
             <CopyButton text={secret} />
@@ -118,21 +118,21 @@ function PolicyActions({
         </Dialog>
       )}
       {open && (
-        <Confirm
-          title={accessTexts.deletePolicy(name)}
-          action={accessTexts.delete}
+        <ConfirmDialog
+          title={accessStrings.deletePolicy(name)}
+          action={accessStrings.delete}
           danger
           onClose={() => setOpen(false)}
           run={async () => {
             await change(
               () => client().value(routes.aclPolicies.delete, { params: { name } }),
-              accessTexts.deleted(name),
+              accessStrings.deleted(name),
             );
-            go(to('access-control/policies'));
+            navigate(to('access-control/policies'));
           }}
         >
-          <p>{accessTexts.deletePolicyHint}</p>
-        </Confirm>
+          <p>{accessStrings.deletePolicyHint}</p>
+        </ConfirmDialog>
       )}
     </>
   );

@@ -4,26 +4,26 @@
 import { ACLToken, make, parseDuration, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, useActor } from '../../../app/index.ts';
-import { Button, Check, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
+import { client, useClusterActions } from '../../../app/index.ts';
+import { Button, Checkbox, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { accessTexts as texts } from '../../../strings/security.ts';
+import { accessStrings as strings } from '../../../strings/security.ts';
 
 interface NewTokenProps {
   readonly onClose: () => void;
-  readonly onMade: () => void;
+  readonly onCreated: () => void;
 }
 
 /** Dialog that creates an ACL token and shows its secret ID once. */
-export function NewToken({ onClose, onMade }: NewTokenProps): JSX.Element {
+export function NewToken({ onClose, onCreated }: NewTokenProps): JSX.Element {
   const [secret, setSecret] = useState('');
   return (
-    <Dialog title={secret === '' ? texts.newToken : texts.secret} onClose={onClose}>
+    <Dialog title={secret === '' ? strings.newToken : strings.secret} onClose={onClose}>
       {secret === '' ? (
         <TokenForm
-          onMade={(made) => {
+          onCreated={(made) => {
             setSecret(made);
-            onMade();
+            onCreated();
           }}
         />
       ) : (
@@ -36,19 +36,19 @@ export function NewToken({ onClose, onMade }: NewTokenProps): JSX.Element {
 function Secret({ secret }: { readonly secret: string }): JSX.Element {
   return (
     <>
-      <p>{texts.secretHint}</p>
+      <p>{strings.secretHint}</p>
       <p class="command">
         <code>{secret}</code>
         <CopyButton text={secret} />
       </p>
       <p class="muted">
-        {texts.useIt} <code>NOMAD_TOKEN</code>
+        {strings.usageHint} <code>NOMAD_TOKEN</code>
       </p>
     </>
   );
 }
 
-function TokenForm({ onMade }: { readonly onMade: (secret: string) => void }): JSX.Element {
+function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void }): JSX.Element {
   const [name, setName] = useState('');
   const [type, setType] = useState('client');
   const [span, setSpan] = useState('8h');
@@ -56,7 +56,7 @@ function TokenForm({ onMade }: { readonly onMade: (secret: string) => void }): J
   const [failure, setFailure] = useState('');
   const policies = useLive(routes.aclPolicies.list, {}).value ?? [];
   const roles = useLive(routes.aclRoles.list, {}).value ?? [];
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const toggle = (key: string): void => {
     const next = new Set(chosen);
     if (!next.delete(key)) next.add(key);
@@ -78,7 +78,7 @@ function TokenForm({ onMade }: { readonly onMade: (secret: string) => void }): J
     });
     try {
       const made = await change(() => client().value(routes.aclTokens.create, { body }), '');
-      onMade(made.SecretID);
+      onCreated(made.SecretID);
     } catch (error) {
       setFailure(error instanceof Error ? error.message : String(error));
     }
@@ -91,29 +91,29 @@ function TokenForm({ onMade }: { readonly onMade: (secret: string) => void }): J
         if (isReady) void create();
       }}
     >
-      <Field label={texts.name} value={name} onChange={setName} />
+      <Field label={strings.name} value={name} onChange={setName} />
       <Select
-        label={texts.tokenType}
+        label={strings.tokenType}
         value={type}
         options={[
-          { value: 'client', text: texts.client },
-          { value: 'management', text: texts.managementLong },
+          { value: 'client', text: strings.client },
+          { value: 'management', text: strings.managementLong },
         ]}
         onChange={setType}
       />
       {type === 'client' && (
         <fieldset class="choices">
-          <legend>{texts.policies}</legend>
+          <legend>{strings.policies}</legend>
           {roles.map(({ ID, Name }) => (
-            <Check
+            <Checkbox
               key={ID}
-              label={`${texts.role} ${Name}`}
+              label={`${strings.role} ${Name}`}
               checked={chosen.has(`role ${ID}`)}
               onChange={() => toggle(`role ${ID}`)}
             />
           ))}
           {policies.map(({ Name }) => (
-            <Check
+            <Checkbox
               key={Name}
               label={Name}
               checked={chosen.has(`policy ${Name}`)}
@@ -123,15 +123,15 @@ function TokenForm({ onMade }: { readonly onMade: (secret: string) => void }): J
         </fieldset>
       )}
       <Select
-        label={texts.lasts}
+        label={strings.expires}
         value={span}
-        options={Object.entries(texts.spans).map(([value, text]) => ({ value, text }))}
+        options={Object.entries(strings.durations).map(([value, text]) => ({ value, text }))}
         onChange={setSpan}
       />
       {failure !== '' && <Notice tone="bad" title={failure} />}
       <div class="actions">
-        <Button type="submit" kind="main" refused={isReady ? undefined : texts.choosePolicies}>
-          {texts.create}
+        <Button type="submit" kind="main" disabledReason={isReady ? undefined : strings.choosePolicies}>
+          {strings.create}
         </Button>
       </div>
     </form>

@@ -4,69 +4,69 @@
 import { type ACLTokenListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, to, useActor, useFrame, useMay } from '../../../app/index.ts';
-import { Button, Confirm, Empty, Loading, Table, Time, timeOf } from '../../../design/index.ts';
+import { client, ProblemNotice, to, useClusterActions, useFrame, usePermissions } from '../../../app/index.ts';
+import { Button, ConfirmDialog, EmptyState, Loading, Table, Time, parseTimestamp } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { shortId } from '../../../objects/index.ts';
-import { accessTexts as texts } from '../../../strings/security.ts';
+import { accessStrings as strings } from '../../../strings/security.ts';
 import { NewToken } from './new-token.tsx';
 
 /** Lists ACL tokens with their permissions and expiration. */
 export function Tokens(): JSX.Element {
-  const { value, error, again } = useLive(routes.aclTokens.list, {});
-  const refused = useMay(['management']).refused('management');
+  const { value, error, retry } = useLive(routes.aclTokens.list, {});
+  const disabledReason = usePermissions(['management']).deniedReason('management');
   const [open, setOpen] = useState(false);
-  const [doomed, setDoomed] = useState<ACLTokenListStub | undefined>();
+  const [pending, setPending] = useState<ACLTokenListStub | undefined>();
   return (
     <>
       <div class="row">
-        <Button kind="main" icon="plus" refused={refused} onClick={() => setOpen(true)}>
-          {texts.newToken}
+        <Button kind="main" icon="plus" disabledReason={disabledReason} onClick={() => setOpen(true)}>
+          {strings.newToken}
         </Button>
       </div>
       {value === undefined &&
-        (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} again={again} whole />)}
-      {value !== undefined && <List tokens={value ?? []} onDelete={setDoomed} />}
-      {open && <NewToken onClose={() => setOpen(false)} onMade={again} />}
-      {doomed && <DeleteToken token={doomed} onClose={() => setDoomed(undefined)} onDone={again} />}
+        (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />)}
+      {value !== undefined && <List tokens={value ?? []} onDelete={setPending} />}
+      {open && <NewToken onClose={() => setOpen(false)} onCreated={retry} />}
+      {pending && <DeleteToken token={pending} onClose={() => setPending(undefined)} onDone={retry} />}
     </>
   );
 }
 
-const nameOf = ({ Name, AccessorID }: ACLTokenListStub): string => Name || texts.unnamed(shortId(AccessorID));
+const nameOf = ({ Name, AccessorID }: ACLTokenListStub): string => Name || strings.unnamed(shortId(AccessorID));
 
 function List(props: {
   readonly tokens: readonly ACLTokenListStub[];
   readonly onDelete: (token: ACLTokenListStub) => void;
 }): JSX.Element {
-  const { who } = useFrame();
+  const { user } = useFrame();
   return (
     <Table
-      label={texts.views.tokens}
+      label={strings.views.tokens}
       rows={props.tokens.toSorted((a, b) => (a.CreateTime < b.CreateTime ? 1 : -1))}
       keyOf={({ AccessorID }) => AccessorID}
       columns={[
         {
           key: 'name',
-          title: texts.columns.name,
+          title: strings.columns.name,
           cell: (token) => (
             <>
-              <b>{nameOf(token)}</b> {token.AccessorID === who.id && <span class="tag">{texts.own}</span>}
+              <b>{nameOf(token)}</b> {token.AccessorID === user.id && <span class="tag">{strings.own}</span>}
             </>
           ),
         },
-        { key: 'rights', title: texts.columns.rights, cell: (token) => <Rights token={token} /> },
+        { key: 'rights', title: strings.columns.permissions, cell: (token) => <TokenPermissions token={token} /> },
         {
           key: 'created',
-          title: texts.columns.created,
-          cell: ({ CreateTime }) => <Time at={timeOf(CreateTime)} />,
+          title: strings.columns.created,
+          cell: ({ CreateTime }) => <Time at={parseTimestamp(CreateTime)} />,
           wide: true,
           end: true,
         },
         {
           key: 'ends',
-          title: texts.columns.ends,
-          cell: ({ ExpirationTime }) => <Time at={timeOf(ExpirationTime ?? undefined)} />,
+          title: strings.columns.expires,
+          cell: ({ ExpirationTime }) => <Time at={parseTimestamp(ExpirationTime ?? undefined)} />,
           end: true,
         },
         {
@@ -74,24 +74,24 @@ function List(props: {
           title: '',
           end: true,
           cell: (token) =>
-            token.AccessorID !== who.id && (
+            token.AccessorID !== user.id && (
               <Button
                 small
                 kind="quiet"
                 icon="close"
-                label={`${texts.delete} ${nameOf(token)}`}
+                label={`${strings.delete} ${nameOf(token)}`}
                 onClick={() => props.onDelete(token)}
               />
             ),
         },
       ]}
-      empty={<Empty title={texts.noTokens} />}
+      empty={<EmptyState title={strings.noTokens} />}
     />
   );
 }
 
-function Rights({ token }: { readonly token: ACLTokenListStub }): JSX.Element {
-  if (token.Type === 'management') return <span class="tag strong">{texts.management}</span>;
+function TokenPermissions({ token }: { readonly token: ACLTokenListStub }): JSX.Element {
+  if (token.Type === 'management') return <span class="tag strong">{strings.management}</span>;
   return (
     <span class="tags">
       {(token.Roles ?? []).map(({ ID, Name }) => (
@@ -114,21 +114,21 @@ function DeleteToken(props: {
   readonly onDone: () => void;
 }): JSX.Element {
   const { token, onClose, onDone } = props;
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const params = { accessor: token.AccessorID };
-    await change(() => client().value(routes.aclTokens.delete, { params }), texts.deleted(nameOf(token)));
+    await change(() => client().value(routes.aclTokens.delete, { params }), strings.deleted(nameOf(token)));
     onDone();
   };
   return (
-    <Confirm
-      title={texts.deleteToken(nameOf(token))}
-      action={texts.delete}
+    <ConfirmDialog
+      title={strings.deleteToken(nameOf(token))}
+      action={strings.delete}
       danger
       run={run}
       onClose={onClose}
     >
-      <p>{texts.deleteTokenHint}</p>
-    </Confirm>
+      <p>{strings.deleteTokenHint}</p>
+    </ConfirmDialog>
   );
 }

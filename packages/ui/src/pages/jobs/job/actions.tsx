@@ -4,12 +4,12 @@
 import { type Job, type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, pageOf, to, useActor, useMay } from '../../../app/index.ts';
+import { client, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
-import { placeAgain, RestartJob, RevertJob, StopJob, startJob } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../strings/jobs.ts';
-import { actionTexts } from '../../../strings/objects.ts';
-import { ofJob } from './view.ts';
+import { rescheduleJob, RestartJob, RevertJob, StopJob, startJob } from '../../../objects/index.ts';
+import { jobStrings as strings } from '../../../strings/jobs.ts';
+import { actionStrings } from '../../../strings/objects.ts';
+import { jobRouteInput } from './view.ts';
 
 type Open = 'stop' | 'restart' | 'revert' | undefined;
 
@@ -22,57 +22,57 @@ export function JobActions({
   readonly overview: JobOverview | undefined;
 }): JSX.Element {
   const [open, setOpen] = useState<Open>();
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const close = (): void => setOpen(undefined);
-  const isIll = ['failing', 'failed', 'degraded'].includes(overview?.State ?? '');
+  const isUnhealthy = ['failing', 'failed', 'degraded'].includes(overview?.State ?? '');
   const [submitJob, restart] = ['submit-job', 'alloc-lifecycle'].map(
-    (right) => `${right} on namespace ${job.Namespace}`,
+    (permission) => `${permission} on namespace ${job.Namespace}`,
   ) as [string, string];
-  const may = useMay([submitJob, restart]);
-  const submit = may.refused(submitJob);
+  const permissions = usePermissions([submitJob, restart]);
+  const submit = permissions.deniedReason(submitJob);
   const runs = (overview?.Running ?? 0) + (overview?.Crashing ?? 0) > 0;
   return (
     <>
-      {isIll && job.Version > 0 && (
-        <Button kind="main" icon="revert" refused={submit} onClick={() => setOpen('revert')}>
-          {actionTexts.revert}
+      {isUnhealthy && job.Version > 0 && (
+        <Button kind="main" icon="revert" disabledReason={submit} onClick={() => setOpen('revert')}>
+          {actionStrings.revert}
         </Button>
       )}
-      {isIll && (overview?.Failed ?? 0) > 0 && (
+      {isUnhealthy && (overview?.Failed ?? 0) > 0 && (
         <Button
           icon="restart"
-          refused={submit}
-          onClick={() => void act(() => placeAgain(job), actionTexts.againDone)}
+          disabledReason={submit}
+          onClick={() => void act(() => rescheduleJob(job), actionStrings.rescheduling)}
         >
-          {actionTexts.again}
+          {actionStrings.reschedule}
         </Button>
       )}
       <Launch job={job} />
       {runs && (
-        <Button icon="restart" refused={may.refused(restart)} onClick={() => setOpen('restart')}>
-          {actionTexts.restart}
+        <Button icon="restart" disabledReason={permissions.deniedReason(restart)} onClick={() => setOpen('restart')}>
+          {actionStrings.restart}
         </Button>
       )}
-      {runs || isIll ? (
+      {runs || isUnhealthy ? (
         <LinkButton icon="logs" href={to('logs', { job: job.ID, namespace: job.Namespace })}>
-          {texts.logs}
+          {strings.logs}
         </LinkButton>
       ) : null}
-      <LinkButton icon="edit" href={pageOf.job(job, 'edit')}>
-        {texts.edit}
+      <LinkButton icon="edit" href={linkTo.job(job, 'edit')}>
+        {strings.edit}
       </LinkButton>
       {job.Stop ? (
         <Button
           kind="main"
           icon="play"
-          refused={submit}
-          onClick={() => void act(() => startJob(job), actionTexts.started(job.ID))}
+          disabledReason={submit}
+          onClick={() => void act(() => startJob(job), actionStrings.started(job.ID))}
         >
-          {actionTexts.start}
+          {actionStrings.start}
         </Button>
       ) : (
-        <Button kind="danger" icon="stop" refused={submit} onClick={() => setOpen('stop')}>
-          {actionTexts.stop}
+        <Button kind="danger" icon="stop" disabledReason={submit} onClick={() => setOpen('stop')}>
+          {actionStrings.stop}
         </Button>
       )}
       {open === 'stop' && <StopJob job={job} onClose={close} />}
@@ -83,14 +83,14 @@ export function JobActions({
 }
 
 function Launch({ job }: { readonly job: Job }): JSX.Element | null {
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const submitJob = `submit-job on namespace ${job.Namespace}`;
-  const submit = useMay([submitJob]).refused(submitJob);
+  const submit = usePermissions([submitJob]).deniedReason(submitJob);
   if (job.Stop) return null;
   if (job.ParameterizedJob && !job.Dispatched)
     return (
-      <LinkButton kind="main" icon="play" href={pageOf.job(job, 'dispatch')}>
-        {texts.dispatch}
+      <LinkButton kind="main" icon="play" href={linkTo.job(job, 'dispatch')}>
+        {strings.dispatch}
       </LinkButton>
     );
   if (!job.Periodic) return null;
@@ -98,10 +98,10 @@ function Launch({ job }: { readonly job: Job }): JSX.Element | null {
     <Button
       kind="main"
       icon="play"
-      refused={submit}
-      onClick={() => void act(() => client().value(routes.jobs.periodicForce, ofJob(job)), texts.launched)}
+      disabledReason={submit}
+      onClick={() => void act(() => client().value(routes.jobs.periodicForce, jobRouteInput(job)), strings.launched)}
     >
-      {texts.launch}
+      {strings.launch}
     </Button>
   );
 }

@@ -4,13 +4,13 @@
 import { type Deployment, type DeploymentState, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, GuardedButton, useActor } from '../../../app/index.ts';
-import { Badge, Meter, Section, Time, timeOf } from '../../../design/index.ts';
+import { client, GuardedButton, useClusterActions } from '../../../app/index.ts';
+import { Badge, Meter, Section, Time, parseTimestamp } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, FailDeployment, PromoteDeployment } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
-import { actionTexts } from '../../../strings/objects.ts';
-import { ofJob } from './view.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
+import { actionStrings } from '../../../strings/objects.ts';
+import { jobRouteInput } from './view.ts';
 
 /** This status description is hidden, because it repeats the badge. */
 const plain = 'Deployment is running';
@@ -18,14 +18,14 @@ const underWay = ['running', 'paused', 'pending', 'blocked', 'initializing', 'un
 
 /** Shows the progress of a job's active deployment, with buttons to promote, pause or fail it. */
 export function DeploymentPanel({ job }: { readonly job: Job }): JSX.Element | null {
-  const { value } = useLive(routes.jobs.deployment, ofJob(job));
+  const { value } = useLive(routes.jobs.deployment, jobRouteInput(job));
   if (!value || !underWay.includes(value.Status)) return null;
   return (
     <Section
       card
       title={
         <>
-          {texts.deploying(value.JobVersion)} <Badge plain {...deploymentState(value.Status)} />
+          {strings.deploying(value.JobVersion)} <Badge plain {...deploymentState(value.Status)} />
         </>
       }
       actions={<Decisions deployment={value} />}
@@ -42,11 +42,11 @@ export function DeploymentPanel({ job }: { readonly job: Job }): JSX.Element | n
 
 function Progress({ name, group }: { readonly name: string; readonly group: DeploymentState }): JSX.Element {
   const { HealthyAllocs, DesiredTotal, UnhealthyAllocs, DesiredCanaries, PlacedCanaries, Promoted } = group;
-  const due = timeOf(group.RequireProgressBy);
+  const due = parseTimestamp(group.RequireProgressBy);
   const notes = [
-    DesiredCanaries === 0 || Promoted ? '' : texts.canaries(PlacedCanaries?.length ?? 0, DesiredCanaries),
-    Promoted && DesiredCanaries > 0 ? texts.promoted : '',
-    UnhealthyAllocs > 0 ? texts.unhealthy(UnhealthyAllocs) : '',
+    DesiredCanaries === 0 || Promoted ? '' : strings.canaries(PlacedCanaries?.length ?? 0, DesiredCanaries),
+    Promoted && DesiredCanaries > 0 ? strings.promoted : '',
+    UnhealthyAllocs > 0 ? strings.unhealthy(UnhealthyAllocs) : '',
   ].filter((note) => note !== '');
   return (
     <div>
@@ -54,14 +54,14 @@ function Progress({ name, group }: { readonly name: string; readonly group: Depl
         label={name}
         progress
         share={DesiredTotal === 0 ? 1 : HealthyAllocs / DesiredTotal}
-        text={texts.healthy(HealthyAllocs, DesiredTotal)}
+        text={strings.healthy(HealthyAllocs, DesiredTotal)}
       />
       <small class="muted">
         {notes.join(' · ')}
         {due !== undefined && HealthyAllocs < DesiredTotal && (
           <>
             {notes.length > 0 && ' · '}
-            {texts.deadline} <Time at={due} />
+            {strings.deadline} <Time at={due} />
           </>
         )}
       </small>
@@ -76,8 +76,8 @@ const needsPromotion = ({ TaskGroups }: Deployment): boolean =>
 
 function Decisions({ deployment }: { readonly deployment: Deployment }): JSX.Element {
   const [open, setOpen] = useState<'promote' | 'fail'>();
-  const { act } = useActor();
-  const right = `submit-job on namespace ${deployment.Namespace}`;
+  const { act } = useClusterActions();
+  const permission = `submit-job on namespace ${deployment.Namespace}`;
   const isPaused = deployment.Status === 'paused';
   const pause = (): Promise<void> =>
     act(
@@ -86,21 +86,21 @@ function Decisions({ deployment }: { readonly deployment: Deployment }): JSX.Ele
           params: { id: deployment.ID },
           body: { DeploymentID: deployment.ID, Pause: !isPaused },
         }),
-      isPaused ? actionTexts.resumed : actionTexts.paused,
+      isPaused ? actionStrings.resumed : actionStrings.paused,
     );
   const close = (): void => setOpen(undefined);
   return (
     <>
       {needsPromotion(deployment) && (
-        <GuardedButton right={right} kind="main" small icon="deploy" onClick={() => setOpen('promote')}>
-          {actionTexts.promote}
+        <GuardedButton permission={permission} kind="main" small icon="deploy" onClick={() => setOpen('promote')}>
+          {actionStrings.promote}
         </GuardedButton>
       )}
-      <GuardedButton right={right} small onClick={() => void pause()}>
-        {isPaused ? actionTexts.resume : actionTexts.pause}
+      <GuardedButton permission={permission} small onClick={() => void pause()}>
+        {isPaused ? actionStrings.resume : actionStrings.pause}
       </GuardedButton>
-      <GuardedButton right={right} small kind="danger" onClick={() => setOpen('fail')}>
-        {actionTexts.fail}
+      <GuardedButton permission={permission} small kind="danger" onClick={() => setOpen('fail')}>
+        {actionStrings.fail}
       </GuardedButton>
       {open === 'promote' && <PromoteDeployment deployment={deployment} onClose={close} />}
       {open === 'fail' && <FailDeployment deployment={deployment} onClose={close} />}

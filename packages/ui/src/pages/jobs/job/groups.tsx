@@ -5,8 +5,8 @@ import type { Job, Task, TaskGroup } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
-import { type Column, mebibytesText, Section, Table } from '../../../design/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
+import { type Column, formatMebibytes, Section, Table } from '../../../design/index.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { ScaleGroup } from './scale.tsx';
 
 /** Lists a job's task groups with their count, tasks, resources and ports. */
@@ -14,33 +14,33 @@ export function Groups({ job }: { readonly job: Job }): JSX.Element {
   const [scaling, setScaling] = useState<TaskGroup>();
   const canScale = !job.Stop && job.Type === 'service' && !job.Periodic;
   const columns: readonly Column<TaskGroup>[] = [
-    { key: 'group', title: texts.group, cell: ({ Name }) => <strong>{Name}</strong> },
+    { key: 'group', title: strings.group, cell: ({ Name }) => <strong>{Name}</strong> },
     {
       key: 'count',
-      title: texts.count,
+      title: strings.count,
       end: true,
       cell: (group) => (
         <span class="stepper">
           {job.Type === 'system' ? '' : group.Count}
           {canScale && (
             <GuardedButton
-              right={`scaling.scale-job on namespace ${job.Namespace}`}
+              permission={`scaling.scale-job on namespace ${job.Namespace}`}
               small
               icon="scale"
-              label={texts.scale}
+              label={strings.scale}
               onClick={() => setScaling(group)}
             />
           )}
         </span>
       ),
     },
-    { key: 'tasks', title: texts.tasks, cell: ({ Tasks }) => <TaskNames tasks={Tasks ?? []} /> },
-    { key: 'each', title: texts.perAllocation, cell: needsOf, wide: true },
-    { key: 'ports', title: texts.ports, cell: portsOf, wide: true },
+    { key: 'tasks', title: strings.tasks, cell: ({ Tasks }) => <TaskNames tasks={Tasks ?? []} /> },
+    { key: 'each', title: strings.perAllocation, cell: needsOf, wide: true },
+    { key: 'ports', title: strings.ports, cell: portsOf, wide: true },
   ];
   return (
-    <Section title={texts.groups}>
-      <Table label={texts.groups} columns={columns} rows={job.TaskGroups ?? []} keyOf={({ Name }) => Name} />
+    <Section title={strings.groups}>
+      <Table label={strings.groups} columns={columns} rows={job.TaskGroups ?? []} keyOf={({ Name }) => Name} />
       {scaling && <ScaleGroup job={job} group={scaling} onClose={() => setScaling(undefined)} />}
     </Section>
   );
@@ -70,9 +70,9 @@ function needsOf({ Tasks, EphemeralDisk }: TaskGroup): string {
   const cores = sum(({ Resources }) => Resources?.Cores);
   const cpu = sum(({ Resources }) => Resources?.CPU);
   return [
-    cores > 0 ? texts.cores(cores) : `${cpu} MHz`,
-    mebibytesText(sum(({ Resources }) => Resources?.MemoryMB)),
-    EphemeralDisk && EphemeralDisk.SizeMB > 0 ? texts.disk(mebibytesText(EphemeralDisk.SizeMB)) : '',
+    cores > 0 ? strings.cores(cores) : `${cpu} MHz`,
+    formatMebibytes(sum(({ Resources }) => Resources?.MemoryMB)),
+    EphemeralDisk && EphemeralDisk.SizeMB > 0 ? strings.disk(formatMebibytes(EphemeralDisk.SizeMB)) : '',
   ]
     .filter((each) => each !== '')
     .join(' · ');

@@ -3,21 +3,21 @@
 
 import { ApiError, type Job, type JobOverview, routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
-import { type PageProps, ProblemNotice, pageOf, to, useTitle } from '../../../app/index.ts';
+import { type PageProps, ProblemNotice, linkTo, to, useTitle } from '../../../app/index.ts';
 import {
   Badge,
-  type Crumb,
-  Empty,
+  type Breadcrumb,
+  EmptyState,
   LinkButton,
   Loading,
-  nanosecondsOf,
-  PageHead,
+  nanosecondsToMs,
+  PageHeader,
   Tabs,
   Time,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobState } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../strings/jobs.ts';
+import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { JobActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Definition } from './definition.tsx';
@@ -25,9 +25,9 @@ import { Deployments } from './deployments.tsx';
 import { Launches } from './launches.tsx';
 import { Overview } from './overview.tsx';
 import { Versions } from './versions.tsx';
-import type { ViewProps } from './view.ts';
+import type { JobTabProps } from './view.ts';
 
-const views: Readonly<Record<string, ComponentType<ViewProps>>> = {
+const views: Readonly<Record<string, ComponentType<JobTabProps>>> = {
   overview: Overview,
   launches: Launches,
   allocations: Allocations,
@@ -40,16 +40,16 @@ const views: Readonly<Record<string, ComponentType<ViewProps>>> = {
 export function Page({ params, query }: PageProps): JSX.Element {
   const { job: id = '', namespace = 'default', view = 'overview' } = params;
   const target = { params: { id }, options: { namespace } };
-  const { value: job, error, again } = useLive(routes.jobs.get, target);
+  const { value: job, error, retry } = useLive(routes.jobs.get, target);
   const overview = useOverview(job);
-  useTitle(id, texts.title);
+  useTitle(id, strings.title);
   if (error instanceof ApiError && error.status === 404)
     return (
-      <Empty title={texts.gone} actions={<LinkButton href={to('jobs')}>{texts.toList}</LinkButton>}>
-        {texts.goneHint}
-      </Empty>
+      <EmptyState title={strings.notFound} actions={<LinkButton href={to('jobs')}>{strings.toList}</LinkButton>}>
+        {strings.notFoundHint}
+      </EmptyState>
     );
-  if (error !== undefined && !job) return <ProblemNotice error={error} again={again} whole />;
+  if (error !== undefined && !job) return <ProblemNotice error={error} retry={retry} whole />;
   if (!job) return <Loading lines={8} />;
   const name = Object.hasOwn(views, view) ? view : 'overview';
   const View = views[name] ?? Overview;
@@ -81,12 +81,12 @@ function Head({
   readonly job: Job;
   readonly overview: JobOverview | undefined;
 }): JSX.Element {
-  const crumbs: Crumb[] = [{ text: texts.title, href: to('jobs') }];
+  const crumbs: Breadcrumb[] = [{ text: strings.title, href: to('jobs') }];
   const parent = { ID: job.ParentID, Namespace: job.Namespace };
-  if (job.ParentID !== '') crumbs.push({ text: job.ParentID, href: pageOf.job(parent, 'launches') });
+  if (job.ParentID !== '') crumbs.push({ text: job.ParentID, href: linkTo.job(parent, 'launches') });
   const links = (job.UI?.Links ?? []).filter(({ URL: url }) => /^https?:\/\//i.test(url));
   return (
-    <PageHead
+    <PageHeader
       title={job.Name || job.ID}
       crumbs={crumbs}
       marks={
@@ -98,7 +98,7 @@ function Head({
       }
       actions={<JobActions job={job} overview={overview} />}
     >
-      {texts.version(job.Version)}, {texts.submitted} <Time at={nanosecondsOf(job.SubmitTime)} />
+      {strings.version(job.Version)}, {strings.submitted} <Time at={nanosecondsToMs(job.SubmitTime)} />
       {job.UI?.Description && <> · {job.UI.Description}</>}
       {links.map(({ Label, URL: url }) => (
         <span key={url}>
@@ -108,7 +108,7 @@ function Head({
           </a>
         </span>
       ))}
-    </PageHead>
+    </PageHeader>
   );
 }
 
@@ -119,14 +119,14 @@ function JobTabs({ job, current }: { readonly job: Job; readonly current: string
     : (['overview', 'allocations', 'versions', 'deployments', 'definition'] as const);
   return (
     <Tabs
-      label={texts.tabs.label}
+      label={strings.tabs.label}
       current={current}
       tabs={names
         .filter((name) => name !== 'deployments' || job.Type === 'service' || job.Type === 'system')
         .map((name) => ({
           key: name,
-          text: texts.tabs[name],
-          href: pageOf.job(job, name === 'overview' ? '' : name),
+          text: strings.tabs[name],
+          href: linkTo.job(job, name === 'overview' ? '' : name),
         }))}
     />
   );

@@ -3,14 +3,14 @@
 
 import { type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, pageOf, setQuery } from '../../../app/index.ts';
+import { ProblemNotice, linkTo, setQuery } from '../../../app/index.ts';
 import {
   Badge,
   type Column,
-  countText,
-  Empty,
+  formatCount,
+  EmptyState,
   Loading,
-  nanosecondsOf,
+  nanosecondsToMs,
   Pager,
   Section,
   Table,
@@ -18,45 +18,45 @@ import {
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobState } from '../../../objects/index.ts';
-import { jobTexts, launchTexts as texts } from '../../../strings/jobs.ts';
-import type { ViewProps } from './view.ts';
+import { jobStrings, launchStrings as strings } from '../../../strings/jobs.ts';
+import type { JobTabProps } from './view.ts';
 
 const rowsPerPage = 50;
 const nextShown = 5;
 
 const columns: readonly Column<JobOverview>[] = [
-  { key: 'name', title: jobTexts.columns.name, cell: ({ ID }) => ID.slice(ID.lastIndexOf('/') + 1) },
-  { key: 'state', title: jobTexts.columns.state, cell: ({ State }) => <Badge plain {...jobState(State)} /> },
+  { key: 'name', title: jobStrings.columns.name, cell: ({ ID }) => ID.slice(ID.lastIndexOf('/') + 1) },
+  { key: 'state', title: jobStrings.columns.state, cell: ({ State }) => <Badge plain {...jobState(State)} /> },
   {
     key: 'changed',
-    title: jobTexts.columns.changed,
-    cell: ({ SubmitTime }) => <Time at={nanosecondsOf(SubmitTime)} />,
+    title: jobStrings.columns.modified,
+    cell: ({ SubmitTime }) => <Time at={nanosecondsToMs(SubmitTime)} />,
     end: true,
   },
 ];
 
 /** Lists the upcoming and past launches of a periodic or parameterized job. */
-export function Launches({ job, query }: ViewProps): JSX.Element {
+export function Launches({ job, query }: JobTabProps): JSX.Element {
   const after = query.get('after') ?? '';
-  const { value, error, again, nextToken } = useLive(routes.overview.jobs, {
+  const { value, error, retry, nextToken } = useLive(routes.overview.jobs, {
     query: { parent: job.ID, sort: 'changed' },
     options: { namespace: job.Namespace, perPage: rowsPerPage, nextToken: after },
   });
   return (
     <>
       {job.Periodic && !job.Stop && <Next job={job} />}
-      <Section title={texts.past}>
-        {error !== undefined && <ProblemNotice error={error} again={again} />}
+      <Section title={strings.past}>
+        {error !== undefined && <ProblemNotice error={error} retry={retry} />}
         {value === undefined && error === undefined && <Loading />}
         {value && (
           <Table
-            label={texts.past}
+            label={strings.past}
             columns={columns}
             rows={value.Jobs ?? []}
             keyOf={({ ID }) => ID}
-            href={(launch) => pageOf.job(launch)}
+            href={(launch) => linkTo.job(launch)}
             list={after}
-            empty={<Empty title={texts.none} />}
+            empty={<EmptyState title={strings.none} />}
           />
         )}
         {value && value.Total > 0 && (
@@ -64,7 +64,7 @@ export function Launches({ job, query }: ViewProps): JSX.Element {
             first={after === '' ? undefined : () => setQuery({ after: '' }, { replace: false })}
             next={nextToken ? () => setQuery({ after: nextToken }, { replace: false }) : undefined}
           >
-            {countText(value.Total)}
+            {formatCount(value.Total)}
           </Pager>
         )}
       </Section>
@@ -72,7 +72,7 @@ export function Launches({ job, query }: ViewProps): JSX.Element {
   );
 }
 
-function Next({ job }: Pick<ViewProps, 'job'>): JSX.Element | null {
+function Next({ job }: Pick<JobTabProps, 'job'>): JSX.Element | null {
   const { value } = useLive(routes.overview.launchTimes, {
     query: { job: job.ID },
     options: { namespace: job.Namespace },
@@ -80,7 +80,7 @@ function Next({ job }: Pick<ViewProps, 'job'>): JSX.Element | null {
   const times = value?.[0]?.Times ?? [];
   if (times.length === 0) return null;
   return (
-    <Section title={texts.next}>
+    <Section title={strings.next}>
       <ul>
         {times.slice(0, nextShown).map((seconds) => (
           <li key={seconds}>

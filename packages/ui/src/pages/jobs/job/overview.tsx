@@ -3,27 +3,27 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { pageOf } from '../../../app/index.ts';
-import { LinkButton, PartsBar, Section } from '../../../design/index.ts';
+import { linkTo } from '../../../app/index.ts';
+import { LinkButton, StackedBar, Section } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { AllocationTable, jobParts } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
+import { AllocationTable, jobSegments } from '../../../objects/index.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { Groups } from './groups.tsx';
 import { Timeline } from './timeline.tsx';
-import type { ViewProps } from './view.ts';
-import { Waiting } from './waiting.tsx';
+import type { JobTabProps } from './view.ts';
+import { PlacementFailures } from './waiting.tsx';
 
 const newest = 5;
 
 /** Shows a job's placement failures, active deployment, groups, recent allocations and changes. */
-export function Overview({ job, overview }: ViewProps): JSX.Element {
+export function Overview({ job, overview }: JobTabProps): JSX.Element {
   const hasLaunches = overview?.Launches != null;
   return (
     <>
-      {overview && <PartsBar parts={jobParts(overview)} />}
-      {overview && overview.Waiting > 0 && <Waiting job={job} />}
+      {overview && <StackedBar parts={jobSegments(overview)} />}
+      {overview && overview.Waiting > 0 && <PlacementFailures job={job} />}
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />
       {!hasLaunches && <Newest job={job} />}
@@ -32,7 +32,7 @@ export function Overview({ job, overview }: ViewProps): JSX.Element {
   );
 }
 
-function Newest({ job }: Pick<ViewProps, 'job'>): JSX.Element | null {
+function Newest({ job }: Pick<JobTabProps, 'job'>): JSX.Element | null {
   const { value } = useLive(
     routes.allocations.list,
     {
@@ -49,10 +49,10 @@ function Newest({ job }: Pick<ViewProps, 'job'>): JSX.Element | null {
   const failed = value.find(({ ClientStatus }) => ClientStatus === 'failed');
   return (
     <Section
-      title={texts.newest}
+      title={strings.recentAllocations}
       actions={
-        <LinkButton small kind="quiet" href={pageOf.job(job, 'allocations')}>
-          {texts.all}
+        <LinkButton small kind="quiet" href={linkTo.job(job, 'allocations')}>
+          {strings.all}
         </LinkButton>
       }
     >

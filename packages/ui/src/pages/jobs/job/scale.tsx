@@ -4,14 +4,14 @@
 import { type Job, routes, type TaskGroup } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, useActor } from '../../../app/index.ts';
-import { Confirm, Field } from '../../../design/index.ts';
+import { client, useClusterActions } from '../../../app/index.ts';
+import { ConfirmDialog, Field } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
-import { ofJob } from './view.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
+import { jobRouteInput } from './view.ts';
 
 /** Maximum number of additional allocations for which capacity is checked. */
-const mostMore = 1000;
+const maxAdditional = 1000;
 
 interface ScaleProps {
   readonly job: Job;
@@ -23,11 +23,11 @@ interface ScaleProps {
 export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
   const [text, setText] = useState(String(group.Count));
   const [reason, setReason] = useState('');
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const count = /^\d{1,6}$/.test(text) ? Number(text) : undefined;
   const more = (count ?? group.Count) - group.Count;
   const scale = (): Promise<unknown> => {
-    if (count === undefined) return Promise.reject(new Error(texts.scaleCount));
+    if (count === undefined) return Promise.reject(new Error(strings.scaleCount));
     const body = {
       Count: count,
       Target: { Group: group.Name },
@@ -37,42 +37,42 @@ export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
       PolicyOverride: false,
     };
     return change(
-      () => client().value(routes.scaling.scaleJob, { ...ofJob(job), body }),
-      texts.scaled(group.Name, count),
+      () => client().value(routes.scaling.scaleJob, { ...jobRouteInput(job), body }),
+      strings.scaled(group.Name, count),
     );
   };
   return (
-    <Confirm title={texts.scaleTitle(group.Name)} action={texts.scale} run={scale} onClose={onClose}>
+    <ConfirmDialog title={strings.scaleTitle(group.Name)} action={strings.scale} run={scale} onClose={onClose}>
       <Field
-        label={texts.scaleCount}
+        label={strings.scaleCount}
         type="number"
         value={text}
         onChange={setText}
-        wrong={count === undefined ? texts.scaleCount : undefined}
+        error={count === undefined ? strings.scaleCount : undefined}
         hint={
           group.Scaling
-            ? texts.scaleRange(group.Scaling.Min, group.Scaling.Max)
-            : texts.scaleFrom(group.Count)
+            ? strings.scaleRange(group.Scaling.Min, group.Scaling.Max)
+            : strings.scaleFrom(group.Count)
         }
       />
-      {more > 0 && <Room job={job} group={group} more={Math.min(more, mostMore)} />}
-      {more < 0 && <p>{texts.scaleFewer(-more)}</p>}
-      <Field label={texts.scaleReason} value={reason} onChange={setReason} />
-    </Confirm>
+      {more > 0 && <Capacity job={job} group={group} more={Math.min(more, maxAdditional)} />}
+      {more < 0 && <p>{strings.scaleFewer(-more)}</p>}
+      <Field label={strings.scaleReason} value={reason} onChange={setReason} />
+    </ConfirmDialog>
   );
 }
 
-function Room({
+function Capacity({
   job,
   group,
   more,
 }: Omit<ScaleProps, 'onClose'> & { readonly more: number }): JSX.Element | null {
-  const { value } = useLive(routes.overview.placement, { ...ofJob(job), query: { group: group.Name, more } });
+  const { value } = useLive(routes.overview.placement, { ...jobRouteInput(job), query: { group: group.Name, more } });
   const found = value?.[0];
   if (!found) return null;
   return (
     <p role="status">
-      {texts.scaleMore(more, found.Room)} {found.Room < more && found.Why !== '' && `${found.Why}.`}
+      {strings.scaleMore(more, found.Room)} {found.Room < more && found.Why !== '' && `${found.Why}.`}
     </p>
   );
 }

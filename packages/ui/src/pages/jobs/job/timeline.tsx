@@ -5,11 +5,11 @@ import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
-import { nowMs, Section, Shape, sentence, Time, type Tone, timeOf } from '../../../design/index.ts';
+import { nowMs, Section, StatusIcon, capitalize, Time, type Tone, parseTimestamp } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { RevertJob } from '../../../objects/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
-import { actionTexts } from '../../../strings/objects.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
+import { actionStrings } from '../../../strings/objects.ts';
 
 const shown = 12;
 /** How far back changes are listed, in milliseconds. */
@@ -32,16 +32,16 @@ export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
   if (changes.length === 0) return null;
   return (
     <Section
-      title={texts.history}
+      title={strings.history}
       actions={
         job.Version > 0 && (
           <GuardedButton
-            right={`submit-job on namespace ${job.Namespace}`}
+            permission={`submit-job on namespace ${job.Namespace}`}
             small
             icon="revert"
             onClick={() => setReverting(true)}
           >
-            {actionTexts.lastGood}
+            {actionStrings.revertToStable}
           </GuardedButton>
         )
       }
@@ -60,16 +60,16 @@ function Line({ change }: { readonly change: Change }): JSX.Element {
   const { What, Why, Who } = change;
   return (
     <li>
-      <Shape tone={toneOf(change)} />
+      <StatusIcon tone={toneOf(change)} />
       <div>
         <p>
-          <strong>{sentence(What)}</strong>
-          {Who !== '' && <span class="muted"> {texts.by(Who)}</span>}
+          <strong>{capitalize(What)}</strong>
+          {Who !== '' && <span class="muted"> {strings.by(Who)}</span>}
         </p>
         {Why !== '' && <p class="muted">{Why}</p>}
       </div>
       <span class="muted">
-        <Time at={timeOf(change.Time)} />
+        <Time at={parseTimestamp(change.Time)} />
       </span>
     </li>
   );

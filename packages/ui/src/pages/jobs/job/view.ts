@@ -4,7 +4,7 @@
 import type { Job, JobOverview } from '@serai/api';
 
 /** Props of every tab of the job page. */
-export interface ViewProps {
+export interface JobTabProps {
   readonly job: Job;
   /** Undefined while loading. */
   readonly overview: JobOverview | undefined;
@@ -12,7 +12,7 @@ export interface ViewProps {
 }
 
 /** Builds the path parameter and namespace option for a route below `/v1/job/:id`. */
-export const ofJob = ({
+export const jobRouteInput = ({
   ID,
   Namespace,
 }: Job): { readonly params: { readonly id: string }; readonly options: { readonly namespace: string } } => ({

@@ -3,14 +3,14 @@
 
 import { type GroupPlacement, type Job, type PlacementObstacle, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type Column, Notice, sentence, Table } from '../../../design/index.ts';
+import { type Column, Notice, capitalize, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { overviewTexts as texts } from '../../../strings/jobs.ts';
-import { ofJob } from './view.ts';
+import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
+import { jobRouteInput } from './view.ts';
 
 /** Explains why a job's allocations can't be placed, and which changes would allow placement. */
-export function Waiting({ job }: { readonly job: Job }): JSX.Element {
-  const groups = useLive(routes.overview.placement, ofJob(job)).value ?? [];
+export function PlacementFailures({ job }: { readonly job: Job }): JSX.Element {
+  const groups = useLive(routes.overview.placement, jobRouteInput(job)).value ?? [];
   return (
     <>
       {groups
@@ -23,13 +23,13 @@ export function Waiting({ job }: { readonly job: Job }): JSX.Element {
 }
 
 const columns: readonly Column<PlacementObstacle>[] = [
-  { key: 'text', title: texts.obstacle, cell: ({ Text }) => <code>{Text}</code> },
-  { key: 'kind', title: '', cell: ({ Kind }) => <span class="muted">{texts.kinds[Kind] ?? Kind}</span> },
-  { key: 'nodes', title: texts.nodes, cell: ({ Nodes }) => Nodes, end: true },
+  { key: 'text', title: strings.reason, cell: ({ Text }) => <code>{Text}</code> },
+  { key: 'kind', title: '', cell: ({ Kind }) => <span class="muted">{strings.kinds[Kind] ?? Kind}</span> },
+  { key: 'nodes', title: strings.nodes, cell: ({ Nodes }) => Nodes, end: true },
   {
     key: 'only',
-    title: texts.only,
-    cell: ({ Only }) => <span title={texts.onlyHint}>{Only}</span>,
+    title: strings.only,
+    cell: ({ Only }) => <span title={strings.onlyHint}>{Only}</span>,
     end: true,
   },
 ];
@@ -38,11 +38,11 @@ function WaitingGroup({ group }: { readonly group: GroupPlacement }): JSX.Elemen
   const changes = group.Changes ?? [];
   const obstacles = group.Obstacles ?? [];
   return (
-    <Notice tone="warn" title={texts.waiting(group.Group, group.Count - group.Placed)}>
-      <p>{sentence(group.Why)}.</p>
+    <Notice tone="warn" title={strings.unplaced(group.Group, group.Count - group.Placed)}>
+      <p>{capitalize(group.Why)}.</p>
       {changes.length > 0 && (
         <>
-          <p>{texts.changes}</p>
+          <p>{strings.changes}</p>
           <ul class="bullets">
             {changes.map((change) => (
               <li key={change}>{change}</li>
@@ -52,9 +52,9 @@ function WaitingGroup({ group }: { readonly group: GroupPlacement }): JSX.Elemen
       )}
       {obstacles.length > 0 && (
         <details>
-          <summary>{texts.obstacles}</summary>
+          <summary>{strings.exclusionReasons}</summary>
           <Table
-            label={texts.obstacles}
+            label={strings.exclusionReasons}
             columns={columns}
             rows={obstacles}
             keyOf={({ Kind, Text }) => `${Kind} ${Text}`}

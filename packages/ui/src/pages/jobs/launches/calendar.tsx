@@ -3,21 +3,21 @@
 
 import { type JobLaunchTimes, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, pageOf, setQuery, to } from '../../../app/index.ts';
+import { type PageProps, ProblemNotice, linkTo, setQuery, to } from '../../../app/index.ts';
 import {
   Button,
-  Empty,
-  exactText,
+  EmptyState,
+  formatDateTime,
   nowMs,
-  PageHead,
+  PageHeader,
   Section,
   Time,
   usePreference,
   type Zone,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobTexts, launchTexts as texts } from '../../../strings/jobs.ts';
-import { type Day, monthText, readMonth, weeksOf, withLaunches } from './month.ts';
+import { jobStrings, launchStrings as strings } from '../../../strings/jobs.ts';
+import { type Day, formatMonth, parseMonth, weeksOf, withLaunches } from './month.ts';
 
 /** Maximum number of launches listed per day. */
 const named = 4;
@@ -26,12 +26,12 @@ const named = 4;
 export function Page({ query }: PageProps): JSX.Element {
   const zone = usePreference('zone');
   const now = nowMs();
-  const month = readMonth(query.get('month'), now, zone);
+  const month = parseMonth(query.get('month'), now, zone);
   const weeks = weeksOf(month, zone);
   const [from = 0, until = 0] = [weeks[0]?.[0]?.startMs, weeks.at(-1)?.at(-1)?.endMs];
   // Past launches are on each job's page.
   const start = Math.max(from, Math.floor(now / 60_000) * 60_000);
-  const { value, error, again } = useLive(
+  const { value, error, retry } = useLive(
     routes.overview.launchTimes,
     until > start
       ? { query: { from: start / 1000, until: until / 1000 }, options: { namespace: '*' } }
@@ -41,27 +41,27 @@ export function Page({ query }: PageProps): JSX.Element {
   const days = withLaunches(weeks, jobs);
   const often = jobs.filter(({ More }) => More);
   const isQuiet = days.flat().every(({ launches }) => launches.length === 0);
-  const step = (by: number) => () => setQuery({ month: monthText(month, by) });
+  const step = (by: number) => () => setQuery({ month: formatMonth(month, by) });
   return (
     <>
-      <PageHead
-        title={texts.title}
-        crumbs={[{ text: jobTexts.title, href: to('jobs') }]}
-        marks={<span class="tag">{monthText(month)}</span>}
+      <PageHeader
+        title={strings.title}
+        crumbs={[{ text: jobStrings.title, href: to('jobs') }]}
+        marks={<span class="tag">{formatMonth(month)}</span>}
         actions={
           <>
-            <Button icon="left" label={texts.previous} onClick={step(-1)} />
-            <Button onClick={() => setQuery({ month: '' })}>{texts.today}</Button>
-            <Button icon="right" label={texts.following} onClick={step(1)} />
+            <Button icon="left" label={strings.previousMonth} onClick={step(-1)} />
+            <Button onClick={() => setQuery({ month: '' })}>{strings.thisMonth}</Button>
+            <Button icon="right" label={strings.nextMonth} onClick={step(1)} />
           </>
         }
       >
-        {texts.hint}
-      </PageHead>
-      {error !== undefined && <ProblemNotice error={error} again={again} />}
+        {strings.hint}
+      </PageHeader>
+      {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       {often.length > 0 && <Often jobs={often} />}
       <MonthTable weeks={days} now={now} zone={zone} />
-      {isQuiet && value !== undefined && often.length === 0 && <Empty title={texts.noTimes} />}
+      {isQuiet && value !== undefined && often.length === 0 && <EmptyState title={strings.noneThisMonth} />}
     </>
   );
 }
@@ -72,10 +72,10 @@ function MonthTable(props: {
   readonly zone: Zone;
 }): JSX.Element {
   return (
-    <table class="calendar" aria-label={texts.month}>
+    <table class="calendar" aria-label={strings.month}>
       <thead>
         <tr>
-          {texts.weekdays.map((day) => (
+          {strings.weekdays.map((day) => (
             <th key={day} scope="col">
               {day}
             </th>
@@ -112,12 +112,12 @@ function DayCell({
       <ul>
         {day.launches.slice(0, named).map(({ atMs, job }) => (
           <li key={`${atMs} ${job.Namespace} ${job.ID}`}>
-            <b>{exactText(atMs, zone).slice(11, 16)}</b>
-            <a href={pageOf.job(job)}>{job.Name}</a>
+            <b>{formatDateTime(atMs, zone).slice(11, 16)}</b>
+            <a href={linkTo.job(job)}>{job.Name}</a>
           </li>
         ))}
       </ul>
-      {day.launches.length > named && <small class="muted">{texts.more(day.launches.length - named)}</small>}
+      {day.launches.length > named && <small class="muted">{strings.more(day.launches.length - named)}</small>}
     </td>
   );
 }
@@ -125,11 +125,11 @@ function DayCell({
 /** Lists the jobs that launch too often to fit in the calendar. */
 function Often({ jobs }: { readonly jobs: readonly JobLaunchTimes[] }): JSX.Element {
   return (
-    <Section title={texts.often}>
+    <Section title={strings.tooFrequent}>
       <ul>
         {jobs.map((job) => (
           <li key={`${job.Namespace} ${job.ID}`}>
-            <a href={pageOf.job(job)}>{job.Name}</a> <code>{job.Specs?.join(', ')}</code>{' '}
+            <a href={linkTo.job(job)}>{job.Name}</a> <code>{job.Specs?.join(', ')}</code>{' '}
             <span class="muted">
               <Time at={(job.Times?.[0] ?? 0) * 1000} />
             </span>

@@ -6,37 +6,37 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
   client,
-  go,
+  navigate,
   type PageProps,
   ProblemNotice,
-  pageOf,
+  linkTo,
   to,
-  useActor,
+  useClusterActions,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, Empty, Field, Loading, Notice, PageHead } from '../../../design/index.ts';
+import { Button, EmptyState, Field, Loading, Notice, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobTexts, dispatchTexts as texts } from '../../../strings/jobs.ts';
+import { jobStrings, dispatchStrings as strings } from '../../../strings/jobs.ts';
 
 /** The page that dispatches a parameterized job, with fields for its metadata and payload. */
 export function Page({ params }: PageProps): JSX.Element {
   const { job: id = '', namespace = 'default' } = params;
-  const { value: job, error, again } = useLive(routes.jobs.get, { params: { id }, options: { namespace } });
-  useTitle(texts.title(id));
-  if (error !== undefined && !job) return <ProblemNotice error={error} again={again} whole />;
+  const { value: job, error, retry } = useLive(routes.jobs.get, { params: { id }, options: { namespace } });
+  useTitle(strings.title(id));
+  if (error !== undefined && !job) return <ProblemNotice error={error} retry={retry} whole />;
   if (!job) return <Loading lines={6} />;
   return (
     <>
-      <PageHead
-        title={texts.title(job.Name || id)}
+      <PageHeader
+        title={strings.title(job.Name || id)}
         crumbs={[
-          { text: jobTexts.title, href: to('jobs') },
-          { text: id, href: pageOf.job(job) },
+          { text: jobStrings.title, href: to('jobs') },
+          { text: id, href: linkTo.job(job) },
         ]}
       >
-        {texts.hint}
-      </PageHead>
-      {job.ParameterizedJob ? <DispatchForm job={job} /> : <Empty title={texts.notOne} />}
+        {strings.hint}
+      </PageHeader>
+      {job.ParameterizedJob ? <DispatchForm job={job} /> : <EmptyState title={strings.notParameterized} />}
     </>
   );
 }
@@ -49,7 +49,7 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
   const [payload, setPayload] = useState('');
   const [failure, setFailure] = useState('');
   const [busy, setBusy] = useState(false);
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const dispatch = async (event: Event): Promise<void> => {
     event.preventDefault();
     setBusy(true);
@@ -69,9 +69,9 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
               Priority: 0,
             },
           }),
-        texts.done(job.ID),
+        strings.done(job.ID),
       );
-      go(pageOf.job({ ID, Namespace: job.Namespace }));
+      navigate(linkTo.job({ ID, Namespace: job.Namespace }));
     } catch (error) {
       setFailure(error instanceof Error ? error.message : String(error));
     } finally {
@@ -80,7 +80,7 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
   };
   return (
     <form class="form" onSubmit={(event) => void dispatch(event)}>
-      {required.length + optional.length === 0 && <p class="muted">{texts.noMeta}</p>}
+      {required.length + optional.length === 0 && <p class="muted">{strings.noMeta}</p>}
       {[...required, ...optional].map((name) => (
         <Field
           key={name}
@@ -93,18 +93,18 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
       ))}
       {Payload !== 'forbidden' && (
         <Field
-          label={texts.payload}
+          label={strings.payload}
           lines={6}
           value={payload}
           onChange={setPayload}
           required={Payload === 'required'}
-          hint={texts.payloadHint}
+          hint={strings.payloadHint}
         />
       )}
       {failure !== '' && <Notice tone="bad" title={failure} />}
       <div class="actions">
         <Button type="submit" kind="main" icon="play" busy={busy}>
-          {texts.submit}
+          {strings.submit}
         </Button>
       </div>
     </form>

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobLaunchTimes, make } from '@serai/api';
-import { monthText, readMonth, weeksOf, withLaunches } from './month.ts';
+import { formatMonth, parseMonth, weeksOf, withLaunches } from './month.ts';
 
 test('a month is whole weeks from Monday', () => {
   const weeks = weeksOf({ year: 2026, month: 1 }, 'utc');
@@ -22,10 +22,10 @@ test('a month is whole weeks from Monday', () => {
 
 test('the address names a month, or it is the one of now', () => {
   const now = Date.parse('2026-12-31T23:30:00Z');
-  assert.deepEqual(readMonth('2026-03', now, 'utc'), { year: 2026, month: 2 });
+  assert.deepEqual(parseMonth('2026-03', now, 'utc'), { year: 2026, month: 2 });
   for (const text of [null, '', '2026-13', 'x'])
-    assert.equal(monthText(readMonth(text, now, 'utc')), '2026-12');
-  assert.equal(monthText({ year: 2026, month: 11 }, 1), '2027-01');
+    assert.equal(formatMonth(parseMonth(text, now, 'utc')), '2026-12');
+  assert.equal(formatMonth({ year: 2026, month: 11 }, 1), '2027-01');
 });
 
 test('a launch stands on its day, one too often on none', () => {

@@ -27,7 +27,7 @@ export interface Day {
 }
 
 /** Parses `YYYY-MM`, falling back to the current month. */
-export function readMonth(text: string | null, nowMs: number, zone: Zone): Month {
+export function parseMonth(text: string | null, nowMs: number, zone: Zone): Month {
   const [, year, month] = /^(\d{4})-(0[1-9]|1[0-2])$/.exec(text ?? '') ?? [];
   if (year) return { year: Number(year), month: Number(month) - 1 };
   const now = new Date(nowMs);
@@ -37,7 +37,7 @@ export function readMonth(text: string | null, nowMs: number, zone: Zone): Month
 }
 
 /** Formats a month as `YYYY-MM`, after adding `step` months. */
-export function monthText({ year, month }: Month, step = 0): string {
+export function formatMonth({ year, month }: Month, step = 0): string {
   const moved = new Date(Date.UTC(year, month + step, 1));
   return moved.toISOString().slice(0, 7);
 }

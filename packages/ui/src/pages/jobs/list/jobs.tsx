@@ -3,71 +3,71 @@
 
 import { type JobOverview, type JobOverviewPage, jobStates, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, pageOf, setQuery, to } from '../../../app/index.ts';
+import { type PageProps, ProblemNotice, linkTo, setQuery, to } from '../../../app/index.ts';
 import {
   Badge,
   Button,
   type Column,
-  countText,
-  Empty,
+  formatCount,
+  EmptyState,
   Field,
   LinkButton,
   Loading,
-  middleText,
-  nanosecondsOf,
-  PageHead,
+  truncateMiddle,
+  nanosecondsToMs,
+  PageHeader,
   Pager,
-  PartsBar,
+  StackedBar,
   Select,
-  Shape,
+  StatusIcon,
   Table,
   Time,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { jobParts, jobState } from '../../../objects/index.ts';
-import { jobTexts as texts } from '../../../strings/jobs.ts';
+import { jobSegments, jobState } from '../../../objects/index.ts';
+import { jobStrings as strings } from '../../../strings/jobs.ts';
 
 const rowsPerPage = 50;
 
 const columns: readonly Column<JobOverview>[] = [
   {
     key: 'name',
-    title: texts.columns.name,
+    title: strings.columns.name,
     sort: 'name',
-    cell: ({ Name, ID }) => middleText(Name || ID, 60),
+    cell: ({ Name, ID }) => truncateMiddle(Name || ID, 60),
   },
   {
     key: 'state',
-    title: texts.columns.state,
+    title: strings.columns.state,
     sort: 'state',
     cell: ({ State }) => <Badge plain {...jobState(State)} />,
   },
   {
     key: 'allocations',
-    title: texts.columns.allocations,
+    title: strings.columns.allocations,
     sort: 'allocations',
-    cell: (job) => <PartsBar words={false} parts={jobParts(job)} />,
+    cell: (job) => <StackedBar words={false} parts={jobSegments(job)} />,
     wide: true,
   },
   {
     key: 'runs',
-    title: texts.columns.runs,
-    cell: ({ Runs }) => <span title={Runs?.join(', ')}>{middleText(Runs?.join(', ') ?? '', 32)}</span>,
+    title: strings.columns.runs,
+    cell: ({ Runs }) => <span title={Runs?.join(', ')}>{truncateMiddle(Runs?.join(', ') ?? '', 32)}</span>,
     wide: true,
   },
-  { key: 'type', title: texts.columns.type, sort: 'type', cell: ({ Type }) => Type, wide: true },
+  { key: 'type', title: strings.columns.type, sort: 'type', cell: ({ Type }) => Type, wide: true },
   {
     key: 'namespace',
-    title: texts.columns.namespace,
+    title: strings.columns.namespace,
     sort: 'namespace',
     cell: ({ Namespace }) => Namespace,
     wide: true,
   },
   {
     key: 'changed',
-    title: texts.columns.changed,
+    title: strings.columns.modified,
     sort: 'changed',
-    cell: ({ SubmitTime }) => <Time at={nanosecondsOf(SubmitTime)} />,
+    cell: ({ SubmitTime }) => <Time at={nanosecondsToMs(SubmitTime)} />,
     end: true,
   },
 ];
@@ -77,13 +77,13 @@ const choose = (changes: Readonly<Record<string, string>>): void => setQuery({ .
 
 /** The page that lists all jobs with their health. */
 export function Page({ query }: PageProps): JSX.Element {
-  const asked = (name: string): string => query.get(name) ?? '';
+  const requested = (name: string): string => query.get(name) ?? '';
   const [search, state, type, namespace, after] = ['search', 'state', 'type', 'namespace', 'after'].map(
-    asked,
+    requested,
   ) as [string, string, string, string, string];
-  const by = asked('sort') || 'state';
-  const reverse = asked('reverse') !== '';
-  const { value, error, again, nextToken } = useLive(routes.overview.jobs, {
+  const by = requested('sort') || 'state';
+  const reverse = requested('reverse') !== '';
+  const { value, error, retry, nextToken } = useLive(routes.overview.jobs, {
     query: { search, sort: by, ...(state === '' ? {} : { state: [state] }) },
     options: {
       namespace: namespace || '*',
@@ -96,50 +96,50 @@ export function Page({ query }: PageProps): JSX.Element {
   const isFiltered = [search, state, type, namespace].some((text) => text !== '');
   return (
     <>
-      <PageHead
-        title={texts.title}
+      <PageHeader
+        title={strings.title}
         actions={
           <>
             <LinkButton icon="calendar" href={to('jobs/calendar')}>
-              {texts.calendar}
+              {strings.calendar}
             </LinkButton>
             <LinkButton kind="main" icon="play" href={to('jobs/run')}>
-              {texts.run}
+              {strings.run}
             </LinkButton>
           </>
         }
       />
       <div class="filters">
         <Field
-          label={texts.filter}
+          label={strings.filter}
           bare
           type="search"
-          placeholder={texts.filter}
+          placeholder={strings.filter}
           value={search}
           onChange={(text) => choose({ search: text })}
         />
         <Namespaces value={namespace} />
         <Select
-          label={texts.columns.type}
+          label={strings.columns.type}
           bare
           value={type}
           onChange={(text) => choose({ type: text })}
           options={[
-            { value: '', text: texts.anyType },
+            { value: '', text: strings.anyType },
             ...['service', 'batch', 'system', 'sysbatch'].map((each) => ({ value: each, text: each })),
           ]}
         />
       </div>
       {value && <States page={value} current={state} />}
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={value === undefined} />}
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={value === undefined} />}
       {value === undefined && error === undefined && <Loading lines={8} />}
       {value && (
         <Table
-          label={texts.title}
+          label={strings.title}
           columns={columns}
           rows={value.Jobs ?? []}
           keyOf={({ Namespace, ID }) => `${Namespace}/${ID}`}
-          href={(job) => pageOf.job(job)}
+          href={(job) => linkTo.job(job)}
           sort={{ by, reverse }}
           onSort={(sort) => choose({ sort: sort.by, reverse: sort.reverse ? 'yes' : '' })}
           list={`${search} ${state} ${type} ${namespace} ${after} ${by} ${reverse}`}
@@ -152,7 +152,7 @@ export function Page({ query }: PageProps): JSX.Element {
           previous={after === '' ? undefined : () => history.back()}
           next={nextToken ? () => setQuery({ after: nextToken }, { replace: false }) : undefined}
         >
-          {texts.count(value.Total)}
+          {strings.count(value.Total)}
         </Pager>
       )}
     </>
@@ -165,11 +165,11 @@ function Namespaces({ value }: { readonly value: string }): JSX.Element | null {
   const all = names.includes(value) || value === '' ? names : [...names, value];
   return (
     <Select
-      label={texts.columns.namespace}
+      label={strings.columns.namespace}
       bare
       value={value}
       onChange={(text) => choose({ namespace: text })}
-      options={[{ value: '', text: texts.anyNamespace }, ...all.map((name) => ({ value: name, text: name }))]}
+      options={[{ value: '', text: strings.anyNamespace }, ...all.map((name) => ({ value: name, text: name }))]}
     />
   );
 }
@@ -186,12 +186,12 @@ function States({
   const shown = jobStates.filter((state) => (counts[state] ?? 0) > 0 || state === current);
   return (
     <fieldset class="state-filter">
-      <legend class="unseen">{texts.states}</legend>
+      <legend class="unseen">{strings.states}</legend>
       <Button small kind="quiet" pressed={current === ''} onClick={() => choose({ state: '' })}>
-        {texts.all} <b>{countText(all)}</b>
+        {strings.all} <b>{formatCount(all)}</b>
       </Button>
       {shown.map((state) => {
-        const { tone, word } = jobState(state);
+        const { tone, label } = jobState(state);
         const isCurrent = state === current;
         return (
           <Button
@@ -201,8 +201,8 @@ function States({
             pressed={isCurrent}
             onClick={() => choose({ state: isCurrent ? '' : state })}
           >
-            <Shape tone={tone} />
-            {word} <b>{countText(counts[state] ?? 0)}</b>
+            <StatusIcon tone={tone} />
+            {label} <b>{formatCount(counts[state] ?? 0)}</b>
           </Button>
         );
       })}
@@ -213,25 +213,25 @@ function States({
 function NoJobs({ isFiltered }: { readonly isFiltered: boolean }): JSX.Element {
   if (isFiltered)
     return (
-      <Empty
-        title={texts.noMatch}
+      <EmptyState
+        title={strings.noMatch}
         actions={
           <Button onClick={() => choose({ search: '', state: '', type: '', namespace: '' })}>
-            {texts.clear}
+            {strings.clear}
           </Button>
         }
       />
     );
   return (
-    <Empty
-      title={texts.none}
+    <EmptyState
+      title={strings.none}
       actions={
         <LinkButton kind="main" href={to('jobs/run')}>
-          {texts.run}
+          {strings.run}
         </LinkButton>
       }
     >
-      {texts.noneHint}
-    </Empty>
+      {strings.noneHint}
+    </EmptyState>
   );
 }

@@ -3,21 +3,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocMetric, DesiredUpdates, JobPlanResult, make } from '@serai/api';
-import { complaintsOf, effectsOf, jsonComplaint, looksSecret, metricText } from './messages.ts';
+import { parseJobErrors, summarizePlan, jsonSyntaxErrors, containsSecret, describePlacementFailure } from './messages.ts';
 
 test('errors of a job file have their place', () => {
-  const said =
+  const summary =
     'Failed to parse job: job:4,5-10: Invalid expression; Expected the value.\n\n  4 |     count = \n    |     ^^^^^';
-  assert.deepEqual(complaintsOf(said).source, [
+  assert.deepEqual(parseJobErrors(summary).source, [
     { line: 4, column: 5, message: 'Invalid expression; Expected the value.' },
   ]);
-  assert.equal(complaintsOf('variables:2,1-2: Undefined variable; A "w" …').variables[0]?.line, 2);
-  assert.equal(complaintsOf('no cluster leader\n').other, 'no cluster leader');
+  assert.equal(parseJobErrors('variables:2,1-2: Undefined variable; A "w" …').variables[0]?.line, 2);
+  assert.equal(parseJobErrors('no cluster leader\n').other, 'no cluster leader');
 });
 
 test('errors of JSON have theirs, as each browser tells it', () => {
   const at = (message: string): unknown => {
-    const [mark] = jsonComplaint('{\n  "a": x\n}', message).source;
+    const [mark] = jsonSyntaxErrors('{\n  "a": x\n}', message).source;
     return [mark?.line, mark?.column];
   };
   assert.deepEqual(at('Unexpected token x in JSON at position 9'), [2, 8]);
@@ -30,19 +30,19 @@ test('a plan is told in words', () => {
   const plan = make(JobPlanResult, {
     Annotations: { DesiredTGUpdates: { web: updates }, PreemptedAllocs: null },
   });
-  assert.deepEqual(effectsOf(plan), [['web', '3 start, 2 are replaced']]);
+  assert.deepEqual(summarizePlan(plan), [['web', '3 start, 2 are replaced']]);
   const metric = make(AllocMetric, {
     NodesEvaluated: 21,
     DimensionExhausted: { memory: 12 },
     ConstraintFiltered: { '${node.class} = gpu': 9 },
   });
-  assert.equal(metricText(metric), '12 nodes: no memory left; 9 nodes: ruled out by ${node.class} = gpu');
-  assert.equal(metricText(make(AllocMetric, {})), 'no node is there for it');
+  assert.equal(describePlacementFailure(metric), '12 nodes: no memory left; 9 nodes: ruled out by ${node.class} = gpu');
+  assert.equal(describePlacementFailure(make(AllocMetric, {})), 'no node is there for it');
 });
 
 test('secrets in the text are noticed, references are not', () => {
-  assert.equal(looksSecret('password = "hunter2hunter2"'), true);
-  assert.equal(looksSecret('password = "${var.password}"'), false);
-  assert.equal(looksSecret('token = "{{ with secret }}"'), false);
-  assert.equal(looksSecret('image = "nginx:1.27"'), false);
+  assert.equal(containsSecret('password = "hunter2hunter2"'), true);
+  assert.equal(containsSecret('password = "${var.password}"'), false);
+  assert.equal(containsSecret('token = "{{ with secret }}"'), false);
+  assert.equal(containsSecret('image = "nginx:1.27"'), false);
 });

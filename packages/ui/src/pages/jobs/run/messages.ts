@@ -2,21 +2,21 @@
 // Turns job file errors into editor diagnostics, and plans into summaries. Pure.
 
 import type { AllocMetric, JobPlanResult } from '@serai/api';
-import { runTexts as texts } from '../../../strings/jobs.ts';
-import type { Mark } from '../../../widgets/editor/index.ts';
+import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
+import type { Diagnostic } from '../../../widgets/editor/index.ts';
 
 /** Errors in a submitted job, grouped by the editor that shows them. */
-export interface Complaints {
-  readonly source: readonly Mark[];
-  readonly variables: readonly Mark[];
+export interface JobErrors {
+  readonly source: readonly Diagnostic[];
+  readonly variables: readonly Diagnostic[];
   /** An error without a position. */
   readonly other: string;
 }
 
-const none: Complaints = { source: [], variables: [], other: '' };
+const none: JobErrors = { source: [], variables: [], other: '' };
 
 /** Extracts diagnostics from a parse error such as `Failed to parse job: job:4,5-10: Invalid expression; …`. */
-export function complaintsOf(text: string): Complaints {
+export function parseJobErrors(text: string): JobErrors {
   const found = [...text.matchAll(/\b(job|variables):(\d+),(\d+)(?:-[\d,]+)?: ([^\n]+)/g)].map(
     ([, where, line, column, message = '']) => ({
       where,
@@ -24,12 +24,12 @@ export function complaintsOf(text: string): Complaints {
     }),
   );
   if (found.length === 0) return { ...none, other: text.trim() };
-  const of = (name: string): Mark[] => found.filter(({ where }) => where === name).map(({ mark }) => mark);
+  const of = (name: string): Diagnostic[] => found.filter(({ where }) => where === name).map(({ mark }) => mark);
   return { source: of('job'), variables: of('variables'), other: '' };
 }
 
 /** Converts a JSON syntax error into a diagnostic. Browsers report either an offset or a line and column. */
-export function jsonComplaint(source: string, message: string): Complaints {
+export function jsonSyntaxErrors(source: string, message: string): JobErrors {
   const [, line, column] = /line (\d+) column (\d+)/.exec(message) ?? [];
   if (line) return { ...none, source: [{ line: Number(line), column: Number(column), message }] };
   const position = /position (\d+)/.exec(message)?.[1];
@@ -41,27 +41,27 @@ export function jsonComplaint(source: string, message: string): Complaints {
 }
 
 /** Summarizes a plan for each task group, such as `3 to create, 2 to replace`. */
-export function effectsOf(plan: JobPlanResult): readonly (readonly [group: string, text: string])[] {
+export function summarizePlan(plan: JobPlanResult): readonly (readonly [group: string, text: string])[] {
   return Object.entries(plan.Annotations?.DesiredTGUpdates ?? {}).map(([group, updates]) => {
-    const said = Object.entries(texts.effects).flatMap(([name, say]) => {
+    const summary = Object.entries(strings.effects).flatMap(([name, say]) => {
       const count = updates[name as keyof typeof updates];
       return count > 0 ? [say(count)] : [];
     });
-    return [group, said.join(', ')] as const;
+    return [group, summary.join(', ')] as const;
   });
 }
 
 /** Explains a placement failure, most common reason first: `12 nodes: memory exhausted; 9 nodes: excluded by …`. */
-export function metricText(metric: AllocMetric): string {
-  const counted = (counts: Readonly<Record<string, number>> | null, say: (name: string) => string): Said[] =>
+export function describePlacementFailure(metric: AllocMetric): string {
+  const pluralize = (counts: Readonly<Record<string, number>> | null, say: (name: string) => string): Said[] =>
     Object.entries(counts ?? {}).map(([name, count]) => ({ count, text: say(name) }));
-  const said = [
-    ...counted(metric.DimensionExhausted, (name) => texts.exhausted(name)),
-    ...counted(metric.ConstraintFiltered, (name) => texts.filtered(name)),
-    ...counted(metric.ClassFiltered, (name) => texts.filtered(name)),
+  const summary = [
+    ...pluralize(metric.DimensionExhausted, (name) => strings.exhausted(name)),
+    ...pluralize(metric.ConstraintFiltered, (name) => strings.filtered(name)),
+    ...pluralize(metric.ClassFiltered, (name) => strings.filtered(name)),
   ].sort((a, b) => b.count - a.count);
-  if (said.length === 0) return metric.NodesEvaluated === 0 ? texts.noNodes : texts.noReason;
-  return said.map(({ count, text }) => `${texts.nodes(count)}: ${text}`).join('; ');
+  if (summary.length === 0) return metric.NodesEvaluated === 0 ? strings.noNodes : strings.noReason;
+  return summary.map(({ count, text }) => `${strings.nodes(count)}: ${text}`).join('; ');
 }
 
 interface Said {
@@ -73,4 +73,4 @@ const secrets =
   /AKIA[0-9A-Z]{16}|-----BEGIN [A-Z ]*PRIVATE KEY-----|\bgh[pousr]_[A-Za-z0-9]{30,}|(?:password|passwd|secret|token|api_?key)"?\s*=\s*"(?!\$\{)[^"\s{}]{8,}"/i;
 
 /** Whether a job file appears to contain a password, private key or access token. */
-export const looksSecret = (text: string): boolean => secrets.test(text);
+export const containsSecret = (text: string): boolean => secrets.test(text);

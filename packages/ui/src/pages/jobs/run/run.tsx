@@ -5,28 +5,28 @@ import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import {
-  go,
+  navigate,
   type PageProps,
   ProblemNotice,
-  pageOf,
-  problemText,
+  linkTo,
+  problemMessage,
   to,
-  useActor,
+  useClusterActions,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, Loading, Notice, PageHead } from '../../../design/index.ts';
-import { jobTexts, runTexts as texts } from '../../../strings/jobs.ts';
+import { Button, Loading, Notice, PageHeader } from '../../../design/index.ts';
+import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { type Complaints, complaintsOf, jsonComplaint, looksSecret } from './messages.ts';
+import { type JobErrors, parseJobErrors, jsonSyntaxErrors, containsSecret } from './messages.ts';
 import { PlanView } from './plan-view.tsx';
-import { type Draft, draftOf, type Planned, plan, submit } from './submit.ts';
+import { type JobDraft, loadDraft, type PlannedJob, plan, registerPlannedJob } from './submit.ts';
 
 /** The page to run a new job, or to edit the job in the URL at its newest version or at `?version=`. */
 export function Page({ params, query }: PageProps): JSX.Element {
   const { job: id, namespace = 'default' } = params;
-  useTitle(id === undefined ? texts.title : texts.editTitle(id));
+  useTitle(id === undefined ? strings.title : strings.editTitle(id));
   if (id === undefined)
-    return <Workshop title={texts.title} draft={{ source: '', variables: '', flags: null }} />;
+    return <JobEditor title={strings.title} draft={{ source: '', variables: '', flags: null }} />;
   return <Edit id={id} namespace={namespace} version={query.get('version')} />;
 }
 
@@ -37,133 +37,133 @@ function Edit(props: {
   readonly version: string | null;
 }): JSX.Element {
   const { id, namespace, version } = props;
-  const [draft, setDraft] = useState<Draft>();
+  const [draft, setDraft] = useState<JobDraft>();
   const [failure, setFailure] = useState<unknown>();
   useEffect(() => {
-    draftOf({ ID: id, Namespace: namespace }, version).then(setDraft, setFailure);
+    loadDraft({ ID: id, Namespace: namespace }, version).then(setDraft, setFailure);
   }, [id, namespace, version]);
   if (failure !== undefined) return <ProblemNotice error={failure} whole />;
   if (!draft) return <Loading lines={10} />;
-  return <Workshop title={texts.editTitle(id)} draft={draft} job={{ ID: id, Namespace: namespace }} />;
+  return <JobEditor title={strings.editTitle(id)} draft={draft} job={{ ID: id, Namespace: namespace }} />;
 }
 
-const nothing: Complaints = { source: [], variables: [], other: '' };
+const nothing: JobErrors = { source: [], variables: [], other: '' };
 
-interface WorkshopProps {
+interface JobEditorProps {
   readonly title: string;
-  readonly draft: Draft;
+  readonly draft: JobDraft;
   readonly job?: { readonly ID: string; readonly Namespace: string };
 }
 
-function Workshop({ title, draft: given, job }: WorkshopProps): JSX.Element {
+function JobEditor({ title, draft: given, job }: JobEditorProps): JSX.Element {
   const [draft, setDraft] = useState(given);
-  const [planned, setPlanned] = useState<Planned>();
-  const [complaints, setComplaints] = useState(nothing);
+  const [planned, setPlanned] = useState<PlannedJob>();
+  const [errors, setErrors] = useState(nothing);
   const [busy, setBusy] = useState<'plan' | 'run'>();
-  const { change } = useActor();
+  const { change } = useClusterActions();
   useUnsaved(draft.source !== given.source);
   const attempt = async (what: 'plan' | 'run', run: () => Promise<void>): Promise<void> => {
     setBusy(what);
-    setComplaints(nothing);
+    setErrors(nothing);
     try {
       await run();
     } catch (error) {
-      setComplaints(complaintsAbout(draft, error));
+      setErrors(errorsFor(draft, error));
       if (what === 'run') setPlanned(undefined);
     } finally {
       setBusy(undefined);
     }
   };
   const look = (): Promise<void> => attempt('plan', async () => setPlanned(await plan(draft)));
-  const run = (of: Planned): Promise<void> =>
+  const run = (of: PlannedJob): Promise<void> =>
     attempt('run', async () => {
       const ID = of.job?.ID ?? '';
-      await change(() => submit(of), texts.started(ID));
-      go(pageOf.job({ ID, Namespace: of.job?.Namespace || 'default' }));
+      await change(() => registerPlannedJob(of), strings.submitted(ID));
+      navigate(linkTo.job({ ID, Namespace: of.job?.Namespace || 'default' }));
     });
   const isPlanned = planned?.draft === draft;
   return (
     <>
-      <PageHead
+      <PageHeader
         title={title}
         crumbs={[
-          { text: jobTexts.title, href: to('jobs') },
-          ...(job ? [{ text: job.ID, href: pageOf.job(job) }] : []),
+          { text: jobStrings.title, href: to('jobs') },
+          ...(job ? [{ text: job.ID, href: linkTo.job(job) }] : []),
         ]}
         actions={
           <>
             <FileButton onText={(source) => setDraft({ ...draft, source })} />
             <Button kind={isPlanned ? 'plain' : 'main'} busy={busy === 'plan'} onClick={() => void look()}>
-              {texts.plan}
+              {strings.plan}
             </Button>
             {isPlanned && (
               <Button kind="main" icon="play" busy={busy === 'run'} onClick={() => void run(planned)}>
-                {texts.run}
+                {strings.run}
               </Button>
             )}
           </>
         }
       />
-      {complaints.other !== '' && <Notice tone="bad" title={complaints.other} />}
-      {planned && !isPlanned && <Notice tone="off" title={texts.edited} />}
+      {errors.other !== '' && <Notice tone="bad" title={errors.other} />}
+      {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}
       {planned && isPlanned && <PlanView result={planned.result} />}
-      {looksSecret(draft.source) && <Notice tone="warn" title={texts.secrets} />}
+      {containsSecret(draft.source) && <Notice tone="warn" title={strings.secrets} />}
       <Editor
-        label={texts.source}
+        label={strings.source}
         value={draft.source}
         onChange={(source) => setDraft({ ...draft, source })}
         onSubmit={() => void look()}
-        marks={complaints.source}
+        marks={errors.source}
         lines={20}
       />
       {draft.source === '' && (
         <p>
-          <Button kind="quiet" small onClick={() => setDraft({ ...draft, source: texts.example })}>
-            {texts.withExample}
+          <Button kind="quiet" small onClick={() => setDraft({ ...draft, source: strings.example })}>
+            {strings.withExample}
           </Button>
         </p>
       )}
-      <Variables draft={draft} onChange={setDraft} complaints={complaints} />
+      <Variables draft={draft} onChange={setDraft} errors={errors} />
     </>
   );
 }
 
 function Variables(props: {
-  readonly draft: Draft;
-  readonly onChange: (draft: Draft) => void;
-  readonly complaints: Complaints;
+  readonly draft: JobDraft;
+  readonly onChange: (draft: JobDraft) => void;
+  readonly errors: JobErrors;
 }): JSX.Element | null {
-  const { draft, onChange, complaints } = props;
+  const { draft, onChange, errors } = props;
   const hasSome =
-    draft.variables !== '' || complaints.variables.length > 0 || /^\s*variable\s+"/m.test(draft.source);
+    draft.variables !== '' || errors.variables.length > 0 || /^\s*variable\s+"/m.test(draft.source);
   if (!hasSome) return null;
   return (
     <section class="section">
-      <h2>{texts.variables}</h2>
-      <p class="muted">{texts.variablesHint}</p>
+      <h2>{strings.variables}</h2>
+      <p class="muted">{strings.variablesHint}</p>
       <Editor
-        label={texts.variables}
+        label={strings.variables}
         value={draft.variables}
         onChange={(variables) => onChange({ ...draft, variables })}
-        marks={complaints.variables}
+        marks={errors.variables}
         lines={3}
       />
     </section>
   );
 }
 
-function complaintsAbout(draft: Draft, error: unknown): Complaints {
-  if (error instanceof SyntaxError) return jsonComplaint(draft.source, error.message);
+function errorsFor(draft: JobDraft, error: unknown): JobErrors {
+  if (error instanceof SyntaxError) return jsonSyntaxErrors(draft.source, error.message);
   const cause = error instanceof Error && error.cause instanceof ApiError ? error.cause : error;
-  if (!(cause instanceof ApiError)) return { ...nothing, other: problemText(error) };
-  if (/enforcing job modify index/i.test(cause.text)) return { ...nothing, other: texts.changedMeanwhile };
-  return cause.status === 403 ? { ...nothing, other: problemText(cause) } : complaintsOf(cause.text);
+  if (!(cause instanceof ApiError)) return { ...nothing, other: problemMessage(error) };
+  if (/enforcing job modify index/i.test(cause.text)) return { ...nothing, other: strings.conflict };
+  return cause.status === 403 ? { ...nothing, other: problemMessage(cause) } : parseJobErrors(cause.text);
 }
 
 function FileButton({ onText }: { readonly onText: (text: string) => void }): JSX.Element {
   return (
     <label class="button quiet file-button">
-      {texts.file}
+      {strings.file}
       <input
         type="file"
         class="unseen"

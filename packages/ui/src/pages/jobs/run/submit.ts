@@ -12,7 +12,7 @@ import {
 import { client } from '../../../app/index.ts';
 
 /** The contents of the job editor: the job file and its variable values. */
-export interface Draft {
+export interface JobDraft {
   readonly source: string;
   readonly variables: string;
   /** The `-var` flags that the edited version was submitted with. */
@@ -20,17 +20,17 @@ export interface Draft {
 }
 
 /** A draft together with its parsed job and plan result. */
-export interface Planned {
-  readonly draft: Draft;
+export interface PlannedJob {
+  readonly draft: JobDraft;
   readonly job: Input<JobSpec>;
   readonly result: JobPlanResult;
 }
 
 /** Loads a version's job file, or the job as JSON if the file isn't stored. A null `version` selects the newest. */
-export async function draftOf(
+export async function loadDraft(
   job: { readonly ID: string; readonly Namespace: string },
   version: string | null,
-): Promise<Draft> {
+): Promise<JobDraft> {
   const target = { params: { id: job.ID }, options: { namespace: job.Namespace } };
   const { Versions } = await client().value(routes.jobs.versions, target);
   const found = Versions?.find(({ Version }) => version === null || String(Version) === version);
@@ -51,7 +51,7 @@ export async function draftOf(
 const isJson = (source: string): boolean => source.trimStart().startsWith('{');
 
 /** @throws SyntaxError for JSON, ApiError for HCL */
-async function parse({ source, variables, flags }: Draft): Promise<Input<JobSpec>> {
+async function parse({ source, variables, flags }: JobDraft): Promise<Input<JobSpec>> {
   if (isJson(source)) {
     const value = JSON.parse(source) as { readonly Job?: Input<JobSpec> };
     return value.Job ?? (value as Input<JobSpec>);
@@ -70,7 +70,7 @@ async function parse({ source, variables, flags }: Draft): Promise<Input<JobSpec
 const namespaceOf = (job: Input<JobSpec>): string => job?.Namespace || 'default';
 
 /** Parses a draft and requests its plan, with a diff. */
-export async function plan(draft: Draft): Promise<Planned> {
+export async function plan(draft: JobDraft): Promise<PlannedJob> {
   const job = await parse(draft);
   const result = await client().value(routes.jobs.plan, {
     params: { id: job?.ID ?? '' },
@@ -81,7 +81,7 @@ export async function plan(draft: Draft): Promise<Planned> {
 }
 
 /** Registers a planned job. The server rejects it if the job has changed since the plan. */
-export async function submit({ draft, job, result }: Planned): Promise<void> {
+export async function registerPlannedJob({ draft, job, result }: PlannedJob): Promise<void> {
   const Submission: Input<JobSubmission> = {
     Source: draft.source,
     Format: isJson(draft.source) ? 'json' : 'hcl2',

@@ -3,56 +3,56 @@
 
 import { type NodeListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, pageOf, setQuery } from '../../../app/index.ts';
+import { ProblemNotice, linkTo, setQuery } from '../../../app/index.ts';
 import {
   Badge,
   Button,
   type Column,
-  countText,
-  Empty,
+  formatCount,
+  EmptyState,
   Field,
   Loading,
-  mebibytesText,
+  formatMebibytes,
   Pager,
-  percentText,
+  formatPercent,
   Select,
   Table,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodeState } from '../../../objects/index.ts';
-import { nodeTexts as texts } from '../../../strings/nodes.ts';
-import { stateTexts } from '../../../strings/objects.ts';
+import { nodeStrings as strings } from '../../../strings/nodes.ts';
+import { stateStrings } from '../../../strings/objects.ts';
 
 const rowsPerPage = 50;
 
 const columns: readonly Column<NodeListStub>[] = [
-  { key: 'name', title: texts.columns.name, cell: ({ Name }) => Name, sort: 'name' },
+  { key: 'name', title: strings.columns.name, cell: ({ Name }) => Name, sort: 'name' },
   {
     key: 'state',
-    title: texts.columns.state,
+    title: strings.columns.state,
     cell: (node) => <Badge plain {...nodeState(node)} />,
     sort: 'status',
   },
   {
     key: 'datacenter',
-    title: texts.columns.datacenter,
+    title: strings.columns.datacenter,
     cell: ({ Datacenter }) => Datacenter,
     sort: 'datacenter',
     wide: true,
   },
-  { key: 'pool', title: texts.columns.pool, cell: ({ NodePool }) => NodePool, sort: 'pool', wide: true },
-  { key: 'memory', title: texts.columns.memory, cell: memoryText, sort: 'memory', end: true },
-  { key: 'cpu', title: texts.columns.cpu, cell: cpuText, sort: 'cpu', end: true, wide: true },
+  { key: 'pool', title: strings.columns.pool, cell: ({ NodePool }) => NodePool, sort: 'pool', wide: true },
+  { key: 'memory', title: strings.columns.memory, cell: memoryText, sort: 'memory', end: true },
+  { key: 'cpu', title: strings.columns.cpu, cell: cpuText, sort: 'cpu', end: true, wide: true },
   {
     key: 'allocations',
-    title: texts.columns.allocations,
-    cell: ({ Allocated }) => countText(Allocated?.Allocations ?? 0),
+    title: strings.columns.allocations,
+    cell: ({ Allocated }) => formatCount(Allocated?.Allocations ?? 0),
     end: true,
     wide: true,
   },
   {
     key: 'version',
-    title: texts.columns.version,
+    title: strings.columns.version,
     cell: ({ Version }) => Version,
     sort: 'version',
     wide: true,
@@ -61,12 +61,12 @@ const columns: readonly Column<NodeListStub>[] = [
 
 function memoryText({ Allocated, NodeResources, ReservedResources }: NodeListStub): string {
   const all = (NodeResources?.Memory.MemoryMB ?? 0) - (ReservedResources?.Memory.MemoryMB ?? 0);
-  return all > 0 ? `${percentText((Allocated?.MemoryMB ?? 0) / all)} of ${mebibytesText(all)}` : '';
+  return all > 0 ? `${formatPercent((Allocated?.MemoryMB ?? 0) / all)} of ${formatMebibytes(all)}` : '';
 }
 
 function cpuText({ Allocated, NodeResources, ReservedResources }: NodeListStub): string {
   const all = (NodeResources?.Cpu.CpuShares ?? 0) - (ReservedResources?.Cpu.CpuShares ?? 0);
-  return all > 0 ? percentText((Allocated?.CPU ?? 0) / all) : '';
+  return all > 0 ? formatPercent((Allocated?.CPU ?? 0) / all) : '';
 }
 
 /** The API filter expression for each state. */
@@ -90,7 +90,7 @@ export function NodeList({ query }: { readonly query: URLSearchParams }): JSX.El
   const filter = [name === '' ? '' : `Name contains ${JSON.stringify(name)}`, filters[state] ?? '']
     .filter((part) => part !== '')
     .join(' and ');
-  const { value, error, again, nextToken } = useLive(routes.nodes.list, {
+  const { value, error, retry, nextToken } = useLive(routes.nodes.list, {
     query: { resources: true, allocated: true, sort: sort.by },
     options: { perPage: rowsPerPage, nextToken: after, filter, reverse: sort.reverse },
   });
@@ -101,40 +101,40 @@ export function NodeList({ query }: { readonly query: URLSearchParams }): JSX.El
         <Field
           bare
           type="search"
-          label={texts.find}
-          placeholder={texts.find}
+          label={strings.find}
+          placeholder={strings.find}
           value={name}
           onChange={(text) => setQuery({ name: text, after: '' })}
         />
         <Select
           bare
-          label={texts.state}
+          label={strings.state}
           value={state}
           options={[
-            { value: '', text: texts.anyState },
-            ...Object.entries(stateTexts.nodes).map(([key, text]) => ({ value: key, text })),
+            { value: '', text: strings.anyState },
+            ...Object.entries(stateStrings.nodes).map(([key, text]) => ({ value: key, text })),
           ]}
           onChange={(next) => setQuery({ state: next, after: '' })}
         />
       </div>
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={value === undefined} />}
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={value === undefined} />}
       {value === undefined && error === undefined && <Loading lines={8} />}
       {value !== undefined && (
         <Table
-          label={texts.title}
+          label={strings.title}
           columns={columns}
           rows={value ?? []}
           keyOf={({ ID }) => ID}
-          href={({ ID }) => pageOf.node(ID)}
+          href={({ ID }) => linkTo.node(ID)}
           sort={sort}
           onSort={({ by, reverse }) => setQuery({ sort: by, order: reverse ? 'down' : '', after: '' })}
           list={`${filter} ${after} ${sort.by} ${sort.reverse}`}
           empty={
-            <Empty
-              title={texts.noMatch}
+            <EmptyState
+              title={strings.noMatch}
               actions={
                 isFiltered && (
-                  <Button onClick={() => setQuery({ name: '', state: '', after: '' })}>{texts.clear}</Button>
+                  <Button onClick={() => setQuery({ name: '', state: '', after: '' })}>{strings.clear}</Button>
                 )
               }
             />

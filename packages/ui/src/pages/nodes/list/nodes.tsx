@@ -3,31 +3,31 @@
 
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { type PageProps, ProblemNotice, setQuery, to, useMay, useTitle } from '../../../app/index.ts';
+import { type PageProps, ProblemNotice, setQuery, to, usePermissions, useTitle } from '../../../app/index.ts';
 import {
-  countText,
-  Empty,
+  formatCount,
+  EmptyState,
   Field,
   LinkButton,
   Loading,
-  PageHead,
-  PartsBar,
-  percentText,
-  Segments,
+  PageHeader,
+  StackedBar,
+  formatPercent,
+  SegmentedControl,
   Select,
 } from '../../../design/index.ts';
-import { nodeTexts as texts } from '../../../strings/nodes.ts';
-import { stateTexts } from '../../../strings/objects.ts';
-import { toneOf } from '../map/draw.ts';
+import { nodeStrings as strings } from '../../../strings/nodes.ts';
+import { stateStrings } from '../../../strings/objects.ts';
+import { nodeStateTones } from '../map/draw.ts';
 import {
-  type Grouping,
-  grouped,
+  type MapGrouping,
+  groupNodes,
   type MapState,
-  type Measure,
+  type MapResource,
   type NodeSet,
-  shareOf,
+  allocatedShare,
 } from '../map/node-set.ts';
-import { Picture } from '../map/picture.tsx';
+import { NodeMapCanvas } from '../map/picture.tsx';
 import { useNodeSet } from '../map/use-node-set.ts';
 import { NodeList } from './node-list.tsx';
 
@@ -36,25 +36,25 @@ const options = <K extends string>(names: Readonly<Record<K, string>>): { value:
 
 /** The page that shows all nodes, as a utilization map or as a list. */
 export function Page({ query }: PageProps): JSX.Element {
-  useTitle(texts.title);
+  useTitle(strings.title);
   const { nodes, error } = useNodeSet();
-  const may = useMay(['management']);
+  const permissions = usePermissions(['management']);
   const isList = query.get('view') === 'list';
   return (
     <>
-      <PageHead
-        title={texts.title}
+      <PageHeader
+        title={strings.title}
         actions={
-          may.refused('management') === undefined && (
+          permissions.deniedReason('management') === undefined && (
             <LinkButton icon="plus" href={to('machines/join')}>
-              {texts.join}
+              {strings.join}
             </LinkButton>
           )
         }
       />
       {error !== undefined && <ProblemNotice error={error} whole={nodes === undefined} />}
       {nodes === undefined && error === undefined && <Loading lines={8} />}
-      {nodes?.size === 0 && <Empty title={texts.none}>{texts.noneHint}</Empty>}
+      {nodes?.size === 0 && <EmptyState title={strings.none}>{strings.noneHint}</EmptyState>}
       {nodes !== undefined && nodes.size > 0 && (
         <>
           <States nodes={nodes} query={query} />
@@ -84,19 +84,19 @@ function States({ nodes, query }: { readonly nodes: NodeSet; readonly query: URL
   const view = query.get('view') === 'list' ? 'list' : 'map';
   return (
     <div class="node-states">
-      <PartsBar
-        label={texts.title}
+      <StackedBar
+        label={strings.title}
         parts={states.map((state) => ({
-          tone: toneOf[state],
-          word: stateTexts.nodes[state],
+          tone: nodeStateTones[state],
+          label: stateStrings.nodes[state],
           count: countOf(nodes, state),
           href: to('clients', { view: 'list', state }),
         }))}
       />
-      <Segments
-        label={texts.view}
+      <SegmentedControl
+        label={strings.view}
         value={view}
-        options={options(texts.views)}
+        options={options(strings.views)}
         onChange={(next) => setQuery({ view: next === 'map' ? '' : next })}
       />
     </div>
@@ -110,16 +110,16 @@ function ClusterMap({
   readonly nodes: NodeSet;
   readonly query: URLSearchParams;
 }): JSX.Element {
-  const by = oneOf(texts.groups, query.get('by'), 'datacenter') as Grouping;
-  const measure = oneOf(texts.measures, query.get('fill'), 'memory') as Measure;
+  const by = oneOf(strings.groups, query.get('by'), 'datacenter') as MapGrouping;
+  const measure = oneOf(strings.resources, query.get('fill'), 'memory') as MapResource;
   const name = query.get('name') ?? '';
   const groups = useMemo(() => {
     const wanted = name.toLowerCase();
     const shown = [...nodes.values()].filter((node) => node.name.toLowerCase().includes(wanted));
-    return grouped(shown, by);
+    return groupNodes(shown, by);
   }, [nodes, by, name]);
-  const said = states
-    .map((state) => `${countText(countOf(nodes, state))} ${stateTexts.nodes[state]}`)
+  const summary = states
+    .map((state) => `${formatCount(countOf(nodes, state))} ${stateStrings.nodes[state]}`)
     .join(', ');
   return (
     <>
@@ -127,32 +127,32 @@ function ClusterMap({
         <Field
           bare
           type="search"
-          label={texts.find}
-          placeholder={texts.find}
+          label={strings.find}
+          placeholder={strings.find}
           value={name}
           onChange={(text) => setQuery({ name: text })}
         />
         <Select
-          label={texts.group}
+          label={strings.group}
           bare
           value={by}
-          options={options(texts.groups)}
+          options={options(strings.groups)}
           onChange={(next) => setQuery({ by: next })}
         />
-        <Segments
-          label={texts.measure}
+        <SegmentedControl
+          label={strings.resource}
           value={measure}
-          options={options(texts.measures)}
+          options={options(strings.resources)}
           onChange={(next) => setQuery({ fill: next })}
         />
         <span class="muted">
-          {texts.promised(texts.measures[measure], percentText(shareOf(nodes.values(), measure)))}
+          {strings.allocated(strings.resources[measure], formatPercent(allocatedShare(nodes.values(), measure)))}
         </span>
       </div>
       {groups.length === 0 ? (
-        <Empty title={texts.noMatch} />
+        <EmptyState title={strings.noMatch} />
       ) : (
-        <Picture groups={groups} measure={measure} label={texts.picture(nodes.size, said)} />
+        <NodeMapCanvas groups={groups} measure={measure} label={strings.mapLabel(nodes.size, summary)} />
       )}
     </>
   );

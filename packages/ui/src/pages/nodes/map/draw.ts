@@ -2,11 +2,11 @@
 // Draws the node map on a canvas. Fill level and color show utilization, and symbols mark nodes that aren't ready.
 
 import type { Tone } from '../../../design/index.ts';
-import type { Cell, Layout } from './layout.ts';
-import type { MapNode, MapState, Measure } from './node-set.ts';
+import type { MapCell, MapLayout } from './layout.ts';
+import type { MapNode, MapState, MapResource } from './node-set.ts';
 
 /** The theme's colors and font, resolved for drawing the node map. */
-export interface Colors {
+export interface MapColors {
   readonly text: string;
   readonly muted: string;
   readonly line: string;
@@ -16,7 +16,7 @@ export interface Colors {
 }
 
 /** Resolves the theme's CSS color variables through a temporary element, because a canvas can't use them. */
-export function colorsOf(element: HTMLElement): Colors {
+export function resolveMapColors(element: HTMLElement): MapColors {
   const probe = document.createElement('span');
   element.append(probe);
   const read = (name: string): string => {
@@ -37,7 +37,7 @@ export function colorsOf(element: HTMLElement): Colors {
 }
 
 /** The tone of each node state on the map. */
-export const toneOf: Readonly<Record<MapState, Tone>> = {
+export const nodeStateTones: Readonly<Record<MapState, Tone>> = {
   ready: 'good',
   ineligible: 'off',
   draining: 'busy',
@@ -52,17 +52,17 @@ function fullness(share: number): Tone {
 }
 
 /** Everything needed to draw the node map. */
-export interface Scene {
-  readonly layout: Layout;
-  readonly colors: Colors;
-  readonly measure: Measure;
+export interface MapScene {
+  readonly layout: MapLayout;
+  readonly colors: MapColors;
+  readonly measure: MapResource;
   readonly heading: (name: string, count: number) => string;
   /** The text below a node's name on large cells. */
   readonly line: (node: MapNode) => string;
 }
 
 /** Draws the node map. Given the layout already on the canvas as `before`, it redraws only changed cells. */
-export function draw(context: CanvasRenderingContext2D, scene: Scene, before?: Layout): void {
+export function drawNodeMap(context: CanvasRenderingContext2D, scene: MapScene, before?: MapLayout): void {
   const { layout, colors, heading } = scene;
   context.textBaseline = 'middle';
   if (!before) {
@@ -80,11 +80,11 @@ export function draw(context: CanvasRenderingContext2D, scene: Scene, before?: L
   }
 }
 
-function tonesOf({ node }: Cell, { colors, measure }: Scene): readonly [strong: string, soft: string] {
-  return colors.tones[node.state === 'ready' ? fullness(node[measure]) : toneOf[node.state]];
+function tonesOf({ node }: MapCell, { colors, measure }: MapScene): readonly [strong: string, soft: string] {
+  return colors.tones[node.state === 'ready' ? fullness(node[measure]) : nodeStateTones[node.state]];
 }
 
-function drawSquare(context: CanvasRenderingContext2D, cell: Cell, scene: Scene): void {
+function drawSquare(context: CanvasRenderingContext2D, cell: MapCell, scene: MapScene): void {
   const { x, y, node } = cell;
   const { width, height } = scene.layout;
   const share = Math.min(1, node[scene.measure]);
@@ -102,7 +102,7 @@ function drawSquare(context: CanvasRenderingContext2D, cell: Cell, scene: Scene)
 
 const padding = 12;
 
-function drawCard(context: CanvasRenderingContext2D, cell: Cell, scene: Scene): void {
+function drawCard(context: CanvasRenderingContext2D, cell: MapCell, scene: MapScene): void {
   const { x, y, node } = cell;
   const { layout, colors, measure, line } = scene;
   const { width, height } = layout;
@@ -144,7 +144,7 @@ function drawCard(context: CanvasRenderingContext2D, cell: Cell, scene: Scene): 
 /** Draws a cross (down), slash (disconnected), dash (ineligible) or wedge (draining, initializing). */
 function drawSign(
   context: CanvasRenderingContext2D,
-  { x, y }: Cell,
+  { x, y }: MapCell,
   { size, color, state }: { readonly size: number; readonly color: string; readonly state: MapState },
 ): void {
   const inset = size * 0.22;

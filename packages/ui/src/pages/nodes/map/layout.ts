@@ -4,23 +4,23 @@
 import type { MapNode, NodeGroup } from './node-set.ts';
 
 /** A node and its position on the map, in CSS pixels. */
-export interface Cell {
+export interface MapCell {
   readonly node: MapNode;
   readonly x: number;
   readonly y: number;
 }
 
 /** A group's heading on the node map. */
-export interface Heading {
+export interface MapHeading {
   readonly text: string;
   readonly count: number;
   readonly y: number;
 }
 
 /** Positions and sizes of everything on the node map, in CSS pixels. */
-export interface Layout {
-  readonly cells: readonly Cell[];
-  readonly headings: readonly Heading[];
+export interface MapLayout {
+  readonly cells: readonly MapCell[];
+  readonly headings: readonly MapHeading[];
   /** Size of each cell. */
   readonly width: number;
   readonly height: number;
@@ -49,15 +49,15 @@ const sizes: readonly CellSize[] = [
 ];
 
 /** Arranges groups of nodes in a grid of the given width. */
-export function layOut(groups: readonly NodeGroup[], room: number): Layout {
+export function layOutNodeMap(groups: readonly NodeGroup[], availableWidth: number): MapLayout {
   const count = groups.reduce((sum, { nodes }) => sum + nodes.length, 0);
   const size = sizes.find(({ most }) => count <= most) ?? (sizes.at(-1) as CellSize);
-  const columns = Math.max(1, Math.floor((room + size.gap) / (size.width + size.gap)));
+  const columns = Math.max(1, Math.floor((availableWidth + size.gap) / (size.width + size.gap)));
   // Named cells fill the row.
   const named = size.width > 100;
-  const width = named ? Math.min(220, (room - (columns - 1) * size.gap) / columns) : size.width;
-  const cells: Cell[] = [];
-  const headings: Heading[] = [];
+  const width = named ? Math.min(220, (availableWidth - (columns - 1) * size.gap) / columns) : size.width;
+  const cells: MapCell[] = [];
+  const headings: MapHeading[] = [];
   let y = 0;
   for (const { name, nodes } of groups) {
     headings.push({ text: name, count: nodes.length, y });
@@ -74,7 +74,7 @@ export function layOut(groups: readonly NodeGroup[], room: number): Layout {
 }
 
 /** Whether two layouts have the same positions and headings, regardless of which node is in each cell. */
-export function isSameShape(a: Layout, b: Layout): boolean {
+export function isSameShape(a: MapLayout, b: MapLayout): boolean {
   return (
     a.cells.length === b.cells.length &&
     a.width === b.width &&
@@ -87,11 +87,11 @@ export function isSameShape(a: Layout, b: Layout): boolean {
 }
 
 /** Returns the index of the cell at a point, or -1. Uses binary search. */
-export function cellAt({ cells, width, height }: Layout, x: number, y: number): number {
+export function cellAt({ cells, width, height }: MapLayout, x: number, y: number): number {
   let [low, high] = [0, cells.length - 1];
   while (low <= high) {
     const middle = (low + high) >> 1;
-    const cell = cells[middle] as Cell;
+    const cell = cells[middle] as MapCell;
     const isIn = y >= cell.y && y < cell.y + height;
     if (isIn && x >= cell.x && x < cell.x + width) return middle;
     if (cell.y + height <= y || (isIn && cell.x < x)) low = middle + 1;
@@ -101,14 +101,14 @@ export function cellAt({ cells, width, height }: Layout, x: number, y: number): 
 }
 
 /** Returns the index of the adjacent cell in the direction of an arrow key. */
-export function neighbour({ cells }: Layout, from: number, key: string): number {
+export function adjacentCell({ cells }: MapLayout, from: number, key: string): number {
   const here = cells[from];
   if (!here) return cells.length > 0 ? 0 : -1;
   if (key === 'ArrowRight') return Math.min(cells.length - 1, from + 1);
   if (key === 'ArrowLeft') return Math.max(0, from - 1);
   const step = key === 'ArrowDown' ? 1 : -1;
   for (let at = from + step; at >= 0 && at < cells.length; at += step) {
-    const cell = cells[at] as Cell;
+    const cell = cells[at] as MapCell;
     if (cell.y !== here.y && (step > 0 ? cell.x >= here.x : cell.x <= here.x)) return at;
   }
   return from;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeMap } from '@serai/api';
-import { cellAt, layOut, neighbour } from './layout.ts';
-import { grouped, type NodeSet, withChanges } from './node-set.ts';
+import { cellAt, layOutNodeMap, adjacentCell } from './layout.ts';
+import { groupNodes, type NodeSet, applyNodeChanges } from './node-set.ts';
 
 const empty: NodeSet = new Map();
 
@@ -32,10 +32,10 @@ function mapOf(names: readonly string[], more: Partial<NodeMap> = {}): NodeMap {
 }
 
 test('changes of the cluster come into the picture, and nothing moves without one', () => {
-  const all = withChanges(empty, mapOf(['n1', 'n2', 'n10']));
+  const all = applyNodeChanges(empty, mapOf(['n1', 'n2', 'n10']));
   assert.equal(all.get('id-n1')?.memory, 0.25);
-  assert.equal(withChanges(all, mapOf([], { All: false })), all);
-  const later = withChanges(all, mapOf(['n2'], { All: false, Memory: [900], Gone: ['id-n1'] }));
+  assert.equal(applyNodeChanges(all, mapOf([], { All: false })), all);
+  const later = applyNodeChanges(all, mapOf(['n2'], { All: false, Memory: [900], Gone: ['id-n1'] }));
   assert.deepEqual([...later.keys()], ['id-n2', 'id-n10']);
   assert.equal(later.get('id-n2')?.memory, 0.9);
 });
@@ -43,23 +43,23 @@ test('changes of the cluster come into the picture, and nothing moves without on
 test('nodes stand by name in their group, and are found where they stand', () => {
   for (const count of [3, 300, 1000, 5000]) {
     const names = Array.from({ length: count }, (_, at) => `n${at}`);
-    const groups = grouped(withChanges(empty, mapOf(names)).values(), 'datacenter');
+    const groups = groupNodes(applyNodeChanges(empty, mapOf(names)).values(), 'datacenter');
     assert.deepEqual(
       groups.map(({ name }) => name),
       ['ams', 'fra'],
     );
-    for (const room of [300, 1100]) {
-      const layout = layOut(groups, room);
+    for (const container of [300, 1100]) {
+      const layout = layOutNodeMap(groups, container);
       assert.equal(layout.cells.length, count);
       for (const [at, { x, y }] of layout.cells.entries()) {
-        assert.ok(x + layout.width <= room + 0.01 && y + layout.height <= layout.total);
+        assert.ok(x + layout.width <= container + 0.01 && y + layout.height <= layout.total);
         assert.equal(cellAt(layout, x + 1, y + 1), at);
       }
       assert.equal(cellAt(layout, 1, 1), -1, 'a heading is no node');
-      assert.equal(neighbour(layout, 0, 'ArrowLeft'), 0);
-      assert.equal(neighbour(layout, 0, 'ArrowRight'), 1);
-      const below = neighbour(layout, 0, 'ArrowDown');
-      if (count > 3) assert.equal(neighbour(layout, below, 'ArrowUp'), 0);
+      assert.equal(adjacentCell(layout, 0, 'ArrowLeft'), 0);
+      assert.equal(adjacentCell(layout, 0, 'ArrowRight'), 1);
+      const below = adjacentCell(layout, 0, 'ArrowDown');
+      if (count > 3) assert.equal(adjacentCell(layout, below, 'ArrowUp'), 0);
     }
   }
 });

@@ -6,9 +6,9 @@ import { type NodeMap, nodeMapStates } from '@serai/api';
 /** A node's state on the map, such as ready, draining or down. */
 export type MapState = (typeof nodeMapStates)[number];
 /** The resource whose utilization the node map shows. */
-export type Measure = 'memory' | 'cpu' | 'disk';
+export type MapResource = 'memory' | 'cpu' | 'disk';
 /** The attribute by which the node map groups nodes. */
-export type Grouping = 'datacenter' | 'pool' | 'class' | 'state';
+export type MapGrouping = 'datacenter' | 'pool' | 'class' | 'state';
 
 /** One node as the map shows it. */
 export interface MapNode {
@@ -32,10 +32,10 @@ export type NodeSet = ReadonlyMap<string, MapNode>;
 const order = new Intl.Collator('en', { numeric: true });
 
 /** Applies a delta, returning the same set if it is empty. Sorts only after additions or renames, because that can take over a frame. */
-export function withChanges(before: NodeSet, map: NodeMap): NodeSet {
+export function applyNodeChanges(before: NodeSet, map: NodeMap): NodeSet {
   const ids = map.ID ?? [];
-  const gone = map.Gone ?? [];
-  if (!map.All && ids.length === 0 && gone.length === 0) return before;
+  const removed = map.Gone ?? [];
+  if (!map.All && ids.length === 0 && removed.length === 0) return before;
   const nodes = new Map(map.All ? [] : before);
   let isSorted = true;
   for (const [at, id] of ids.entries()) {
@@ -43,7 +43,7 @@ export function withChanges(before: NodeSet, map: NodeMap): NodeSet {
     isSorted &&= nodes.get(id)?.name === node.name;
     nodes.set(id, node);
   }
-  for (const id of gone) nodes.delete(id);
+  for (const id of removed) nodes.delete(id);
   return isSorted ? nodes : new Map([...nodes].sort(([, a], [, b]) => order.compare(a.name, b.name)));
 }
 
@@ -73,7 +73,7 @@ export interface NodeGroup {
 }
 
 /** Groups nodes by an attribute and sorts the groups by name. Nodes keep their order, so utilization never moves them. */
-export function grouped(nodes: Iterable<MapNode>, by: Grouping): readonly NodeGroup[] {
+export function groupNodes(nodes: Iterable<MapNode>, by: MapGrouping): readonly NodeGroup[] {
   const groups = new Map<string, MapNode[]>();
   for (const node of nodes) {
     const group = groups.get(node[by]);
@@ -86,7 +86,7 @@ export function grouped(nodes: Iterable<MapNode>, by: Grouping): readonly NodeGr
 }
 
 /** Returns the allocated fraction of a resource across all ready nodes. Memory is weighted by node size. */
-export function shareOf(nodes: Iterable<MapNode>, measure: Measure): number {
+export function allocatedShare(nodes: Iterable<MapNode>, measure: MapResource): number {
   let [used, all] = [0, 0];
   for (const node of nodes) {
     if (node.state !== 'ready') continue;

@@ -3,29 +3,29 @@
 
 import type { JSX, TargetedMouseEvent } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { go, pageOf } from '../../../app/index.ts';
-import { countText, percentText, usePreference } from '../../../design/index.ts';
-import { nodeTexts as texts } from '../../../strings/nodes.ts';
-import { stateTexts } from '../../../strings/objects.ts';
-import { type Colors, colorsOf, draw } from './draw.ts';
-import { cellAt, isSameShape, type Layout, layOut, neighbour } from './layout.ts';
-import type { MapNode, Measure, NodeGroup } from './node-set.ts';
+import { navigate, linkTo } from '../../../app/index.ts';
+import { formatCount, formatPercent, usePreference } from '../../../design/index.ts';
+import { nodeStrings as strings } from '../../../strings/nodes.ts';
+import { stateStrings } from '../../../strings/objects.ts';
+import { type MapColors, resolveMapColors, drawNodeMap } from './draw.ts';
+import { cellAt, isSameShape, type MapLayout, layOutNodeMap, adjacentCell } from './layout.ts';
+import type { MapNode, MapResource, NodeGroup } from './node-set.ts';
 
-interface PictureProps {
+interface NodeMapCanvasProps {
   readonly groups: readonly NodeGroup[];
-  readonly measure: Measure;
+  readonly measure: MapResource;
   /** Description for screen readers. */
   readonly label: string;
 }
 
 /** A canvas that shows the utilization and state of every node. Click or Enter opens a node. */
-export function Picture({ groups, measure, label }: PictureProps): JSX.Element {
-  const room = useRef<HTMLDivElement>(null);
+export function NodeMapCanvas({ groups, measure, label }: NodeMapCanvasProps): JSX.Element {
+  const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
-  const width = useWidth(room);
+  const width = useWidth(container);
   const [current, setCurrent] = useState(-1);
   const theme = usePreference('theme');
-  const layout = useMemo(() => layOut(groups, width), [groups, width]);
+  const layout = useMemo(() => layOutNodeMap(groups, width), [groups, width]);
   const painted = useRef<Painted | undefined>(undefined);
   useEffect(() => {
     const frame = requestAnimationFrame(() => {
@@ -40,12 +40,12 @@ export function Picture({ groups, measure, label }: PictureProps): JSX.Element {
     return cellAt(layout, event.clientX - left, event.clientY - top);
   };
   return (
-    <div class="node-picture" ref={room}>
+    <div class="node-picture" ref={container}>
       <canvas
         ref={canvas}
         tabIndex={0}
         role="img"
-        aria-label={`${label}. ${texts.pictureHelp}`}
+        aria-label={`${label}. ${strings.mapHelp}`}
         onMouseMove={(event) => setCurrent(point(event))}
         onMouseLeave={() => setCurrent(-1)}
         onBlur={() => setCurrent(-1)}
@@ -54,7 +54,7 @@ export function Picture({ groups, measure, label }: PictureProps): JSX.Element {
           if (event.key === 'Enter') open(layout, current);
           else if (event.key.startsWith('Arrow')) {
             event.preventDefault();
-            setCurrent(neighbour(layout, current, event.key));
+            setCurrent(adjacentCell(layout, current, event.key));
           }
         }}
       />
@@ -85,22 +85,22 @@ export function Picture({ groups, measure, label }: PictureProps): JSX.Element {
   );
 }
 
-function tip(node: MapNode, measure: Measure): string {
-  const filled = `${texts.measures[measure]} ${percentText(node[measure])}`;
-  return texts.onNode(node.name, stateTexts.nodes[node.state], filled, node.allocations);
+function tip(node: MapNode, measure: MapResource): string {
+  const filled = `${strings.resources[measure]} ${formatPercent(node[measure])}`;
+  return strings.tooltip(node.name, stateStrings.nodes[node.state], filled, node.allocations);
 }
 
-function open({ cells }: Layout, at: number): void {
+function open({ cells }: MapLayout, at: number): void {
   const cell = cells[at];
-  if (cell) go(pageOf.node(cell.node.id));
+  if (cell) navigate(linkTo.node(cell.node.id));
 }
 
-function useWidth(room: { readonly current: HTMLDivElement | null }): number {
+function useWidth(container: { readonly current: HTMLDivElement | null }): number {
   const [width, set] = useState(0);
   useEffect(() => {
-    if (!room.current) return;
+    if (!container.current) return;
     const observer = new ResizeObserver(([entry]) => set(Math.floor(entry?.contentRect.width ?? 0)));
-    observer.observe(room.current);
+    observer.observe(container.current);
     return () => observer.disconnect();
   }, []);
   return width;
@@ -108,14 +108,14 @@ function useWidth(room: { readonly current: HTMLDivElement | null }): number {
 
 interface Shown {
   readonly width: number;
-  readonly layout: Layout;
-  readonly measure: Measure;
+  readonly layout: MapLayout;
+  readonly measure: MapResource;
 }
 
 interface Painted extends Shown {
   /** Identifies the scale, width, resource and theme. A change forces a full redraw. */
   readonly look: string;
-  readonly colors: Colors;
+  readonly colors: MapColors;
 }
 
 /** Draws the map and returns what the canvas now shows. */
@@ -134,17 +134,17 @@ function paint(canvas: HTMLCanvasElement, shown: Shown, before: Painted | undefi
     canvas.style.height = `${high}px`;
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
   }
-  const colors = kept?.colors ?? colorsOf(place);
+  const colors = kept?.colors ?? resolveMapColors(place);
   const scene = {
     layout,
     measure,
     colors,
-    heading: (name: string, count: number) => `${name || texts.noClass}  ${countText(count)}`,
+    heading: (name: string, count: number) => `${name || strings.noClass}  ${formatCount(count)}`,
     line: (node: MapNode) =>
       node.state === 'ready'
-        ? texts.card(percentText(node[measure]), node.allocations)
-        : stateTexts.nodes[node.state],
+        ? strings.card(formatPercent(node[measure]), node.allocations)
+        : stateStrings.nodes[node.state],
   };
-  draw(context, scene, kept?.layout);
+  drawNodeMap(context, scene, kept?.layout);
   return { ...shown, look, colors };
 }

@@ -4,23 +4,23 @@
 import { routes } from '@serai/api';
 import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../../app/index.ts';
-import { type NodeSet, withChanges } from './node-set.ts';
+import { type NodeSet, applyNodeChanges } from './node-set.ts';
 
 /** Polling interval in milliseconds. */
 const everyMs = 1_000;
 
 /** What `useNodeSet` returns: the nodes and the latest error. */
-export interface Nodes {
+export interface NodeSetState {
   /** Undefined while loading. */
   readonly nodes: NodeSet | undefined;
   readonly error: unknown;
 }
 
 /** Returns all nodes for the map, polling for deltas every second while the tab is visible. */
-export function useNodeSet(): Nodes {
-  const [found, set] = useState<Nodes>({ nodes: undefined, error: undefined });
+export function useNodeSet(): NodeSetState {
+  const [found, set] = useState<NodeSetState>({ nodes: undefined, error: undefined });
   useEffect(() => {
-    const gone = new AbortController();
+    const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     let since = 0;
     const ask = async (): Promise<void> => {
@@ -28,22 +28,22 @@ export function useNodeSet(): Nodes {
         if (!document.hidden) {
           const { value, meta } = await client().request(routes.overview.nodeMap, {
             query: { since },
-            signal: gone.signal,
+            signal: abort.signal,
           });
           since = meta.Index;
           set((now) => {
-            const nodes = withChanges(now.nodes ?? new Map(), value);
+            const nodes = applyNodeChanges(now.nodes ?? new Map(), value);
             return nodes === now.nodes && now.error === undefined ? now : { nodes, error: undefined };
           });
         }
       } catch (error) {
-        if (!gone.signal.aborted) set(({ nodes }) => ({ nodes, error }));
+        if (!abort.signal.aborted) set(({ nodes }) => ({ nodes, error }));
       }
-      if (!gone.signal.aborted) timer = setTimeout(() => void ask(), everyMs);
+      if (!abort.signal.aborted) timer = setTimeout(() => void ask(), everyMs);
     };
     void ask();
     return () => {
-      gone.abort();
+      abort.abort();
       clearTimeout(timer);
     };
   }, []);

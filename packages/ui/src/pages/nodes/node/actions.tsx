@@ -4,22 +4,22 @@
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, useActor } from '../../../app/index.ts';
-import { Button, Check, Confirm, Field, Select } from '../../../design/index.ts';
-import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
+import { client, useClusterActions } from '../../../app/index.ts';
+import { Button, Checkbox, ConfirmDialog, Field, Select } from '../../../design/index.ts';
+import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 import { ImpactView } from './impact-view.tsx';
 
-type Shown = ResponseOf<typeof routes.nodes.get>;
+type NodeDetails = ResponseOf<typeof routes.nodes.get>;
 
 interface ActionsProps {
-  readonly node: Shown;
-  readonly refused: string | undefined;
+  readonly node: NodeDetails;
+  readonly disabledReason: string | undefined;
 }
 
 /** Buttons to drain a node or change its eligibility. A drain shows its impact first. */
-export function NodeActions({ node, refused }: ActionsProps): JSX.Element {
+export function NodeActions({ node, disabledReason }: ActionsProps): JSX.Element {
   const [open, setOpen] = useState<'drain' | 'stop' | undefined>();
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const close = (): void => setOpen(undefined);
   const isEligible = node.SchedulingEligibility === 'eligible';
   const setEligible = (Eligibility: 'eligible' | 'ineligible'): Promise<void> =>
@@ -29,21 +29,21 @@ export function NodeActions({ node, refused }: ActionsProps): JSX.Element {
           params: { id: node.ID },
           body: { NodeID: node.ID, Eligibility },
         }),
-      Eligibility === 'eligible' ? texts.enabled(node.Name) : texts.disabled(node.Name),
+      Eligibility === 'eligible' ? strings.markedEligible(node.Name) : strings.markedIneligible(node.Name),
     );
   return (
     <>
       {node.DrainStrategy ? (
-        <Button icon="revert" refused={refused} onClick={() => setOpen('stop')}>
-          {texts.stopDrain}
+        <Button icon="revert" disabledReason={disabledReason} onClick={() => setOpen('stop')}>
+          {strings.cancelDrain}
         </Button>
       ) : (
         <>
-          <Button refused={refused} onClick={() => void setEligible(isEligible ? 'ineligible' : 'eligible')}>
-            {isEligible ? texts.disable : texts.enable}
+          <Button disabledReason={disabledReason} onClick={() => void setEligible(isEligible ? 'ineligible' : 'eligible')}>
+            {isEligible ? strings.markIneligible : strings.markEligible}
           </Button>
-          <Button icon="download" refused={refused} onClick={() => setOpen('drain')}>
-            {texts.drain}
+          <Button icon="download" disabledReason={disabledReason} onClick={() => setOpen('drain')}>
+            {strings.drain}
           </Button>
         </>
       )}
@@ -55,7 +55,7 @@ export function NodeActions({ node, refused }: ActionsProps): JSX.Element {
 
 const hourNs = 3_600_000_000_000;
 /** Drain deadlines in nanoseconds. 0 means no deadline, and a negative value forces the drain immediately. */
-const deadlines: Readonly<Record<keyof typeof texts.deadlines, number>> = {
+const deadlines: Readonly<Record<keyof typeof strings.deadlines, number>> = {
   '1h': hourNs,
   '4h': 4 * hourNs,
   '24h': 24 * hourNs,
@@ -63,11 +63,11 @@ const deadlines: Readonly<Record<keyof typeof texts.deadlines, number>> = {
   now: -1,
 };
 
-function Drain({ node, onClose }: { readonly node: Shown; readonly onClose: () => void }): JSX.Element {
-  const [deadline, setDeadline] = useState<keyof typeof texts.deadlines>('1h');
+function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose: () => void }): JSX.Element {
+  const [deadline, setDeadline] = useState<keyof typeof strings.deadlines>('1h');
   const [keepsSystem, setKeepsSystem] = useState(false);
   const [reason, setReason] = useState('');
-  const { change } = useActor();
+  const { change } = useClusterActions();
   const run = (): Promise<unknown> =>
     change(
       () =>
@@ -80,32 +80,32 @@ function Drain({ node, onClose }: { readonly node: Shown; readonly onClose: () =
             Meta: reason === '' ? null : { message: reason },
           },
         }),
-      texts.drained(node.Name),
+      strings.drained(node.Name),
     );
   return (
-    <Confirm
-      title={texts.drainTitle(node.Name)}
-      action={texts.drainAction}
+    <ConfirmDialog
+      title={strings.drainTitle(node.Name)}
+      action={strings.drainAction}
       danger
       run={run}
       onClose={onClose}
     >
-      <p>{texts.drainHint}</p>
+      <p>{strings.drainHint}</p>
       <ImpactView query={{ action: 'drain', node: node.ID }} />
       <Select
-        label={texts.deadline}
+        label={strings.deadline}
         value={deadline}
-        options={Object.entries(texts.deadlines).map(([value, text]) => ({ value, text }))}
-        onChange={(value) => setDeadline(value as keyof typeof texts.deadlines)}
+        options={Object.entries(strings.deadlines).map(([value, text]) => ({ value, text }))}
+        onChange={(value) => setDeadline(value as keyof typeof strings.deadlines)}
       />
-      <Check label={texts.keepSystem} checked={keepsSystem} onChange={setKeepsSystem} />
-      <Field label={texts.reason} value={reason} onChange={setReason} />
-    </Confirm>
+      <Checkbox label={strings.keepSystem} checked={keepsSystem} onChange={setKeepsSystem} />
+      <Field label={strings.reason} value={reason} onChange={setReason} />
+    </ConfirmDialog>
   );
 }
 
-function StopDrain({ node, onClose }: { readonly node: Shown; readonly onClose: () => void }): JSX.Element {
-  const { change } = useActor();
+function StopDrain({ node, onClose }: { readonly node: NodeDetails; readonly onClose: () => void }): JSX.Element {
+  const { change } = useClusterActions();
   const run = (): Promise<unknown> =>
     change(
       () =>
@@ -113,11 +113,11 @@ function StopDrain({ node, onClose }: { readonly node: Shown; readonly onClose: 
           params: { id: node.ID },
           body: { NodeID: node.ID, DrainSpec: null, MarkEligible: true, Meta: null },
         }),
-      texts.drainStopped(node.Name),
+      strings.drainCanceled(node.Name),
     );
   return (
-    <Confirm title={texts.stopDrainTitle(node.Name)} action={texts.stopDrain} run={run} onClose={onClose}>
-      <p>{texts.stopDrainHint}</p>
-    </Confirm>
+    <ConfirmDialog title={strings.cancelDrainTitle(node.Name)} action={strings.cancelDrain} run={run} onClose={onClose}>
+      <p>{strings.cancelDrainHint}</p>
+    </ConfirmDialog>
   );
 }

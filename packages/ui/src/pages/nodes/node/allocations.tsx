@@ -4,10 +4,10 @@
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice, setQuery } from '../../../app/index.ts';
-import { Empty, Loading, Notice, nowMs, Pager, spanText, timeOf } from '../../../design/index.ts';
+import { EmptyState, Loading, Notice, nowMs, Pager, formatDuration, parseTimestamp } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable } from '../../../objects/index.ts';
-import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
+import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
 const rowsPerPage = 50;
 const live = 'DesiredStatus == run and (ClientStatus == running or ClientStatus == pending)';
@@ -20,7 +20,7 @@ export function Allocations(props: {
   const { node, query } = props;
   const after = query.get('after') ?? '';
   const sort = { by: query.get('sort') || 'created', reverse: query.get('order') !== 'up' };
-  const { value, error, again, nextToken } = useLive(routes.allocations.list, {
+  const { value, error, retry, nextToken } = useLive(routes.allocations.list, {
     query: { sort: sort.by },
     options: {
       namespace: '*',
@@ -33,7 +33,7 @@ export function Allocations(props: {
   return (
     <>
       {node.DrainStrategy && <DrainProgress node={node} />}
-      {error !== undefined && <ProblemNotice error={error} again={again} whole={value === undefined} />}
+      {error !== undefined && <ProblemNotice error={error} retry={retry} whole={value === undefined} />}
       {value === undefined && error === undefined && <Loading lines={5} />}
       {value !== undefined && (
         <AllocationTable
@@ -42,7 +42,7 @@ export function Allocations(props: {
           sort={sort}
           onSort={({ by, reverse }) => setQuery({ sort: by, order: reverse ? '' : 'up', after: '' })}
           list={`${after} ${sort.by} ${sort.reverse}`}
-          empty={<Empty title={texts.noAllocations} />}
+          empty={<EmptyState title={strings.noAllocations} />}
         />
       )}
       <Pager
@@ -57,10 +57,10 @@ function DrainProgress({ node }: { readonly node: ResponseOf<typeof routes.nodes
   const { value } = useLive(routes.allocations.list, {
     options: { namespace: '*', filter: `NodeID == ${JSON.stringify(node.ID)} and ${live}` },
   });
-  const forced = timeOf(node.DrainStrategy?.ForceDeadline);
+  const forced = parseTimestamp(node.DrainStrategy?.ForceDeadline);
   return (
-    <Notice tone="busy" title={texts.draining((value ?? []).length)}>
-      {forced !== undefined && `${texts.forced} in ${spanText(Math.max(0, forced - nowMs()))}.`}
+    <Notice tone="busy" title={strings.draining((value ?? []).length)}>
+      {forced !== undefined && `${strings.forced} in ${formatDuration(Math.max(0, forced - nowMs()))}.`}
     </Notice>
   );
 }

@@ -3,8 +3,8 @@
 
 import type { JSX } from 'preact';
 import { setQuery } from '../../../app/index.ts';
-import { CopyButton, Empty, Field, Table } from '../../../design/index.ts';
-import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
+import { CopyButton, EmptyState, Field, Table } from '../../../design/index.ts';
+import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
 /** A searchable table of a node's fingerprinted attributes, which job constraints can use. */
 export function Attributes(props: {
@@ -21,19 +21,19 @@ export function Attributes(props: {
         <Field
           bare
           type="search"
-          label={texts.findAttribute}
-          placeholder={texts.findAttribute}
+          label={strings.findAttribute}
+          placeholder={strings.findAttribute}
           value={props.query.get('find') ?? ''}
           onChange={(find) => setQuery({ find })}
         />
       </div>
       <Table
-        label={texts.views.attributes}
+        label={strings.views.attributes}
         rows={rows}
         keyOf={([name]) => name}
         columns={[
-          { key: 'name', title: texts.key, cell: ([name]) => <code>{name}</code> },
-          { key: 'value', title: texts.value, cell: ([, value]) => <span class="long">{value}</span> },
+          { key: 'name', title: strings.key, cell: ([name]) => <code>{name}</code> },
+          { key: 'value', title: strings.value, cell: ([, value]) => <span class="long">{value}</span> },
           {
             key: 'copy',
             title: '',
@@ -43,7 +43,7 @@ export function Attributes(props: {
           },
         ]}
         list={wanted}
-        empty={<Empty title={texts.noAttribute} />}
+        empty={<EmptyState title={strings.noAttribute} />}
       />
     </>
   );

@@ -3,10 +3,10 @@
 
 import { type Impact, type RouteInput, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, pageOf } from '../../../app/index.ts';
-import { Notice, Shape, type Tone } from '../../../design/index.ts';
+import { ProblemNotice, linkTo } from '../../../app/index.ts';
+import { Notice, StatusIcon, type Tone } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { impactTexts as texts } from '../../../strings/nodes.ts';
+import { impactStrings as strings } from '../../../strings/nodes.ts';
 
 /** Maximum number of unplaceable allocations that are listed. */
 const maxNamed = 8;
@@ -17,31 +17,31 @@ export function ImpactView({
 }: {
   readonly query: NonNullable<RouteInput<typeof routes.overview.impact>['query']>;
 }): JSX.Element {
-  const { value: impact, error, again } = useLive(routes.overview.impact, { query });
+  const { value: impact, error, retry } = useLive(routes.overview.impact, { query });
   if (!impact)
     return error === undefined ? (
-      <p class="muted">{texts.looking}</p>
+      <p class="muted">{strings.checking}</p>
     ) : (
-      <ProblemNotice error={error} again={again} />
+      <ProblemNotice error={error} retry={retry} />
     );
   const allocations = impact.Allocations ?? [];
   const waiting = allocations.filter(({ Fate }) => Fate === 'waits');
   const gaps = (impact.Services ?? []).filter(({ Left }) => Left === 0);
   return (
     <div class="impact">
-      {allocations.length + impact.Hidden === 0 && <p>{texts.nothing}</p>}
+      {allocations.length + impact.Hidden === 0 && <p>{strings.nothing}</p>}
       <ul class="impact-counts">{countsOf(impact)}</ul>
       {waiting.length > 0 && (
         <ul class="impact-list">
           {waiting.slice(0, maxNamed).map(({ ID, JobID, Namespace, Why }) => (
             <li key={ID}>
-              <a href={pageOf.job({ ID: JobID, Namespace })}>{JobID}</a> <span class="muted">{Why}</span>
+              <a href={linkTo.job({ ID: JobID, Namespace })}>{JobID}</a> <span class="muted">{Why}</span>
             </li>
           ))}
         </ul>
       )}
       {gaps.length > 0 && (
-        <Notice tone="warn" title={texts.gaps}>
+        <Notice tone="warn" title={strings.unavailable}>
           {gaps.map(({ Name }) => Name).join(', ')}
         </Notice>
       )}
@@ -59,12 +59,12 @@ const fates: readonly (readonly [fate: 'moves' | 'waits' | 'ends' | 'restarts', 
 function countsOf({ Allocations, Hidden }: Impact): JSX.Element[] {
   const lines = fates.flatMap(([fate, tone]) => {
     const count = (Allocations ?? []).filter(({ Fate }) => Fate === fate).length;
-    return count === 0 ? [] : [{ tone, text: texts[fate](count) }];
+    return count === 0 ? [] : [{ tone, text: strings[fate](count) }];
   });
-  if (Hidden > 0) lines.push({ tone: 'off', text: texts.hidden(Hidden) });
+  if (Hidden > 0) lines.push({ tone: 'off', text: strings.hidden(Hidden) });
   return lines.map(({ tone, text }) => (
     <li key={text}>
-      <Shape tone={tone} /> {text}
+      <StatusIcon tone={tone} /> {text}
     </li>
   ));
 }

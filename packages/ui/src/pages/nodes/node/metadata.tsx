@@ -4,61 +4,61 @@
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, useActor, useMay } from '../../../app/index.ts';
-import { Button, Empty, Field, Loading, Table } from '../../../design/index.ts';
+import { client, ProblemNotice, useClusterActions, usePermissions } from '../../../app/index.ts';
+import { Button, EmptyState, Field, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { oneNodeTexts as texts } from '../../../strings/nodes.ts';
+import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
 /** Lists a node's static and dynamic metadata, with a form to change it. */
 export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nodes.get> }): JSX.Element {
   const query = { node_id: node.ID };
-  const { value: meta, error, again } = useLive(routes.client.readMeta, { query });
-  const refused = useMay(['write on node']).refused('write on node');
+  const { value: meta, error, retry } = useLive(routes.client.readMeta, { query });
+  const disabledReason = usePermissions(['write on node']).deniedReason('write on node');
   const [key, setKey] = useState('');
   const [text, setText] = useState('');
-  const { act } = useActor();
+  const { act } = useClusterActions();
   const apply = async (name: string, value: string | null): Promise<void> => {
     const body = { NodeID: node.ID, Meta: { [name]: value } };
-    const done = value === null ? texts.metaUnset(name) : texts.metaSet(name);
+    const done = value === null ? strings.metaUnset(name) : strings.metaSet(name);
     await act(() => client().value(routes.client.applyMeta, { query, body }), done);
-    again();
+    retry();
   };
   const rows = Object.entries(meta?.Meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   return (
     <>
-      <p class="muted">{texts.metaHint}</p>
+      <p class="muted">{strings.metaHint}</p>
       <form
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          if (key.trim() === '' || refused !== undefined) return;
+          if (key.trim() === '' || disabledReason !== undefined) return;
           void apply(key.trim(), text);
           setKey('');
           setText('');
         }}
       >
-        <Field label={texts.key} value={key} onChange={setKey} required />
-        <Field label={texts.value} value={text} onChange={setText} />
-        <Button type="submit" refused={refused}>
-          {texts.setMeta}
+        <Field label={strings.key} value={key} onChange={setKey} required />
+        <Field label={strings.value} value={text} onChange={setText} />
+        <Button type="submit" disabledReason={disabledReason}>
+          {strings.setMeta}
         </Button>
       </form>
       {meta === undefined &&
-        (error === undefined ? <Loading /> : <ProblemNotice error={error} again={again} whole />)}
+        (error === undefined ? <Loading /> : <ProblemNotice error={error} retry={retry} whole />)}
       {meta !== undefined && (
         <Table
-          label={texts.views.meta}
+          label={strings.views.meta}
           rows={rows}
           keyOf={([name]) => name}
           columns={[
-            { key: 'key', title: texts.key, cell: ([name]) => <code>{name}</code> },
-            { key: 'value', title: texts.value, cell: ([, value]) => <span class="long">{value}</span> },
+            { key: 'key', title: strings.key, cell: ([name]) => <code>{name}</code> },
+            { key: 'value', title: strings.value, cell: ([, value]) => <span class="long">{value}</span> },
             {
               key: 'from',
               title: '',
               cell: ([name]) => (
                 <span class="muted">
-                  {Object.hasOwn(meta.Dynamic ?? {}, name) ? texts.fromHere : texts.fromFile}
+                  {Object.hasOwn(meta.Dynamic ?? {}, name) ? strings.dynamicMeta : strings.staticMeta}
                 </span>
               ),
               wide: true,
@@ -72,14 +72,14 @@ export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nod
                   small
                   kind="quiet"
                   icon="close"
-                  label={`${texts.unset} ${name}`}
-                  refused={refused}
+                  label={`${strings.unset} ${name}`}
+                  disabledReason={disabledReason}
                   onClick={() => void apply(name, null)}
                 />
               ),
             },
           ]}
-          empty={<Empty title={texts.noMeta} />}
+          empty={<EmptyState title={strings.noMeta} />}
         />
       )}
     </>

@@ -3,32 +3,32 @@
 
 import { type Node, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, pageOf, to, useMay, useTitle } from '../../../app/index.ts';
+import { type PageProps, ProblemNotice, linkTo, to, usePermissions, useTitle } from '../../../app/index.ts';
 import {
   Badge,
   CopyButton,
-  Facts,
+  DescriptionList,
   Loading,
   Meter,
-  mebibytesText,
+  formatMebibytes,
   Notice,
-  PageHead,
+  PageHeader,
   Section,
   Tabs,
   Time,
-  timeOf,
+  parseTimestamp,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodeState, shortId } from '../../../objects/index.ts';
-import { nodeTexts, oneNodeTexts as texts } from '../../../strings/nodes.ts';
+import { nodeStrings, nodePageStrings as strings } from '../../../strings/nodes.ts';
 import { NodeActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Attributes } from './attributes.tsx';
 import { Events } from './events.tsx';
-import { HostUse } from './host-use.tsx';
+import { HostUsage } from './host-use.tsx';
 import { Metadata } from './metadata.tsx';
 
-type Shown = ResponseOf<typeof routes.nodes.get>;
+type NodeDetails = ResponseOf<typeof routes.nodes.get>;
 const views = ['allocations', 'attributes', 'meta', 'events'] as const;
 type View = (typeof views)[number];
 
@@ -36,23 +36,23 @@ type View = (typeof views)[number];
 export function Page({ params, query }: PageProps): JSX.Element {
   const { node: id = '', view: named = '' } = params;
   const view = views.find((each) => each === named) ?? 'allocations';
-  const { value: node, error, again } = useLive(routes.nodes.get, { params: { id } });
-  useTitle(node?.Name ?? shortId(id), nodeTexts.title);
+  const { value: node, error, retry } = useLive(routes.nodes.get, { params: { id } });
+  useTitle(node?.Name ?? shortId(id), nodeStrings.title);
   if (!node)
-    return error === undefined ? <Loading lines={10} /> : <ProblemNotice error={error} again={again} whole />;
+    return error === undefined ? <Loading lines={10} /> : <ProblemNotice error={error} retry={retry} whole />;
   return (
     <>
       <Head node={node} />
-      {error !== undefined && <ProblemNotice error={error} again={again} />}
-      <Trouble node={node} />
+      {error !== undefined && <ProblemNotice error={error} retry={retry} />}
+      <HealthNotices node={node} />
       {view === 'allocations' && <Resources node={node} />}
       <Tabs
-        label={texts.parts}
+        label={strings.sections}
         current={view}
         tabs={views.map((key) => ({
           key,
-          text: texts.views[key],
-          href: pageOf.node(id, key === 'allocations' ? '' : key),
+          text: strings.views[key],
+          href: linkTo.node(id, key === 'allocations' ? '' : key),
         }))}
       />
       <Part view={view} node={node} query={query} />
@@ -60,7 +60,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   );
 }
 
-function Part({ view, node, query }: { view: View; node: Shown; query: URLSearchParams }): JSX.Element {
+function Part({ view, node, query }: { view: View; node: NodeDetails; query: URLSearchParams }): JSX.Element {
   switch (view) {
     case 'allocations':
       return <Allocations node={node} query={query} />;
@@ -73,30 +73,30 @@ function Part({ view, node, query }: { view: View; node: Shown; query: URLSearch
   }
 }
 
-function Head({ node }: { readonly node: Shown }): JSX.Element {
+function Head({ node }: { readonly node: NodeDetails }): JSX.Element {
   const { Attributes: attributes } = node;
-  const may = useMay(['write on node']);
+  const permissions = usePermissions(['write on node']);
   const system = [attributes?.['os.name'], attributes?.['os.version'], attributes?.['cpu.arch']]
     .filter(Boolean)
     .join(' ');
   return (
     <>
-      <PageHead
+      <PageHeader
         title={node.Name}
-        crumbs={[{ text: nodeTexts.title, href: to('clients') }]}
+        crumbs={[{ text: nodeStrings.title, href: to('clients') }]}
         marks={<Badge {...nodeState(node)} />}
-        actions={<NodeActions node={node} refused={may.refused('write on node')} />}
+        actions={<NodeActions node={node} disabledReason={permissions.deniedReason('write on node')} />}
       >
         <code>{shortId(node.ID)}</code> <CopyButton text={node.ID} />
-      </PageHead>
-      <Facts
-        facts={[
-          [texts.facts.datacenter, node.Datacenter],
-          [texts.facts.pool, node.NodePool],
-          [texts.facts.class, node.NodeClass],
-          [texts.facts.address, node.HTTPAddr.replace(/:\d+$/, '')],
-          [texts.facts.system, system],
-          [texts.facts.version, attributes?.['nomad.version'] ?? ''],
+      </PageHeader>
+      <DescriptionList
+        items={[
+          [strings.details.datacenter, node.Datacenter],
+          [strings.details.pool, node.NodePool],
+          [strings.details.class, node.NodeClass],
+          [strings.details.address, node.HTTPAddr.replace(/:\d+$/, '')],
+          [strings.details.system, system],
+          [strings.details.version, attributes?.['nomad.version'] ?? ''],
         ]}
       />
     </>
@@ -104,7 +104,7 @@ function Head({ node }: { readonly node: Shown }): JSX.Element {
 }
 
 /** Shows why the node isn't ready, and which detected drivers are unhealthy. */
-function Trouble({ node }: { readonly node: Shown }): JSX.Element {
+function HealthNotices({ node }: { readonly node: NodeDetails }): JSX.Element {
   const broken = Object.entries(node.Drivers ?? {}).filter(
     ([, { Detected, Healthy }]) => Detected && !Healthy,
   );
@@ -114,10 +114,10 @@ function Trouble({ node }: { readonly node: Shown }): JSX.Element {
         <Notice tone="bad" title={node.StatusDescription} />
       )}
       {broken.map(([name, { HealthDescription, UpdateTime }]) => (
-        <Notice key={name} tone="warn" title={`${name} ${texts.broken}`}>
+        <Notice key={name} tone="warn" title={`${name} ${strings.unhealthy}`}>
           {HealthDescription}
           <p class="muted">
-            <Time at={timeOf(UpdateTime)} />
+            <Time at={parseTimestamp(UpdateTime)} />
           </p>
         </Notice>
       ))}
@@ -125,7 +125,7 @@ function Trouble({ node }: { readonly node: Shown }): JSX.Element {
   );
 }
 
-function Resources({ node }: { readonly node: Node | Shown }): JSX.Element {
+function Resources({ node }: { readonly node: Node | NodeDetails }): JSX.Element {
   const { value } = useLive(routes.nodes.list, {
     query: { allocated: true },
     options: { filter: `ID == ${JSON.stringify(node.ID)}` },
@@ -139,29 +139,29 @@ function Resources({ node }: { readonly node: Node | Shown }): JSX.Element {
     <Meter
       label={label}
       share={of.all > 0 ? of.used / of.all : 0}
-      text={texts.ofAll(of.text(of.used), of.text(of.all))}
+      text={strings.allocatedOf(of.text(of.used), of.text(of.all))}
     />
   );
   return (
     <Section>
       <div class="columns">
-        {meter(texts.promisedMemory, {
+        {meter(strings.allocatedMemory, {
           used: used?.MemoryMB ?? 0,
           all: (all?.Memory.MemoryMB ?? 0) - (kept?.Memory.MemoryMB ?? 0),
-          text: mebibytesText,
+          text: formatMebibytes,
         })}
-        {meter(texts.promisedCpu, {
+        {meter(strings.allocatedCpu, {
           used: used?.CPU ?? 0,
           all: (all?.Cpu.CpuShares ?? 0) - (kept?.Cpu.CpuShares ?? 0),
           text: (mhz) => `${(mhz / 1000).toFixed(1)} GHz`,
         })}
-        {meter(texts.promisedDisk, {
+        {meter(strings.allocatedDisk, {
           used: used?.DiskMB ?? 0,
           all: (all?.Disk.DiskMB ?? 0) - (kept?.Disk.DiskMB ?? 0),
-          text: mebibytesText,
+          text: formatMebibytes,
         })}
       </div>
-      {node.Status === 'ready' && <HostUse id={node.ID} />}
+      {node.Status === 'ready' && <HostUsage id={node.ID} />}
     </Section>
   );
 }

@@ -2,8 +2,8 @@
 // The web UI starts here.
 
 import { render } from 'preact';
-import { interceptLinks } from './app/address.ts';
 import { App, preloadPage } from './app/app.tsx';
+import { interceptLinks } from './app/location.ts';
 import { prefetch } from './app/session/early.ts';
 import { loadInitialSession } from './app/session/start.ts';
 import { applyTheme } from './design/index.ts';

@@ -12,8 +12,8 @@ import { frameChecks } from './ui/checks/frame.ts';
 import { jobChecks } from './ui/checks/jobs.ts';
 import { journeyChecks } from './ui/checks/journeys.ts';
 import { questionChecks } from './ui/checks/questions.ts';
-import { submitSampleJobs } from './ui/scene.ts';
-import { signedInContext } from './ui/stage.ts';
+import { signedInContext } from './ui/fixture.ts';
+import { submitSampleJobs } from './ui/sample-jobs.ts';
 
 /** UI_CHECK='search|proxy' runs only those whose names fit. */
 const wanted = new RegExp(process.env['UI_CHECK'] ?? '');

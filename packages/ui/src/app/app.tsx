@@ -6,13 +6,13 @@ import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
 import { Button, Dialog, EmptyState, LinkButton, Loading } from '../design/index.ts';
 import { LiveCache, LiveContext } from '../live/index.ts';
 import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
-import { currentLocation, region, to, useLocation } from './address.ts';
 import { FrameContext, useTitle } from './context.ts';
 import { AppFrame } from './frame.tsx';
+import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
-import { client, signOut, type CurrentUser, onSessionExpired } from './session/session.ts';
+import { type CurrentUser, client, onSessionExpired, signOut } from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
 import type { InitialSession } from './session/start.ts';
 
@@ -50,9 +50,15 @@ function SignedInApp(props: {
   const { pages, user } = props;
   const [asking, setAsking] = useState<'ended' | 'wanted'>();
   const { path, query } = useLocation();
-  const live = useMemo(() => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }), [user.id]);
+  const live = useMemo(
+    () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }),
+    [user.id],
+  );
   useEffect(() => live.start(), [live]);
-  useEffect(() => (user.kind === 'user' ? onSessionExpired(() => setAsking('ended')) : undefined), [user.kind]);
+  useEffect(
+    () => (user.kind === 'user' ? onSessionExpired(() => setAsking('ended')) : undefined),
+    [user.kind],
+  );
   const match = useMemo(() => findPage(pages, path), [pages, path]);
   return (
     <LiveContext.Provider value={live}>

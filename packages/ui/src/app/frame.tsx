@@ -4,16 +4,16 @@
 import { routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { Icon, Toasts, Notice, nowMs, Select, StatusIcon, Time, type Tone } from '../design/index.ts';
+import { Icon, Notice, nowMs, Select, StatusIcon, Time, Toasts, type Tone } from '../design/index.ts';
 import { useLive, useStreamState } from '../live/index.ts';
 import { frameStrings as strings } from '../strings/frame.ts';
-import { navigate, region, to, useLocation } from './address.ts';
-import { ShortcutsDialog } from './key-help.tsx';
 import { focusAdjacentRow, type Shortcuts, useFocusAfterNavigation, useShortcuts } from './keyboard.ts';
+import { navigate, region, to, useLocation } from './location.ts';
 import type { PageEntry } from './page.ts';
 import { SearchPalette } from './search/palette.tsx';
 import type { CurrentUser } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
+import { ShortcutsDialog } from './shortcuts-dialog.tsx';
 
 interface FrameProps {
   readonly pages: readonly PageEntry[];
@@ -112,7 +112,13 @@ function Regions(): JSX.Element | null {
   const options = names.map((name) => ({ value: name, text: name }));
   const current = region() === '' ? [{ value: '', text: strings.thisRegion }] : [];
   return (
-    <Select label={strings.region} bare value={region()} options={[...current, ...options]} onChange={choose} />
+    <Select
+      label={strings.region}
+      bare
+      value={region()}
+      options={[...current, ...options]}
+      onChange={choose}
+    />
   );
 }
 
@@ -155,7 +161,8 @@ const soonMs = 3_600_000;
 
 function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.Element {
   const { user, onSignIn, onSignOut } = props;
-  const name = user.kind === 'user' ? user.name : user.kind === 'open' ? strings.aclsDisabled : strings.anonymous;
+  const name =
+    user.kind === 'user' ? user.name : user.kind === 'open' ? strings.aclsDisabled : strings.anonymous;
   return (
     <div class="person">
       <Liveness />
@@ -164,7 +171,12 @@ function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.El
         <span class="person-name" title={name}>
           {name}
         </span>
-        <button type="button" aria-label={strings.settings} title={strings.settings} onClick={props.onSettings}>
+        <button
+          type="button"
+          aria-label={strings.settings}
+          title={strings.settings}
+          onClick={props.onSettings}
+        >
           <Icon name="settings" />
         </button>
       </div>

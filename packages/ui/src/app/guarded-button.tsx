@@ -3,7 +3,7 @@
 
 import type { ComponentProps, JSX } from 'preact';
 import { Button } from '../design/index.ts';
-import { usePermissions } from './may.ts';
+import { usePermissions } from './permissions.ts';
 
 /** A button that is disabled, with an explanation, when the token lacks `permission` (an action as in `usePermissions`). */
 export function GuardedButton({

@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Icon } from './icon.tsx';
-import { holdOrder } from './steady.ts';
+import { holdOrder } from './stable-rows.ts';
 
 /** Definition of a table column. */
 export interface Column<T> {

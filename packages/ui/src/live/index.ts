@@ -2,11 +2,11 @@
 // Live queries: API responses that stay current through one event stream per browser. Imports the API client but no page.
 
 export type { LiveEvent } from './event.ts';
-export { LiveCache } from './live.ts';
+export { LiveCache } from './live-cache.ts';
 export {
-  type LiveResult,
   LiveContext,
   type LiveOptions,
+  type LiveResult,
   useLive,
   useLiveCache,
   useStreamState,

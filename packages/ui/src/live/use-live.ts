@@ -4,8 +4,8 @@
 import type { ResponseOf, Route, RouteInput } from '@serai/api';
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useReducer, useRef } from 'preact/hooks';
-import type { LiveCache } from './live.ts';
-import type { QueryState } from './reader.ts';
+import type { LiveCache } from './live-cache.ts';
+import type { QueryState } from './live-query.ts';
 import type { StreamState } from './stream.ts';
 
 /** Preact context that carries the live query cache. */

@@ -12,9 +12,9 @@ import { root } from '../stage/program.ts';
 import { Stage } from '../stage/stage.ts';
 import { startAclAgent } from './access.ts';
 import { desktop, phone, TestBrowser, type Viewport } from './browser.ts';
-import { startBuiltInCaCluster } from './own-cluster.ts';
-import { submitSampleJobs } from './scene.ts';
-import { signedInContext } from './stage.ts';
+import { startBuiltInCaCluster } from './built-in-ca-cluster.ts';
+import { signedInContext } from './fixture.ts';
+import { submitSampleJobs } from './sample-jobs.ts';
 
 interface Look {
   readonly name: string;

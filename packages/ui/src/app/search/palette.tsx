@@ -6,10 +6,19 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from '../../design/index.ts';
 import { frameStrings as strings } from '../../strings/frame.ts';
-import { linkTo, to } from '../address.ts';
+import { linkTo, to } from '../location.ts';
 import type { PageEntry } from '../page.ts';
 import { client } from '../session/session.ts';
-import { type SearchResult, findPages, sortResults, looksLikeId, looksLikeIpAddress, fromFuzzyMatch, fromPrefixMatch, type SearchTarget } from './finds.ts';
+import {
+  findPages,
+  fromFuzzyMatch,
+  fromPrefixMatch,
+  looksLikeId,
+  looksLikeIpAddress,
+  type SearchResult,
+  type SearchTarget,
+  sortResults,
+} from './results.ts';
 
 /** Delay between the last keystroke and the search request, in milliseconds. */
 const debounceMs = 120;
@@ -99,7 +108,10 @@ function walk(event: KeyboardEvent, container: HTMLElement, openFirst: () => voi
   } else if (event.key.length === 1 && at >= 0 && !event.ctrlKey && !event.metaKey) field?.focus();
 }
 
-function SearchResults(props: { readonly results: readonly LinkedResult[]; readonly onClose: () => void }): JSX.Element {
+function SearchResults(props: {
+  readonly results: readonly LinkedResult[];
+  readonly onClose: () => void;
+}): JSX.Element {
   return (
     <ul>
       {props.results.map((result) => (

@@ -3,7 +3,7 @@
 
 import { ApiClient, ApiError, routes, uiHeader } from '@serai/api';
 import { signInStrings as strings } from '../../strings/frame.ts';
-import { apiRoot, region } from '../address.ts';
+import { apiRoot, region } from '../location.ts';
 import { clearPrefetched } from './early.ts';
 import { fetchTransport } from './fetch-transport.ts';
 
@@ -149,7 +149,10 @@ export async function startOidcSignIn(method: string): Promise<void> {
 }
 
 /** Completes an OIDC sign-in. `providerError` is the error that the provider returned instead of a code. */
-async function completeOidcSignIn(answer: Pick<OidcCallback, 'Code' | 'State' | 'Iss'>, providerError: string): Promise<void> {
+async function completeOidcSignIn(
+  answer: Pick<OidcCallback, 'Code' | 'State' | 'Iss'>,
+  providerError: string,
+): Promise<void> {
   const kept = sessionStorage.getItem(oidcKey);
   sessionStorage.removeItem(oidcKey);
   const request = kept === null ? undefined : (JSON.parse(kept) as OidcRequest);

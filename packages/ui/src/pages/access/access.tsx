@@ -9,7 +9,7 @@ import { Policies } from './policies/policies.tsx';
 import { Roles } from './roles.tsx';
 import { Sessions } from './sessions.tsx';
 import { Tokens } from './tokens/tokens.tsx';
-import { WhoCan } from './who.tsx';
+import { WhoCan } from './who-can.tsx';
 
 const views = ['tokens', 'roles', 'policies', 'who', 'sessions'] as const;
 type View = (typeof views)[number];

@@ -4,27 +4,34 @@
 import { type PkiCertificate, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { client, ProblemNotice, linkTo, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
+import {
+  client,
+  linkTo,
+  ProblemNotice,
+  useClusterActions,
+  usePermissions,
+  useTitle,
+} from '../../app/index.ts';
 import {
   Badge,
   Button,
   ConfirmDialog,
-  EmptyState,
   DescriptionList,
+  EmptyState,
   Field,
   Loading,
   Notice,
   PageHeader,
+  parseTimestamp,
   Section,
   Table,
   Time,
-  parseTimestamp,
   useNow,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { certificateStrings as strings } from '../../strings/security.ts';
-import { namesOf, newestPerSubject } from './holders.ts';
+import { namesOf, newestPerSubject } from './subjects.ts';
 
 /** A certificate in this last fraction of its lifetime is overdue, because agents renew much earlier. */
 const lastPart = 0.25;
@@ -69,7 +76,9 @@ function Authorities(props: {
           <Time key={Kind} at={parseTimestamp(NotAfter)} />,
         ])}
       />
-      {(waiting ?? []).length > 0 && <Notice tone="busy" title={strings.pendingRotation((waiting ?? []).length)} />}
+      {(waiting ?? []).length > 0 && (
+        <Notice tone="busy" title={strings.pendingRotation((waiting ?? []).length)} />
+      )}
     </Section>
   );
 }
@@ -222,7 +231,13 @@ function Revoke(props: {
     onDone();
   };
   return (
-    <ConfirmDialog title={strings.revokeTitle(name)} action={strings.revoke} danger run={run} onClose={onClose}>
+    <ConfirmDialog
+      title={strings.revokeTitle(name)}
+      action={strings.revoke}
+      danger
+      run={run}
+      onClose={onClose}
+    >
       <p>{strings.revokeHint}</p>
     </ConfirmDialog>
   );

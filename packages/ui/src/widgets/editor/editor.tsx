@@ -12,8 +12,8 @@ import {
 import { EditorView, keymap } from '@codemirror/view';
 import type { JSX } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
-import { withStyleSheets } from '../own-styles.ts';
-import { type Diagnostic, offsetOf, setDiagnostics } from './marks.ts';
+import { withStyleSheets } from '../style-sheets.ts';
+import { type Diagnostic, offsetOf, setDiagnostics } from './diagnostics.ts';
 import { baseExtensions } from './setup.ts';
 
 /** Props of the HCL editor. */

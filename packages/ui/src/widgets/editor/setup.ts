@@ -7,7 +7,7 @@ import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/sea
 import { EditorState, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, lineNumbers } from '@codemirror/view';
 import { editorStrings as strings } from '../../strings/editor.ts';
-import { marks } from './marks.ts';
+import { marks } from './diagnostics.ts';
 
 /** Spaces per indentation level. */
 const step = 2;

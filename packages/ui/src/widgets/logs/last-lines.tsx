@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../app/index.ts';
 import { logStrings as strings } from '../../strings/logs.ts';
 import { parseAnsi } from './ansi.ts';
-import { LogBuffer } from './log-book.ts';
+import { LogBuffer } from './log-buffer.ts';
 import { LogFeed } from './log-feed.ts';
 
 const maxShown = 12;

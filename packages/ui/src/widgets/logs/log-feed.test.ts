@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiClient } from '@serai/api';
-import { LogBuffer } from './log-book.ts';
+import { LogBuffer } from './log-buffer.ts';
 import { LogFeed } from './log-feed.ts';
 
 /** Lines that arrive together: many times more than fit into one turn. */

@@ -2,7 +2,7 @@
 // Streams a job's logs from the API.
 
 import { type ApiClient, type JobLogLine, routes } from '@serai/api';
-import type { LogBuffer } from './log-book.ts';
+import type { LogBuffer } from './log-buffer.ts';
 
 /** One log stream: the stdout or stderr of a task in an allocation. */
 export interface LogSource {

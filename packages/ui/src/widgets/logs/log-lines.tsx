@@ -5,8 +5,8 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { Button, formatDateTime, type Zone } from '../../design/index.ts';
 import { logStrings as strings } from '../../strings/logs.ts';
-import { splitAtMatches, plainText, parseAnsi } from './ansi.ts';
-import type { LogBuffer, LogLine } from './log-book.ts';
+import { parseAnsi, plainText, splitAtMatches } from './ansi.ts';
+import type { LogBuffer, LogLine } from './log-buffer.ts';
 import { WrappedRows } from './rows.ts';
 
 /** Row height in pixels. Must match the style sheet. */
@@ -119,7 +119,9 @@ function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): 
   return (
     <div class={aimed ? 'log-line aimed' : 'log-line'} style={{ height: `${rows * rowPx}px` }}>
       {times && (
-        <span class="log-time">{line.at === undefined ? '' : formatDateTime(line.at, times).slice(11, 19)}</span>
+        <span class="log-time">
+          {line.at === undefined ? '' : formatDateTime(line.at, times).slice(11, 19)}
+        </span>
       )}
       {names > 0 && (
         <span class={`log-name source-${line.source % 6}`} style={{ width: `${names}ch` }}>

@@ -4,9 +4,18 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { setQuery, useLocation } from '../../app/index.ts';
-import { Badge, Button, Checkbox, EmptyState, Field, Notice, Select, usePreference } from '../../design/index.ts';
+import {
+  Badge,
+  Button,
+  Checkbox,
+  EmptyState,
+  Field,
+  Notice,
+  Select,
+  usePreference,
+} from '../../design/index.ts';
 import { logStrings as strings } from '../../strings/logs.ts';
-import { type LogBuffer, parseSearchPattern, type LogFilter } from './log-book.ts';
+import { type LogBuffer, type LogFilter, parseSearchPattern } from './log-buffer.ts';
 import type { LogRequest, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';
 import { useLogs } from './use-logs.ts';
@@ -106,7 +115,10 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
         />
       )}
       <p class="muted log-count">
-        {[strings.lines(buffer.shown.length, buffer.length), buffer.dropped > 0 ? strings.dropped(buffer.dropped) : '']
+        {[
+          strings.lines(buffer.shown.length, buffer.length),
+          buffer.dropped > 0 ? strings.dropped(buffer.dropped) : '',
+        ]
           .filter(Boolean)
           .join(' · ')}
       </p>

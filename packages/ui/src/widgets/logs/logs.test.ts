@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { splitAtMatches, plainText, parseAnsi } from './ansi.ts';
-import { noFilter, LogBuffer, maxLineLength, parseSearchPattern } from './log-book.ts';
+import { parseAnsi, plainText, splitAtMatches } from './ansi.ts';
+import { LogBuffer, maxLineLength, noFilter, parseSearchPattern } from './log-buffer.ts';
 import { WrappedRows } from './rows.ts';
 
 const esc = '\u001b';

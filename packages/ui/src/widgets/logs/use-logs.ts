@@ -3,7 +3,7 @@
 
 import { useEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { client, problemMessage } from '../../app/index.ts';
-import { LogBuffer } from './log-book.ts';
+import { LogBuffer } from './log-buffer.ts';
 import { LogFeed, type LogRequest } from './log-feed.ts';
 
 /** Minimum time between renders of a growing log, in milliseconds. */

@@ -9,10 +9,10 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { apiSocketUrl } from '../../app/index.ts';
 import { Button, Notice } from '../../design/index.ts';
 import { terminalStrings as strings } from '../../strings/logs.ts';
-import { withStyleSheets } from '../own-styles.ts';
+import { withStyleSheets } from '../style-sheets.ts';
 import { type ExecResult, ExecSession } from './exec-session.ts';
-import { TrueColorDownsampler } from './fewer-colors.ts';
-import { splitCommand } from './words.ts';
+import { splitCommand } from './split-command.ts';
+import { TrueColorDownsampler } from './true-color.ts';
 
 /** Lines that can be scrolled back to. */
 const scrollback = 10_000;

@@ -3,7 +3,15 @@
 
 import assert from 'node:assert/strict';
 import { eventually, patienceMs } from '../../stage/program.ts';
-import { assertAccessible, open, type PageVisit, visitPages, type UiCheck, type UiFixture, visit } from '../stage.ts';
+import {
+  assertAccessible,
+  open,
+  type PageVisit,
+  type UiCheck,
+  type UiFixture,
+  visit,
+  visitPages,
+} from '../fixture.ts';
 
 interface Found {
   readonly ID: string;

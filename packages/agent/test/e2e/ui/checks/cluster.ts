@@ -4,8 +4,16 @@
 import assert from 'node:assert/strict';
 import { Stage } from '../../stage/stage.ts';
 import { TestBrowser } from '../browser.ts';
-import { startBuiltInCaCluster } from '../own-cluster.ts';
-import { assertAccessible, open, type PageVisit, signedInContext, visitPages, type UiCheck, visit } from '../stage.ts';
+import { startBuiltInCaCluster } from '../built-in-ca-cluster.ts';
+import {
+  assertAccessible,
+  open,
+  type PageVisit,
+  signedInContext,
+  type UiCheck,
+  visit,
+  visitPages,
+} from '../fixture.ts';
 
 const stops: readonly PageVisit[] = [
   ['clients', /Memory allocated/, 'picture of nodes'],

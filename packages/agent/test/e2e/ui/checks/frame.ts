@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { client, startProvider } from '../../../integration/acl/oidc-provider.ts';
 import { put } from '../access.ts';
 import { TestBrowser } from '../browser.ts';
-import { jobs, submit } from '../scene.ts';
-import { assertAccessible, open, signedInContext, type UiCheck } from '../stage.ts';
+import { assertAccessible, open, signedInContext, type UiCheck } from '../fixture.ts';
+import { jobs, submit } from '../sample-jobs.ts';
 
 /** Maximum compressed size of the first page's scripts, in bytes. */
 const maxScriptBytes = 150_000;

@@ -4,8 +4,15 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { eventually, patienceMs } from '../../stage/program.ts';
-import { jobs, submit } from '../scene.ts';
-import { assertAccessible, open, type PageVisit, visitPages, type UiCheck, type UiFixture } from '../stage.ts';
+import {
+  assertAccessible,
+  open,
+  type PageVisit,
+  type UiCheck,
+  type UiFixture,
+  visitPages,
+} from '../fixture.ts';
+import { jobs, submit } from '../sample-jobs.ts';
 
 const stops: readonly PageVisit[] = [
   ['', /need attention/, 'overview'],

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
-import { open, type UiCheck, type UiFixture } from '../stage.ts';
+import { open, type UiCheck, type UiFixture } from '../fixture.ts';
 
 /** A way to operate the page: keyboard or mouse. */
 interface InputDevice {

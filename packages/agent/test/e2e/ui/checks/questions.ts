@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { open, type UiCheck, visit } from '../stage.ts';
+import { open, type UiCheck, visit } from '../fixture.ts';
 
 type Step = string | ((page: Page) => Promise<void>);
 

@@ -14,11 +14,19 @@ import {
   usePermissions,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, ConfirmDialog, CopyButton, Dialog, Field, Loading, PageHeader } from '../../../design/index.ts';
+import {
+  Button,
+  ConfirmDialog,
+  CopyButton,
+  Dialog,
+  Field,
+  Loading,
+  PageHeader,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { accessStrings, policyStrings as strings } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { Explanation, policyDiagnostics, usePolicyCheck } from './explained.tsx';
+import { Explanation, policyDiagnostics, usePolicyCheck } from './explanation.tsx';
 
 /** The page to create or edit an ACL policy. It shows what the rules allow before they are saved. */
 export function Page({ params }: PageProps): JSX.Element {

@@ -4,16 +4,16 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo } from '../../../app/index.ts';
-import { LinkButton, StackedBar, Section } from '../../../design/index.ts';
+import { LinkButton, Section, StackedBar } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable, jobSegments } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { Groups } from './groups.tsx';
+import { PlacementFailures } from './placement-failures.tsx';
 import { Timeline } from './timeline.tsx';
 import type { JobTabProps } from './view.ts';
-import { PlacementFailures } from './waiting.tsx';
 
 const newest = 5;
 

@@ -5,29 +5,29 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { type PageProps, ProblemNotice, setQuery, to, usePermissions, useTitle } from '../../../app/index.ts';
 import {
-  formatCount,
   EmptyState,
   Field,
+  formatCount,
+  formatPercent,
   LinkButton,
   Loading,
   PageHeader,
-  StackedBar,
-  formatPercent,
   SegmentedControl,
   Select,
+  StackedBar,
 } from '../../../design/index.ts';
 import { nodeStrings as strings } from '../../../strings/nodes.ts';
 import { stateStrings } from '../../../strings/objects.ts';
 import { nodeStateTones } from '../map/draw.ts';
+import { NodeMapCanvas } from '../map/node-map-canvas.tsx';
 import {
-  type MapGrouping,
-  groupNodes,
-  type MapState,
-  type MapResource,
-  type NodeSet,
   allocatedShare,
+  groupNodes,
+  type MapGrouping,
+  type MapResource,
+  type MapState,
+  type NodeSet,
 } from '../map/node-set.ts';
-import { NodeMapCanvas } from '../map/picture.tsx';
 import { useNodeSet } from '../map/use-node-set.ts';
 import { NodeList } from './node-list.tsx';
 
@@ -146,7 +146,10 @@ function ClusterMap({
           onChange={(next) => setQuery({ fill: next })}
         />
         <span class="muted">
-          {strings.allocated(strings.resources[measure], formatPercent(allocatedShare(nodes.values(), measure)))}
+          {strings.allocated(
+            strings.resources[measure],
+            formatPercent(allocatedShare(nodes.values(), measure)),
+          )}
         </span>
       </div>
       {groups.length === 0 ? (

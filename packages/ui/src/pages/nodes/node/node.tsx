@@ -3,20 +3,20 @@
 
 import { type Node, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, linkTo, to, usePermissions, useTitle } from '../../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, to, usePermissions, useTitle } from '../../../app/index.ts';
 import {
   Badge,
   CopyButton,
   DescriptionList,
+  formatMebibytes,
   Loading,
   Meter,
-  formatMebibytes,
   Notice,
   PageHeader,
+  parseTimestamp,
   Section,
   Tabs,
   Time,
-  parseTimestamp,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodeState, shortId } from '../../../objects/index.ts';
@@ -25,7 +25,7 @@ import { NodeActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Attributes } from './attributes.tsx';
 import { Events } from './events.tsx';
-import { HostUsage } from './host-use.tsx';
+import { HostUsage } from './host-usage.tsx';
 import { Metadata } from './metadata.tsx';
 
 type NodeDetails = ResponseOf<typeof routes.nodes.get>;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { holdOrder } from './steady.ts';
+import { holdOrder } from './stable-rows.ts';
 
 const rows = (text: string): { id: string; state: string }[] =>
   text.split(' ').map((label) => ({ id: label[0] ?? '', state: label.slice(1) }));

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiReply } from '@serai/api';
-import { eventFilterFor } from './concern.ts';
 import type { LiveEvent } from './event.ts';
-import { batchMs, minIntervalMs, LiveQuery } from './reader.ts';
+import { eventFilterFor } from './event-filter.ts';
+import { batchMs, LiveQuery, minIntervalMs } from './live-query.ts';
 
 const meta = { Index: 10, LastContact: 0, KnownLeader: true, NextToken: '' };
 const eventOf = (key: string, index: number): LiveEvent => ({

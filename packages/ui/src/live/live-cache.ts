@@ -2,8 +2,8 @@
 // The cache of all live queries, and its connection to the event stream.
 
 import { type ApiClient, ApiError, type ResponseOf, type Route, type RouteInput } from '@serai/api';
-import { eventFilterFor } from './concern.ts';
-import { LiveQuery, type QueryState } from './reader.ts';
+import { eventFilterFor } from './event-filter.ts';
+import { LiveQuery, type QueryState } from './live-query.ts';
 import { EventFeed, type StreamState } from './stream.ts';
 
 /** How long a response stays cached after its last subscriber leaves, in milliseconds. This makes going back instant. */
@@ -86,7 +86,11 @@ export class LiveCache {
   }
 
   /** Subscribes to a query, starting it if it isn't cached. `changed` is called after each fetch. */
-  follow<R extends Route>(key: string, requested: QueryRequest<R>, changed: () => void): QuerySubscription<ResponseOf<R>> {
+  follow<R extends Route>(
+    key: string,
+    requested: QueryRequest<R>,
+    changed: () => void,
+  ): QuerySubscription<ResponseOf<R>> {
     const kept = this.#kept.get(key) ?? this.#open(key, requested);
     clearTimeout(kept.drop);
     kept.listeners.add(changed);

@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sortResults, looksLikeId, looksLikeIpAddress, fromFuzzyMatch, fromPrefixMatch } from './finds.ts';
+import { fromFuzzyMatch, fromPrefixMatch, looksLikeId, looksLikeIpAddress, sortResults } from './results.ts';
 
 test('what is pasted is known by its form', () => {
-  for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926']) assert.ok(looksLikeId(id), id);
+  for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926'])
+    assert.ok(looksLikeId(id), id);
   for (const text of ['web', 'cafe bar', '05237307x', '10.0.0.1']) assert.ok(!looksLikeId(text), text);
   for (const address of ['10.0.0.1', '10.0', '10.0.0.1:8080', 'fd00::1'])
     assert.ok(looksLikeIpAddress(address), address);

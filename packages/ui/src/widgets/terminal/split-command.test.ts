@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TrueColorDownsampler } from './fewer-colors.ts';
-import { splitCommand } from './words.ts';
+import { splitCommand } from './split-command.ts';
+import { TrueColorDownsampler } from './true-color.ts';
 
 test('a command is cut where a shell would', () => {
   assert.deepEqual(splitCommand(" psql -c \"select 1; --'x'\"  --user='a b' "), [
@@ -22,7 +22,8 @@ test('colours of 24 bits become those that the terminal may draw, however the te
   for (let size = 1; size <= bytes.length; size++) {
     const filter = new TrueColorDownsampler();
     const summary: number[] = [];
-    for (let at = 0; at < bytes.length; at += size) summary.push(...filter.push(bytes.subarray(at, at + size)));
+    for (let at = 0; at < bytes.length; at += size)
+      summary.push(...filter.push(bytes.subarray(at, at + size)));
     assert.equal(new TextDecoder().decode(Uint8Array.from(summary)), wanted);
   }
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ApiClient, routes } from '@serai/api';
-import { LiveCache } from './live.ts';
+import { LiveCache } from './live-cache.ts';
 
 test('what a page shows first is asked for once, and events are wanted from there on', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, PkiCertificate } from '@serai/api';
-import { namesOf, newestPerSubject } from './holders.ts';
+import { namesOf, newestPerSubject } from './subjects.ts';
 
 const issued = (Role: string, Holder: string, CreateIndex: number): PkiCertificate =>
   make(PkiCertificate, {

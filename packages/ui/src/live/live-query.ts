@@ -2,8 +2,8 @@
 // Keeps one API response current.
 
 import type { ApiReply } from '@serai/api';
-import { type EventFilter, matchesFilter } from './concern.ts';
 import type { LiveEvent } from './event.ts';
+import { type EventFilter, matchesFilter } from './event-filter.ts';
 
 /** How long events are collected before a refetch, in milliseconds. */
 export const batchMs = 250;

@@ -47,7 +47,10 @@ export const linkTo = {
     view = '',
     query?: UrlQuery,
   ): string =>
-    to(`jobs/${encodePathSegment(job.ID)}@${job.Namespace || 'default'}${view === '' ? '' : `/${view}`}`, query),
+    to(
+      `jobs/${encodePathSegment(job.ID)}@${job.Namespace || 'default'}${view === '' ? '' : `/${view}`}`,
+      query,
+    ),
   allocation: (id: string, view = '', query?: UrlQuery): string =>
     to(`allocations/${encodePathSegment(id)}${view === '' ? '' : `/${view}`}`, query),
   node: (id: string, view = '', query?: UrlQuery): string =>

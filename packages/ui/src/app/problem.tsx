@@ -20,7 +20,11 @@ export function describeProblem(error: unknown): Problem {
   if (!(error instanceof ApiError)) {
     const isNetwork = error instanceof TypeError;
     if (isNetwork) return { title: strings.offline, hint: strings.offlineHint, detail: '' };
-    return { title: strings.failed, hint: '', detail: error instanceof Error ? error.message : String(error) };
+    return {
+      title: strings.failed,
+      hint: '',
+      detail: error instanceof Error ? error.message : String(error),
+    };
   }
   const detail = error.text.trim();
   switch (error.status) {

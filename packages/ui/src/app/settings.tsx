@@ -2,7 +2,7 @@
 // The settings dialog.
 
 import type { JSX } from 'preact';
-import { Button, Dialog, setPreference, SegmentedControl, usePreference } from '../design/index.ts';
+import { Button, Dialog, SegmentedControl, setPreference, usePreference } from '../design/index.ts';
 import { frameStrings as strings } from '../strings/frame.ts';
 
 /** Dialog for this browser's preferences: theme, time zone and keyboard shortcuts. */

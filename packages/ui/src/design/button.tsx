@@ -54,7 +54,11 @@ export function Button(props: ButtonProps): JSX.Element {
 
 /** A link styled as a button. */
 export function LinkButton(
-  props: ButtonStyle & { readonly href: string; readonly children?: ComponentChildren; readonly label?: string },
+  props: ButtonStyle & {
+    readonly href: string;
+    readonly children?: ComponentChildren;
+    readonly label?: string;
+  },
 ): JSX.Element {
   return (
     <a

@@ -2,7 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatBytes, formatDateTime, truncateMiddle, nanosecondsToMs, formatPercent, formatDuration, parseTimestamp } from './format.ts';
+import {
+  formatBytes,
+  formatDateTime,
+  formatDuration,
+  formatPercent,
+  nanosecondsToMs,
+  parseTimestamp,
+  truncateMiddle,
+} from './format.ts';
 
 test('a little is not nothing', () =>
   assert.deepEqual([0, 0.001, 0.5].map(formatPercent), ['0 %', '< 1 %', '50 %']));

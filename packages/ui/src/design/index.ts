@@ -4,14 +4,23 @@
 
 export { Badge, StatusIcon, type Tone } from './badge.tsx';
 export { Button, CopyButton, LinkButton } from './button.tsx';
-export { LineChart, Meter, type BarSegment, StackedBar, type Point } from './chart.tsx';
-export { updateServerTime, nowMs, useNow } from './clock.ts';
+export { type BarSegment, LineChart, Meter, type Point, StackedBar } from './chart.tsx';
+export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { ConfirmDialog, Dialog } from './dialog.tsx';
 export { Checkbox, Field, type Option, SegmentedControl, Select } from './field.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
-export { type Breadcrumb, type DescriptionItem, DescriptionList, Statistic, PageHeader, Section, type Tab, Tabs } from './layout.tsx';
-export { EmptyState, Loading, Toasts, Notice, showToast } from './notice.tsx';
-export { applyTheme, type Preferences, setPreference, getPreference, usePreference } from './preferences.ts';
+export {
+  type Breadcrumb,
+  type DescriptionItem,
+  DescriptionList,
+  PageHeader,
+  Section,
+  Statistic,
+  type Tab,
+  Tabs,
+} from './layout.tsx';
+export { EmptyState, Loading, Notice, showToast, Toasts } from './notice.tsx';
+export { applyTheme, getPreference, type Preferences, setPreference, usePreference } from './preferences.ts';
 export { type Column, Pager, type Sort, Table } from './table.tsx';
 export { Time } from './time.tsx';

@@ -69,7 +69,11 @@ export function Section(props: {
 export type DescriptionItem = readonly [name: string, value: ComponentChildren];
 
 /** A list of names and values. Entries without a value are omitted. */
-export function DescriptionList({ items }: { readonly items: readonly (DescriptionItem | undefined)[] }): JSX.Element {
+export function DescriptionList({
+  items,
+}: {
+  readonly items: readonly (DescriptionItem | undefined)[];
+}): JSX.Element {
   return (
     <dl class="facts">
       {items.map(

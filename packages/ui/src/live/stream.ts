@@ -2,7 +2,7 @@
 // The browser's event stream. The visible tab that holds a Web Lock reads it and broadcasts to the other tabs.
 
 import { type ApiClient, ApiError, JsonSplitter, routes } from '@serai/api';
-import { parseEvents, type LiveEvent } from './event.ts';
+import { type LiveEvent, parseEvents } from './event.ts';
 
 /** Connection state of the event stream. `polling` is the fallback when the token may not read events. */
 export type StreamState = 'connecting' | 'open' | 'polling' | 'hidden';

@@ -4,7 +4,7 @@
 import type { Change } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo } from '../app/index.ts';
-import { StatusIcon, Time, type Tone, parseTimestamp } from '../design/index.ts';
+import { parseTimestamp, StatusIcon, Time, type Tone } from '../design/index.ts';
 import { changeStrings as strings } from '../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };

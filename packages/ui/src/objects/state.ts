@@ -89,7 +89,9 @@ export function lastFailedExit(tasks: AllocListStub['TaskStates']): string {
 }
 
 /** Returns the label and tone of a node, from its status, drain and eligibility. */
-export function nodeState(node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>): StatusDisplay {
+export function nodeState(
+  node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>,
+): StatusDisplay {
   const words = strings.nodes;
   if (node.Status === 'down') return { tone: 'bad', label: words.down };
   if (node.Status === 'disconnected') return { tone: 'warn', label: words.disconnected };

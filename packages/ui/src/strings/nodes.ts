@@ -36,7 +36,8 @@ export const nodeStrings = {
   mapHelp: 'Use the arrow keys to move between nodes, and Enter to open one.',
   tooltip: (name: string, state: string, filled: string, allocations: number): string =>
     `${name}, ${state}, ${filled}, ${pluralize(allocations, 'allocation')}`,
-  card: (filled: string, allocations: number): string => `${filled} · ${pluralize(allocations, 'allocation')}`,
+  card: (filled: string, allocations: number): string =>
+    `${filled} · ${pluralize(allocations, 'allocation')}`,
 } as const;
 
 export const nodePageStrings = {
@@ -114,7 +115,8 @@ export const impactStrings = {
   ends: (count: number): string => `${pluralize(count, 'allocation')} will stop`,
   restarts: (count: number): string => `${pluralize(count, 'allocation')} will restart`,
   unavailable: 'Unavailable during the migration',
-  hidden: (count: number): string => `${pluralize(count, 'allocation')} that you don’t have permission to see`,
+  hidden: (count: number): string =>
+    `${pluralize(count, 'allocation')} that you don’t have permission to see`,
 } as const;
 
 export const serverStrings = {

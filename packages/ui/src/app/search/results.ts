@@ -31,10 +31,12 @@ const order = [
   'images',
   'allocs',
 ];
-const rankOf = ({ kind }: SearchResult): number => (order.includes(kind) ? order.indexOf(kind) : order.length);
+const rankOf = ({ kind }: SearchResult): number =>
+  order.includes(kind) ? order.indexOf(kind) : order.length;
 
 /** Sorts search results by kind. Allocations come late, because there are many and they are named after their job. */
-export const sortResults = (results: readonly SearchResult[]): SearchResult[] => results.toSorted((a, b) => rankOf(a) - rankOf(b));
+export const sortResults = (results: readonly SearchResult[]): SearchResult[] =>
+  results.toSorted((a, b) => rankOf(a) - rankOf(b));
 
 /** Whether the text looks like a UUID or its prefix, as printed in logs and by the CLI. */
 export const looksLikeId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]*)?$/i.test(text);

@@ -7,7 +7,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
 import { signInStrings as strings } from '../../strings/frame.ts';
 import { problemMessage } from '../problem.tsx';
-import { client, startOidcSignIn, signIn, type CurrentUser } from './session.ts';
+import { type CurrentUser, client, signIn, startOidcSignIn } from './session.ts';
 
 const command = 'serai ui -authenticate';
 

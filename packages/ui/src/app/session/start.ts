@@ -3,7 +3,7 @@
 
 import { ApiError, routes } from '@serai/api';
 import { problemMessage } from '../problem.tsx';
-import { client, signInFromUrl, type CurrentUser, fetchCurrentUser } from './session.ts';
+import { type CurrentUser, client, fetchCurrentUser, signInFromUrl } from './session.ts';
 
 /** The session at startup: a user, or the reason why a sign-in is required. */
 export interface InitialSession {

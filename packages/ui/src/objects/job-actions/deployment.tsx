@@ -46,7 +46,10 @@ export function FailDeployment({ deployment, onClose }: DeploymentProps): JSX.El
       action={strings.fail}
       danger
       run={() =>
-        change(() => client().value(routes.deployments.fail, { params: { id: deployment.ID } }), strings.failed)
+        change(
+          () => client().value(routes.deployments.fail, { params: { id: deployment.ID } }),
+          strings.failed,
+        )
       }
       onClose={onClose}
     >

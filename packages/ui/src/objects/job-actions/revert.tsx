@@ -31,7 +31,12 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   );
   if (known.value && !target)
     return (
-      <ConfirmDialog title={strings.noStableVersion} action={strings.revert} run={() => Promise.resolve()} onClose={onClose}>
+      <ConfirmDialog
+        title={strings.noStableVersion}
+        action={strings.revert}
+        run={() => Promise.resolve()}
+        onClose={onClose}
+      >
         <p>{strings.noStableVersion}.</p>
       </ConfirmDialog>
     );

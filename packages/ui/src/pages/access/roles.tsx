@@ -19,7 +19,12 @@ export function Roles(): JSX.Element {
   return (
     <>
       <div class="row">
-        <Button kind="main" icon="plus" disabledReason={disabledReason} onClick={() => setEdited(make(ACLRole, {}))}>
+        <Button
+          kind="main"
+          icon="plus"
+          disabledReason={disabledReason}
+          onClick={() => setEdited(make(ACLRole, {}))}
+        >
           {strings.newRole}
         </Button>
       </div>

@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { client, ProblemNotice, useClusterActions } from '../../app/index.ts';
-import { Button, EmptyState, Loading, Table, Time, parseTimestamp } from '../../design/index.ts';
+import { Button, EmptyState, Loading, parseTimestamp, Table, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { sessionStrings as strings } from '../../strings/security.ts';
@@ -30,7 +30,8 @@ export function Sessions(): JSX.Element {
           title: strings.columns.token,
           cell: ({ TokenName, AccessorID, Current }) => (
             <>
-              <b>{TokenName || shortId(AccessorID)}</b> {Current && <span class="tag">{strings.current}</span>}
+              <b>{TokenName || shortId(AccessorID)}</b>{' '}
+              {Current && <span class="tag">{strings.current}</span>}
             </>
           ),
         },

@@ -5,7 +5,16 @@ import { type ACLWho, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ProblemNotice, setQuery, to } from '../../app/index.ts';
-import { Button, EmptyState, Field, Loading, Section, Table, Time, parseTimestamp } from '../../design/index.ts';
+import {
+  Button,
+  EmptyState,
+  Field,
+  Loading,
+  parseTimestamp,
+  Section,
+  Table,
+  Time,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
 import { accessStrings, whoCanStrings as strings } from '../../strings/security.ts';

@@ -21,7 +21,12 @@ const columns: readonly Column<CheckQueryResult>[] = [
     ),
   },
   { key: 'output', title: strings.output, cell: ({ Output }) => Output.slice(0, 300), wide: true },
-  { key: 'at', title: listStrings.modified, cell: ({ Timestamp }) => <Time at={Timestamp * 1000} />, end: true },
+  {
+    key: 'at',
+    title: listStrings.modified,
+    cell: ({ Timestamp }) => <Time at={Timestamp * 1000} />,
+    end: true,
+  },
 ];
 
 /** Shows the latest health check results of a running allocation's services. */

@@ -4,8 +4,17 @@
 import { type Allocation, type AllocFileInfo, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { apiUrl, client, type PageProps, ProblemNotice, linkTo } from '../../app/index.ts';
-import { formatBytes, type Column, EmptyState, Loading, Notice, Table, Time, parseTimestamp } from '../../design/index.ts';
+import { apiUrl, client, linkTo, type PageProps, ProblemNotice } from '../../app/index.ts';
+import {
+  type Column,
+  EmptyState,
+  formatBytes,
+  Loading,
+  Notice,
+  parseTimestamp,
+  Table,
+  Time,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationPageStrings } from '../../strings/allocations.ts';
 import { AllocationFrame } from './frame.tsx';
@@ -65,9 +74,19 @@ function Path({ alloc, path }: FileLocation): JSX.Element {
 
 const columns: readonly Column<AllocFileInfo>[] = [
   { key: 'name', title: strings.name, cell: ({ Name, IsDir }) => (IsDir ? `${Name}/` : Name) },
-  { key: 'size', title: strings.size, cell: ({ Size, IsDir }) => (IsDir ? '' : formatBytes(Size)), end: true },
+  {
+    key: 'size',
+    title: strings.size,
+    cell: ({ Size, IsDir }) => (IsDir ? '' : formatBytes(Size)),
+    end: true,
+  },
   { key: 'mode', title: strings.mode, cell: ({ FileMode }) => <code>{FileMode}</code>, wide: true },
-  { key: 'changed', title: strings.modified, cell: ({ ModTime }) => <Time at={parseTimestamp(ModTime)} />, end: true },
+  {
+    key: 'changed',
+    title: strings.modified,
+    cell: ({ ModTime }) => <Time at={parseTimestamp(ModTime)} />,
+    end: true,
+  },
 ];
 
 function Directory({ alloc, path }: FileLocation): JSX.Element {

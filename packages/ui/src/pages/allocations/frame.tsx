@@ -4,7 +4,15 @@
 import { type Allocation, routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, GuardedButton, ProblemNotice, linkTo, to, useClusterActions, useTitle } from '../../app/index.ts';
+import {
+  client,
+  GuardedButton,
+  linkTo,
+  ProblemNotice,
+  to,
+  useClusterActions,
+  useTitle,
+} from '../../app/index.ts';
 import { Badge, ConfirmDialog, CopyButton, Loading, PageHeader, Tabs } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationState } from '../../objects/index.ts';
@@ -66,10 +74,21 @@ function Actions({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const tasks = Object.keys(alloc.TaskStates ?? {}).length;
   return (
     <>
-      <GuardedButton permission={permission} icon="restart" disabledReason={disabledReason} onClick={() => ask('restart')}>
+      <GuardedButton
+        permission={permission}
+        icon="restart"
+        disabledReason={disabledReason}
+        onClick={() => ask('restart')}
+      >
         {strings.restart}
       </GuardedButton>
-      <GuardedButton permission={permission} icon="stop" kind="danger" disabledReason={disabledReason} onClick={() => ask('stop')}>
+      <GuardedButton
+        permission={permission}
+        icon="stop"
+        kind="danger"
+        disabledReason={disabledReason}
+        onClick={() => ask('stop')}
+      >
         {strings.stop}
       </GuardedButton>
       {requested === 'restart' && (

@@ -3,13 +3,13 @@
 
 import { type AllocListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, linkTo } from '../../app/index.ts';
+import { linkTo, type PageProps } from '../../app/index.ts';
 import { Badge, type Column, nanosecondsToMs, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationState, lastFailedExit } from '../../objects/index.ts';
 import { listStrings } from '../../strings/lists.ts';
 import { stateStrings, allocationStrings as strings } from '../../strings/objects.ts';
-import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
+import { ListPage, parseListQuery } from '../../widgets/lists/index.ts';
 
 const columns: readonly Column<AllocListStub>[] = [
   { key: 'name', title: strings.columns.id, sort: 'name', cell: ({ Name }) => Name },

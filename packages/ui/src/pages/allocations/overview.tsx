@@ -3,8 +3,16 @@
 
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, linkTo } from '../../app/index.ts';
-import { type Column, type DescriptionItem, DescriptionList, nanosecondsToMs, Section, Table, Time } from '../../design/index.ts';
+import { linkTo, type PageProps } from '../../app/index.ts';
+import {
+  type Column,
+  type DescriptionItem,
+  DescriptionList,
+  nanosecondsToMs,
+  Section,
+  Table,
+  Time,
+} from '../../design/index.ts';
 import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 import { LastLines } from '../../widgets/logs/index.ts';
 import { Checks } from './checks.tsx';

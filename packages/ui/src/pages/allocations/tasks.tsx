@@ -7,16 +7,16 @@ import { useMemo } from 'preact/hooks';
 import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
 import {
   Badge,
-  formatBytes,
   type Column,
-  LineChart,
+  formatBytes,
   formatMebibytes,
+  LineChart,
   nowMs,
   type Point,
+  parseTimestamp,
   Section,
   Table,
   Time,
-  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationPageStrings as strings } from '../../strings/allocations.ts';

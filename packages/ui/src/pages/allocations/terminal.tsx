@@ -26,7 +26,8 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
     State === 'running' ? [name] : [],
   );
   const chosen = running.includes(task) ? task : running[0];
-  if (chosen === undefined) return <EmptyState title={strings.notRunning}>{strings.notRunningHint}</EmptyState>;
+  if (chosen === undefined)
+    return <EmptyState title={strings.notRunning}>{strings.notRunningHint}</EmptyState>;
   return (
     <>
       <form
@@ -49,8 +50,8 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
       </form>
       <Terminal allocation={alloc.ID} namespace={alloc.Namespace} task={chosen} command={command} />
       <p class="muted">
-        {strings.cliEquivalent}: <code>{`serai alloc exec -task ${chosen} ${alloc.ID.slice(0, 8)} sh`}</code> ·{' '}
-        {strings.leave}
+        {strings.cliEquivalent}: <code>{`serai alloc exec -task ${chosen} ${alloc.ID.slice(0, 8)} sh`}</code>{' '}
+        · {strings.leave}
       </p>
     </>
   );

@@ -8,17 +8,17 @@ import { type PageProps, ProblemNotice, setQuery, useTitle } from '../../app/ind
 import {
   Badge,
   Button,
-  EmptyState,
   DescriptionList,
+  EmptyState,
   Field,
   Loading,
   Notice,
   nowMs,
   PageHeader,
+  parseTimestamp,
   Select,
   Table,
   Time,
-  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { shortId } from '../../objects/index.ts';
@@ -138,7 +138,11 @@ function CallTable({ rows }: { readonly rows: readonly Row[] }): JSX.Element {
       rows={rows}
       keyOf={({ ID }) => ID}
       columns={[
-        { key: 'time', title: strings.columns.time, cell: ({ Time: at }) => <Time at={parseTimestamp(at)} /> },
+        {
+          key: 'time',
+          title: strings.columns.time,
+          cell: ({ Time: at }) => <Time at={parseTimestamp(at)} />,
+        },
         {
           key: 'what',
           title: strings.columns.action,
@@ -149,7 +153,12 @@ function CallTable({ rows }: { readonly rows: readonly Row[] }): JSX.Element {
             </>
           ),
         },
-        { key: 'outcome', title: strings.columns.outcome, cell: (call) => <Outcome call={call} />, wide: true },
+        {
+          key: 'outcome',
+          title: strings.columns.outcome,
+          cell: (call) => <Outcome call={call} />,
+          wide: true,
+        },
         { key: 'who', title: strings.columns.actor, cell: actorName },
         {
           key: 'object',

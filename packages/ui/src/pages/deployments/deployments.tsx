@@ -3,13 +3,13 @@
 
 import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, linkTo } from '../../app/index.ts';
+import { linkTo, type PageProps } from '../../app/index.ts';
 import { Badge, type Column } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { deploymentState } from '../../objects/index.ts';
 import { listStrings, deploymentStrings as strings } from '../../strings/lists.ts';
 import { stateStrings } from '../../strings/objects.ts';
-import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
+import { ListPage, parseListQuery } from '../../widgets/lists/index.ts';
 
 function healthOf({ TaskGroups }: Deployment): string {
   const groups = Object.values(TaskGroups ?? {});

@@ -3,8 +3,16 @@
 
 import { type AllocMetric, type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, linkTo } from '../../app/index.ts';
-import { DescriptionList, Loading, Notice, nanosecondsToMs, Section, Time, parseTimestamp } from '../../design/index.ts';
+import { linkTo, ProblemNotice } from '../../app/index.ts';
+import {
+  DescriptionList,
+  Loading,
+  Notice,
+  nanosecondsToMs,
+  parseTimestamp,
+  Section,
+  Time,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { listStrings, evaluationStrings as strings } from '../../strings/lists.ts';
 
@@ -28,7 +36,10 @@ export function EvaluationDetails({ id }: { readonly id: string }): JSX.Element 
           [listStrings.state, strings.states[value.Status] ?? value.Status],
           [strings.trigger, strings.triggers[value.TriggeredBy] ?? value.TriggeredBy],
           [listStrings.created, <Time at={nanosecondsToMs(value.CreateTime)} />],
-          [strings.waitsUntil, parseTimestamp(value.WaitUntil) && <Time at={parseTimestamp(value.WaitUntil)} />],
+          [
+            strings.waitsUntil,
+            parseTimestamp(value.WaitUntil) && <Time at={parseTimestamp(value.WaitUntil)} />,
+          ],
           [
             strings.blockedEvaluation,
             value.BlockedEval === '' ? undefined : (

@@ -3,11 +3,11 @@
 
 import { type Evaluation, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, linkTo, to } from '../../app/index.ts';
+import { linkTo, type PageProps, to } from '../../app/index.ts';
 import { Badge, type Column, nanosecondsToMs, Time, type Tone } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { listStrings, evaluationStrings as strings } from '../../strings/lists.ts';
-import { parseListQuery, ListPage } from '../../widgets/lists/index.ts';
+import { ListPage, parseListQuery } from '../../widgets/lists/index.ts';
 import { EvaluationDetails } from './details.tsx';
 
 const tones: Readonly<Record<string, Tone>> = {
@@ -23,7 +23,9 @@ const columns: readonly Column<Evaluation>[] = [
     key: 'state',
     title: listStrings.state,
     sort: 'status',
-    cell: ({ Status }) => <Badge plain tone={tones[Status] ?? 'off'} label={strings.states[Status] ?? Status} />,
+    cell: ({ Status }) => (
+      <Badge plain tone={tones[Status] ?? 'off'} label={strings.states[Status] ?? Status} />
+    ),
   },
   {
     key: 'job',

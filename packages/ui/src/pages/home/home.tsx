@@ -12,10 +12,10 @@ import {
   Notice,
   nowMs,
   PageHeader,
-  StackedBar,
-  Section,
-  Time,
   parseTimestamp,
+  Section,
+  StackedBar,
+  Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey, jobState } from '../../objects/index.ts';
@@ -32,7 +32,11 @@ export function Page(): JSX.Element {
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
   const soon = total > 0 && total === (attention?.Totals?.['low'] ?? 0);
   const headline =
-    attention === undefined ? strings.title : total === 0 ? strings.healthy : strings.issuesNeedAttention(total, soon);
+    attention === undefined
+      ? strings.title
+      : total === 0
+        ? strings.healthy
+        : strings.issuesNeedAttention(total, soon);
   useTitle(total === 0 ? strings.title : `(${total}) ${strings.title}`);
   const quiet = parseTimestamp(attention?.QuietSince);
   return (
@@ -102,7 +106,9 @@ function Changed(): JSX.Element | null {
   const since = useMemo(() => (nowMs() - hourMs) * 1e6, []);
   const { value } = useLive(routes.overview.changes, { query: { since } });
   if (!value) return null;
-  const newest = value.filter((change) => (parseTimestamp(change.Time) ?? 0) > nowMs() - hourMs).slice(0, maxChanges);
+  const newest = value
+    .filter((change) => (parseTimestamp(change.Time) ?? 0) > nowMs() - hourMs)
+    .slice(0, maxChanges);
   return (
     <Section
       title={newest.length === 0 ? strings.unchanged : strings.changed}

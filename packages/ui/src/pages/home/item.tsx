@@ -5,9 +5,17 @@ import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton, linkTo, to, useClusterActions } from '../../app/index.ts';
-import { CopyButton, LinkButton, StatusIcon, capitalize, Time, type Tone, parseTimestamp } from '../../design/index.ts';
+import {
+  CopyButton,
+  capitalize,
+  LinkButton,
+  parseTimestamp,
+  StatusIcon,
+  Time,
+  type Tone,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { PromoteDeployment, rescheduleJob, RevertJob } from '../../objects/index.ts';
+import { PromoteDeployment, RevertJob, rescheduleJob } from '../../objects/index.ts';
 import { homeStrings as strings } from '../../strings/home.ts';
 import { actionStrings } from '../../strings/objects.ts';
 
@@ -107,7 +115,13 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'deployment-promote':
       return (
         <>
-          <GuardedButton permission={permission} small kind="main" icon="deploy" onClick={() => setOpen(true)}>
+          <GuardedButton
+            permission={permission}
+            small
+            kind="main"
+            icon="deploy"
+            onClick={() => setOpen(true)}
+          >
             {actionStrings.promote}
           </GuardedButton>
           {open && <Promote job={job} onClose={close} />}

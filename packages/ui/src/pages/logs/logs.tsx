@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, linkTo, to, useTitle } from '../../app/index.ts';
+import { linkTo, type PageProps, to, useTitle } from '../../app/index.ts';
 import { PageHeader } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationPageStrings } from '../../strings/allocations.ts';

@@ -13,11 +13,11 @@ import {
   Loading,
   Notice,
   PageHeader,
+  parseTimestamp,
   Section,
   SegmentedControl,
   Select,
   Time,
-  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { nodeStrings } from '../../strings/nodes.ts';

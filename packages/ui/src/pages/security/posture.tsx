@@ -10,10 +10,10 @@ import {
   CopyButton,
   Loading,
   PageHeader,
+  parseTimestamp,
   Section,
   Time,
   type Tone,
-  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { postureStrings as strings } from '../../strings/security.ts';
@@ -134,7 +134,10 @@ function Ending(): JSX.Element | null {
 function ending(item: AttentionItem): JSX.Element {
   return (
     <li key={`${item.Kind} ${item.ID}`} class="row">
-      <Badge tone={tones[item.Severity] ?? 'warn'} label={strings.severities[item.Severity] ?? item.Severity} />
+      <Badge
+        tone={tones[item.Severity] ?? 'warn'}
+        label={strings.severities[item.Severity] ?? item.Severity}
+      />
       <b>{item.What}</b>
       <Time at={parseTimestamp(item.Until)} />
       <span class="muted">{item.Next}</span>

@@ -3,17 +3,25 @@
 
 import { ApiError, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, ProblemNotice, region, to, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
+import {
+  client,
+  ProblemNotice,
+  region,
+  to,
+  useClusterActions,
+  usePermissions,
+  useTitle,
+} from '../../app/index.ts';
 import {
   Badge,
   Button,
   Loading,
   Notice,
   PageHeader,
+  parseTimestamp,
   Section,
   Table,
   Time,
-  parseTimestamp,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { serverStrings as strings } from '../../strings/nodes.ts';
@@ -97,7 +105,13 @@ function State({ server }: { readonly server: Server }): JSX.Element {
       <Badge plain tone="bad" label={server.SerfStatus === 'alive' ? strings.unhealthy : server.SerfStatus} />
     );
   const hasConditions = (server.Troubles ?? []).length > 0;
-  return <Badge plain tone={hasConditions ? 'warn' : 'good'} label={hasConditions ? strings.unhealthy : strings.healthy} />;
+  return (
+    <Badge
+      plain
+      tone={hasConditions ? 'warn' : 'good'}
+      label={hasConditions ? strings.unhealthy : strings.healthy}
+    />
+  );
 }
 
 function Regions(): JSX.Element | null {
@@ -130,7 +144,9 @@ function Gossip(): JSX.Element | null {
         {keys.map(([id, members]) => (
           <li key={id} class="row">
             <code>{id}</code> <span class="muted">{strings.keyOn(members, value.NumNodes)}</span>
-            {Object.hasOwn(value.PrimaryKeys ?? {}, id) && <Badge plain tone="good" label={strings.primary} />}
+            {Object.hasOwn(value.PrimaryKeys ?? {}, id) && (
+              <Badge plain tone="good" label={strings.primary} />
+            )}
           </li>
         ))}
       </ul>

@@ -3,7 +3,7 @@
 
 import { routes, type ServiceRegistration } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, linkTo, to, useTitle } from '../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, to, useTitle } from '../../app/index.ts';
 import { type Column, EmptyState, Loading, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';

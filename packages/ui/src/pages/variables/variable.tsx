@@ -4,7 +4,16 @@
 import { routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, navigate, type PageProps, encodePathSegment, to, useClusterActions, usePermissions, useTitle } from '../../app/index.ts';
+import {
+  client,
+  encodePathSegment,
+  navigate,
+  type PageProps,
+  to,
+  useClusterActions,
+  usePermissions,
+  useTitle,
+} from '../../app/index.ts';
 import { Button, ConfirmDialog, CopyButton, EmptyState, PageHeader, Table } from '../../design/index.ts';
 import { variableStrings as strings } from '../../strings/security.ts';
 import { EditVariable } from './edit-variable.tsx';
@@ -58,10 +67,18 @@ function Variable({ id }: { readonly id: VariableId }): JSX.Element {
             <Button onClick={() => (shown ? setShown(undefined) : void read('look'))}>
               {shown ? strings.hide : strings.show}
             </Button>
-            <Button icon="edit" disabledReason={permissions.deniedReason(actions[0] ?? '')} onClick={() => void read('edit')}>
+            <Button
+              icon="edit"
+              disabledReason={permissions.deniedReason(actions[0] ?? '')}
+              onClick={() => void read('edit')}
+            >
               {strings.edit}
             </Button>
-            <Button kind="danger" disabledReason={permissions.deniedReason(actions[1] ?? '')} onClick={() => setMode('delete')}>
+            <Button
+              kind="danger"
+              disabledReason={permissions.deniedReason(actions[1] ?? '')}
+              onClick={() => setMode('delete')}
+            >
               {strings.delete}
             </Button>
           </>
@@ -121,7 +138,13 @@ function Delete({ id, onClose }: { readonly id: VariableId; readonly onClose: ()
     navigate(to('variables'));
   };
   return (
-    <ConfirmDialog title={strings.deleteTitle(path)} action={strings.delete} danger run={run} onClose={onClose}>
+    <ConfirmDialog
+      title={strings.deleteTitle(path)}
+      action={strings.delete}
+      danger
+      run={run}
+      onClose={onClose}
+    >
       <p>{strings.deleteHint}</p>
     </ConfirmDialog>
   );

@@ -3,7 +3,7 @@
 
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, encodePathSegment, setQuery, to, useTitle } from '../../app/index.ts';
+import { encodePathSegment, type PageProps, ProblemNotice, setQuery, to, useTitle } from '../../app/index.ts';
 import {
   EmptyState,
   Field,

@@ -92,7 +92,14 @@ interface AnsiStyle {
   readonly under: boolean;
 }
 
-const defaultStyle: AnsiStyle = { color: '', background: '', bold: false, dim: false, italic: false, under: false };
+const defaultStyle: AnsiStyle = {
+  color: '',
+  background: '',
+  bold: false,
+  dim: false,
+  italic: false,
+  under: false,
+};
 const names = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'] as const;
 
 function classesOf({ color, background, bold, dim, italic, under }: AnsiStyle): string {

@@ -21,9 +21,9 @@ test('colours of 24 bits become those that the terminal may draw, however the te
   const wanted = '\u001b[1;38;5;208mé\u001b[48;5;21m \u001b[0m8;2;1;2;3';
   for (let size = 1; size <= bytes.length; size++) {
     const filter = new TrueColorDownsampler();
-    const summary: number[] = [];
+    const output: number[] = [];
     for (let at = 0; at < bytes.length; at += size)
-      summary.push(...filter.push(bytes.subarray(at, at + size)));
-    assert.equal(new TextDecoder().decode(Uint8Array.from(summary)), wanted);
+      output.push(...filter.push(bytes.subarray(at, at + size)));
+    assert.equal(new TextDecoder().decode(Uint8Array.from(output)), wanted);
   }
 });

@@ -109,7 +109,7 @@ export const jobChecks: readonly UiCheck[] = [
       await confirm(page, 'Stop job');
       await press(page, 'Start');
       await page.getByText('Starting fresh').waitFor();
-      assert.equal((await jobOf(stage, 'fresh')).PageVisit, false);
+      assert.equal((await jobOf(stage, 'fresh')).Stop, false);
 
       await press(page, 'Stop');
       await page.getByLabel('Also purge the job').check();

@@ -87,7 +87,10 @@ export function Explanation({ check, action, onAction }: ExplanationProps): JSX.
 function Answer({ answer }: { readonly answer: ACLExplanation }): JSX.Element {
   return (
     <div>
-      <Badge tone={answer.Allowed ? 'good' : 'bad'} label={answer.Allowed ? strings.allowed : strings.denied} />{' '}
+      <Badge
+        tone={answer.Allowed ? 'good' : 'bad'}
+        label={answer.Allowed ? strings.allowed : strings.denied}
+      />{' '}
       <span>{answer.Needed}</span>
       {answer.Remedy !== '' && (
         <>

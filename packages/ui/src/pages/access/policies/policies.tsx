@@ -31,7 +31,11 @@ export function Policies(): JSX.Element {
           href={({ Name }) => to(`access-control/policies/${encodeURIComponent(Name)}`)}
           columns={[
             { key: 'name', title: strings.columns.name, cell: ({ Name }) => Name },
-            { key: 'description', title: strings.columns.description, cell: ({ Description }) => Description },
+            {
+              key: 'description',
+              title: strings.columns.description,
+              cell: ({ Description }) => Description,
+            },
           ]}
           empty={<EmptyState title={strings.noPolicies}>{strings.noPoliciesHint}</EmptyState>}
         />

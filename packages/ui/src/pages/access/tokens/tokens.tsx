@@ -4,8 +4,23 @@
 import { type ACLTokenListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, to, useClusterActions, useFrame, usePermissions } from '../../../app/index.ts';
-import { Button, ConfirmDialog, EmptyState, Loading, Table, Time, parseTimestamp } from '../../../design/index.ts';
+import {
+  client,
+  ProblemNotice,
+  to,
+  useClusterActions,
+  useFrame,
+  usePermissions,
+} from '../../../app/index.ts';
+import {
+  Button,
+  ConfirmDialog,
+  EmptyState,
+  Loading,
+  parseTimestamp,
+  Table,
+  Time,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { shortId } from '../../../objects/index.ts';
 import { accessStrings as strings } from '../../../strings/security.ts';
@@ -33,7 +48,8 @@ export function Tokens(): JSX.Element {
   );
 }
 
-const nameOf = ({ Name, AccessorID }: ACLTokenListStub): string => Name || strings.unnamed(shortId(AccessorID));
+const nameOf = ({ Name, AccessorID }: ACLTokenListStub): string =>
+  Name || strings.unnamed(shortId(AccessorID));
 
 function List(props: {
   readonly tokens: readonly ACLTokenListStub[];
@@ -55,7 +71,11 @@ function List(props: {
             </>
           ),
         },
-        { key: 'rights', title: strings.columns.permissions, cell: (token) => <TokenPermissions token={token} /> },
+        {
+          key: 'rights',
+          title: strings.columns.permissions,
+          cell: (token) => <TokenPermissions token={token} />,
+        },
         {
           key: 'created',
           title: strings.columns.created,

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
-import { rescheduleJob, RestartJob, RevertJob, StopJob, startJob } from '../../../objects/index.ts';
+import { RestartJob, RevertJob, rescheduleJob, StopJob, startJob } from '../../../objects/index.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
 import { jobRouteInput } from './view.ts';
@@ -49,7 +49,11 @@ export function JobActions({
       )}
       <Launch job={job} />
       {runs && (
-        <Button icon="restart" disabledReason={permissions.deniedReason(restart)} onClick={() => setOpen('restart')}>
+        <Button
+          icon="restart"
+          disabledReason={permissions.deniedReason(restart)}
+          onClick={() => setOpen('restart')}
+        >
           {actionStrings.restart}
         </Button>
       )}
@@ -99,7 +103,9 @@ function Launch({ job }: { readonly job: Job }): JSX.Element | null {
       kind="main"
       icon="play"
       disabledReason={submit}
-      onClick={() => void act(() => client().value(routes.jobs.periodicForce, jobRouteInput(job)), strings.launched)}
+      onClick={() =>
+        void act(() => client().value(routes.jobs.periodicForce, jobRouteInput(job)), strings.launched)
+      }
     >
       {strings.launch}
     </Button>

@@ -8,7 +8,7 @@ import { CopyButton, Loading, Notice, SegmentedControl } from '../../../design/i
 import { useLive } from '../../../live/index.ts';
 import { jobStrings, definitionStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { jobRouteInput, type JobTabProps } from './view.ts';
+import { type JobTabProps, jobRouteInput } from './view.ts';
 
 /** Shows the current version's job file, or the parsed job as JSON. */
 export function Definition({ job, query }: JobTabProps): JSX.Element {

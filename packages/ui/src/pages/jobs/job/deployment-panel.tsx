@@ -5,7 +5,7 @@ import { type Deployment, type DeploymentState, type Job, routes } from '@serai/
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, useClusterActions } from '../../../app/index.ts';
-import { Badge, Meter, Section, Time, parseTimestamp } from '../../../design/index.ts';
+import { Badge, Meter, parseTimestamp, Section, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, FailDeployment, PromoteDeployment } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
@@ -92,7 +92,13 @@ function Decisions({ deployment }: { readonly deployment: Deployment }): JSX.Ele
   return (
     <>
       {needsPromotion(deployment) && (
-        <GuardedButton permission={permission} kind="main" small icon="deploy" onClick={() => setOpen('promote')}>
+        <GuardedButton
+          permission={permission}
+          kind="main"
+          small
+          icon="deploy"
+          onClick={() => setOpen('promote')}
+        >
           {actionStrings.promote}
         </GuardedButton>
       )}

@@ -7,12 +7,16 @@ import { ProblemNotice } from '../../../app/index.ts';
 import { Badge, type Column, EmptyState, Loading, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { deploymentState, shortId } from '../../../objects/index.ts';
-import { jobStrings, jobOverviewStrings, deploymentStrings as strings } from '../../../strings/jobs.ts';
+import { jobOverviewStrings, jobStrings, deploymentStrings as strings } from '../../../strings/jobs.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
-import { jobRouteInput, type JobTabProps } from './view.ts';
+import { type JobTabProps, jobRouteInput } from './view.ts';
 
 const columns: readonly Column<Deployment>[] = [
-  { key: 'version', title: strings.version, cell: ({ JobVersion }) => <b>{jobStrings.version(JobVersion)}</b> },
+  {
+    key: 'version',
+    title: strings.version,
+    cell: ({ JobVersion }) => <b>{jobStrings.version(JobVersion)}</b>,
+  },
   {
     key: 'state',
     title: strings.state,

@@ -40,7 +40,12 @@ export function Groups({ job }: { readonly job: Job }): JSX.Element {
   ];
   return (
     <Section title={strings.groups}>
-      <Table label={strings.groups} columns={columns} rows={job.TaskGroups ?? []} keyOf={({ Name }) => Name} />
+      <Table
+        label={strings.groups}
+        columns={columns}
+        rows={job.TaskGroups ?? []}
+        keyOf={({ Name }) => Name}
+      />
       {scaling && <ScaleGroup job={job} group={scaling} onClose={() => setScaling(undefined)} />}
     </Section>
   );

@@ -3,7 +3,7 @@
 
 import { ApiError, type Job, type JobOverview, routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
-import { type PageProps, ProblemNotice, linkTo, to, useTitle } from '../../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, to, useTitle } from '../../../app/index.ts';
 import {
   Badge,
   type Breadcrumb,
@@ -45,7 +45,10 @@ export function Page({ params, query }: PageProps): JSX.Element {
   useTitle(id, strings.title);
   if (error instanceof ApiError && error.status === 404)
     return (
-      <EmptyState title={strings.notFound} actions={<LinkButton href={to('jobs')}>{strings.toList}</LinkButton>}>
+      <EmptyState
+        title={strings.notFound}
+        actions={<LinkButton href={to('jobs')}>{strings.toList}</LinkButton>}
+      >
         {strings.notFoundHint}
       </EmptyState>
     );

@@ -3,12 +3,12 @@
 
 import { type JobOverview, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, linkTo, setQuery } from '../../../app/index.ts';
+import { linkTo, ProblemNotice, setQuery } from '../../../app/index.ts';
 import {
   Badge,
   type Column,
-  formatCount,
   EmptyState,
+  formatCount,
   Loading,
   nanosecondsToMs,
   Pager,
@@ -26,7 +26,11 @@ const nextShown = 5;
 
 const columns: readonly Column<JobOverview>[] = [
   { key: 'name', title: jobStrings.columns.name, cell: ({ ID }) => ID.slice(ID.lastIndexOf('/') + 1) },
-  { key: 'state', title: jobStrings.columns.state, cell: ({ State }) => <Badge plain {...jobState(State)} /> },
+  {
+    key: 'state',
+    title: jobStrings.columns.state,
+    cell: ({ State }) => <Badge plain {...jobState(State)} />,
+  },
   {
     key: 'changed',
     title: jobStrings.columns.modified,

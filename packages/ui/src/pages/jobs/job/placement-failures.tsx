@@ -3,7 +3,7 @@
 
 import { type GroupPlacement, type Job, type PlacementObstacle, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type Column, Notice, capitalize, Table } from '../../../design/index.ts';
+import { type Column, capitalize, Notice, Table } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { jobRouteInput } from './view.ts';

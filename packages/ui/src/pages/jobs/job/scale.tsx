@@ -42,7 +42,12 @@ export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
     );
   };
   return (
-    <ConfirmDialog title={strings.scaleTitle(group.Name)} action={strings.scale} run={scale} onClose={onClose}>
+    <ConfirmDialog
+      title={strings.scaleTitle(group.Name)}
+      action={strings.scale}
+      run={scale}
+      onClose={onClose}
+    >
       <Field
         label={strings.scaleCount}
         type="number"
@@ -67,7 +72,10 @@ function Capacity({
   group,
   more,
 }: Omit<ScaleProps, 'onClose'> & { readonly more: number }): JSX.Element | null {
-  const { value } = useLive(routes.overview.placement, { ...jobRouteInput(job), query: { group: group.Name, more } });
+  const { value } = useLive(routes.overview.placement, {
+    ...jobRouteInput(job),
+    query: { group: group.Name, more },
+  });
   const found = value?.[0];
   if (!found) return null;
   return (

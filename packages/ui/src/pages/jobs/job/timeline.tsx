@@ -5,7 +5,15 @@ import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
-import { nowMs, Section, StatusIcon, capitalize, Time, type Tone, parseTimestamp } from '../../../design/index.ts';
+import {
+  capitalize,
+  nowMs,
+  parseTimestamp,
+  Section,
+  StatusIcon,
+  Time,
+  type Tone,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { RevertJob } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';

@@ -4,13 +4,13 @@
 import { type Job, type JobDiff, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { GuardedButton, ProblemNotice, linkTo, setQuery } from '../../../app/index.ts';
+import { GuardedButton, linkTo, ProblemNotice, setQuery } from '../../../app/index.ts';
 import { Badge, Button, LinkButton, Loading, nanosecondsToMs, Select, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { changeCount, diffSummary, JobDiffView, RevertJob } from '../../../objects/index.ts';
 import { jobStrings, versionStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
-import { jobRouteInput, type JobTabProps } from './view.ts';
+import { type JobTabProps, jobRouteInput } from './view.ts';
 
 /** Lists a job's stored versions with their diffs, and buttons to edit or roll back. */
 export function Versions({ job, query }: JobTabProps): JSX.Element {

@@ -3,7 +3,7 @@
 
 import { type JobLaunchTimes, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, linkTo, setQuery, to } from '../../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, setQuery, to } from '../../../app/index.ts';
 import {
   Button,
   EmptyState,
@@ -117,7 +117,9 @@ function DayCell({
           </li>
         ))}
       </ul>
-      {day.launches.length > named && <small class="muted">{strings.more(day.launches.length - named)}</small>}
+      {day.launches.length > named && (
+        <small class="muted">{strings.more(day.launches.length - named)}</small>
+      )}
     </td>
   );
 }

@@ -6,10 +6,10 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
   client,
+  linkTo,
   navigate,
   type PageProps,
   ProblemNotice,
-  linkTo,
   to,
   useClusterActions,
   useTitle,

@@ -3,25 +3,25 @@
 
 import { type JobOverview, type JobOverviewPage, jobStates, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { type PageProps, ProblemNotice, linkTo, setQuery, to } from '../../../app/index.ts';
+import { linkTo, type PageProps, ProblemNotice, setQuery, to } from '../../../app/index.ts';
 import {
   Badge,
   Button,
   type Column,
-  formatCount,
   EmptyState,
   Field,
+  formatCount,
   LinkButton,
   Loading,
-  truncateMiddle,
   nanosecondsToMs,
   PageHeader,
   Pager,
-  StackedBar,
   Select,
+  StackedBar,
   StatusIcon,
   Table,
   Time,
+  truncateMiddle,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { jobSegments, jobState } from '../../../objects/index.ts';
@@ -169,7 +169,10 @@ function Namespaces({ value }: { readonly value: string }): JSX.Element | null {
       bare
       value={value}
       onChange={(text) => choose({ namespace: text })}
-      options={[{ value: '', text: strings.anyNamespace }, ...all.map((name) => ({ value: name, text: name }))]}
+      options={[
+        { value: '', text: strings.anyNamespace },
+        ...all.map((name) => ({ value: name, text: name })),
+      ]}
     />
   );
 }

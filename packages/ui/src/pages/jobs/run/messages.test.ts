@@ -3,7 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocMetric, DesiredUpdates, JobPlanResult, make } from '@serai/api';
-import { parseJobErrors, summarizePlan, jsonSyntaxErrors, containsSecret, describePlacementFailure } from './messages.ts';
+import {
+  containsSecret,
+  describePlacementFailure,
+  jsonSyntaxErrors,
+  parseJobErrors,
+  summarizePlan,
+} from './messages.ts';
 
 test('errors of a job file have their place', () => {
   const summary =
@@ -36,7 +42,10 @@ test('a plan is told in words', () => {
     DimensionExhausted: { memory: 12 },
     ConstraintFiltered: { '${node.class} = gpu': 9 },
   });
-  assert.equal(describePlacementFailure(metric), '12 nodes: no memory left; 9 nodes: ruled out by ${node.class} = gpu');
+  assert.equal(
+    describePlacementFailure(metric),
+    '12 nodes: no memory left; 9 nodes: ruled out by ${node.class} = gpu',
+  );
   assert.equal(describePlacementFailure(make(AllocMetric, {})), 'no node is there for it');
 });
 

@@ -24,7 +24,8 @@ export function parseJobErrors(text: string): JobErrors {
     }),
   );
   if (found.length === 0) return { ...none, other: text.trim() };
-  const of = (name: string): Diagnostic[] => found.filter(({ where }) => where === name).map(({ mark }) => mark);
+  const of = (name: string): Diagnostic[] =>
+    found.filter(({ where }) => where === name).map(({ mark }) => mark);
   return { source: of('job'), variables: of('variables'), other: '' };
 }
 
@@ -53,8 +54,10 @@ export function summarizePlan(plan: JobPlanResult): readonly (readonly [group: s
 
 /** Explains a placement failure, most common reason first: `12 nodes: memory exhausted; 9 nodes: excluded by …`. */
 export function describePlacementFailure(metric: AllocMetric): string {
-  const pluralize = (counts: Readonly<Record<string, number>> | null, say: (name: string) => string): Said[] =>
-    Object.entries(counts ?? {}).map(([name, count]) => ({ count, text: say(name) }));
+  const pluralize = (
+    counts: Readonly<Record<string, number>> | null,
+    say: (name: string) => string,
+  ): Said[] => Object.entries(counts ?? {}).map(([name, count]) => ({ count, text: say(name) }));
   const summary = [
     ...pluralize(metric.DimensionExhausted, (name) => strings.exhausted(name)),
     ...pluralize(metric.ConstraintFiltered, (name) => strings.filtered(name)),

@@ -3,10 +3,10 @@
 
 import type { JobPlanResult } from '@serai/api';
 import type { JSX } from 'preact';
-import { Notice, Section, Time, parseTimestamp } from '../../../design/index.ts';
+import { Notice, parseTimestamp, Section, Time } from '../../../design/index.ts';
 import { AllocationTable, JobDiffView } from '../../../objects/index.ts';
 import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
-import { summarizePlan, describePlacementFailure } from './messages.ts';
+import { describePlacementFailure, summarizePlan } from './messages.ts';
 
 /** Shows a job plan: placement failures, warnings, scheduler actions, the diff and preemptions. */
 export function PlanView({ result }: { readonly result: JobPlanResult }): JSX.Element {

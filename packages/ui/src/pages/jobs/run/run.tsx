@@ -5,10 +5,10 @@ import { ApiError } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import {
+  linkTo,
   navigate,
   type PageProps,
   ProblemNotice,
-  linkTo,
   problemMessage,
   to,
   useClusterActions,
@@ -17,7 +17,7 @@ import {
 import { Button, Loading, Notice, PageHeader } from '../../../design/index.ts';
 import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
-import { type JobErrors, parseJobErrors, jsonSyntaxErrors, containsSecret } from './messages.ts';
+import { containsSecret, type JobErrors, jsonSyntaxErrors, parseJobErrors } from './messages.ts';
 import { PlanView } from './plan-view.tsx';
 import { type JobDraft, loadDraft, type PlannedJob, plan, registerPlannedJob } from './submit.ts';
 

@@ -3,18 +3,18 @@
 
 import { type NodeListStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, linkTo, setQuery } from '../../../app/index.ts';
+import { linkTo, ProblemNotice, setQuery } from '../../../app/index.ts';
 import {
   Badge,
   Button,
   type Column,
-  formatCount,
   EmptyState,
   Field,
-  Loading,
+  formatCount,
   formatMebibytes,
-  Pager,
   formatPercent,
+  Loading,
+  Pager,
   Select,
   Table,
 } from '../../../design/index.ts';
@@ -134,7 +134,9 @@ export function NodeList({ query }: { readonly query: URLSearchParams }): JSX.El
               title={strings.noMatch}
               actions={
                 isFiltered && (
-                  <Button onClick={() => setQuery({ name: '', state: '', after: '' })}>{strings.clear}</Button>
+                  <Button onClick={() => setQuery({ name: '', state: '', after: '' })}>
+                    {strings.clear}
+                  </Button>
                 )
               }
             />

@@ -3,7 +3,7 @@
 
 import type { Tone } from '../../../design/index.ts';
 import type { MapCell, MapLayout } from './layout.ts';
-import type { MapNode, MapState, MapResource } from './node-set.ts';
+import type { MapNode, MapResource, MapState } from './node-set.ts';
 
 /** The theme's colors and font, resolved for drawing the node map. */
 export interface MapColors {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeMap } from '@serai/api';
-import { cellAt, layOutNodeMap, adjacentCell } from './layout.ts';
-import { groupNodes, type NodeSet, applyNodeChanges } from './node-set.ts';
+import { adjacentCell, cellAt, layOutNodeMap } from './layout.ts';
+import { applyNodeChanges, groupNodes, type NodeSet } from './node-set.ts';
 
 const empty: NodeSet = new Map();
 

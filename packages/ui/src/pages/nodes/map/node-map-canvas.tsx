@@ -3,12 +3,12 @@
 
 import type { JSX, TargetedMouseEvent } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { navigate, linkTo } from '../../../app/index.ts';
+import { linkTo, navigate } from '../../../app/index.ts';
 import { formatCount, formatPercent, usePreference } from '../../../design/index.ts';
 import { nodeStrings as strings } from '../../../strings/nodes.ts';
 import { stateStrings } from '../../../strings/objects.ts';
-import { type MapColors, resolveMapColors, drawNodeMap } from './draw.ts';
-import { cellAt, isSameShape, type MapLayout, layOutNodeMap, adjacentCell } from './layout.ts';
+import { drawNodeMap, type MapColors, resolveMapColors } from './draw.ts';
+import { adjacentCell, cellAt, isSameShape, layOutNodeMap, type MapLayout } from './layout.ts';
 import type { MapNode, MapResource, NodeGroup } from './node-set.ts';
 
 interface NodeMapCanvasProps {

@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../../app/index.ts';
-import { type NodeSet, applyNodeChanges } from './node-set.ts';
+import { applyNodeChanges, type NodeSet } from './node-set.ts';
 
 /** Polling interval in milliseconds. */
 const everyMs = 1_000;

@@ -39,7 +39,10 @@ export function NodeActions({ node, disabledReason }: ActionsProps): JSX.Element
         </Button>
       ) : (
         <>
-          <Button disabledReason={disabledReason} onClick={() => void setEligible(isEligible ? 'ineligible' : 'eligible')}>
+          <Button
+            disabledReason={disabledReason}
+            onClick={() => void setEligible(isEligible ? 'ineligible' : 'eligible')}
+          >
             {isEligible ? strings.markIneligible : strings.markEligible}
           </Button>
           <Button icon="download" disabledReason={disabledReason} onClick={() => setOpen('drain')}>
@@ -104,7 +107,13 @@ function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose
   );
 }
 
-function StopDrain({ node, onClose }: { readonly node: NodeDetails; readonly onClose: () => void }): JSX.Element {
+function StopDrain({
+  node,
+  onClose,
+}: {
+  readonly node: NodeDetails;
+  readonly onClose: () => void;
+}): JSX.Element {
   const { change } = useClusterActions();
   const run = (): Promise<unknown> =>
     change(
@@ -116,7 +125,12 @@ function StopDrain({ node, onClose }: { readonly node: NodeDetails; readonly onC
       strings.drainCanceled(node.Name),
     );
   return (
-    <ConfirmDialog title={strings.cancelDrainTitle(node.Name)} action={strings.cancelDrain} run={run} onClose={onClose}>
+    <ConfirmDialog
+      title={strings.cancelDrainTitle(node.Name)}
+      action={strings.cancelDrain}
+      run={run}
+      onClose={onClose}
+    >
       <p>{strings.cancelDrainHint}</p>
     </ConfirmDialog>
   );

@@ -4,7 +4,15 @@
 import { type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice, setQuery } from '../../../app/index.ts';
-import { EmptyState, Loading, Notice, nowMs, Pager, formatDuration, parseTimestamp } from '../../../design/index.ts';
+import {
+  EmptyState,
+  formatDuration,
+  Loading,
+  Notice,
+  nowMs,
+  Pager,
+  parseTimestamp,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { AllocationTable } from '../../../objects/index.ts';
 import { nodePageStrings as strings } from '../../../strings/nodes.ts';

@@ -3,7 +3,7 @@
 
 import type { NodeEvent } from '@serai/api';
 import type { JSX } from 'preact';
-import { EmptyState, Table, Time, parseTimestamp } from '../../../design/index.ts';
+import { EmptyState, parseTimestamp, Table, Time } from '../../../design/index.ts';
 import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
 /** Lists a node's events, newest first. */
@@ -21,7 +21,12 @@ export function Events({ events }: { readonly events: readonly NodeEvent[] | nul
           cell: ({ Subsystem }) => <span class="muted">{Subsystem}</span>,
           wide: true,
         },
-        { key: 'time', title: '', cell: ({ Timestamp }) => <Time at={parseTimestamp(Timestamp)} />, end: true },
+        {
+          key: 'time',
+          title: '',
+          cell: ({ Timestamp }) => <Time at={parseTimestamp(Timestamp)} />,
+          end: true,
+        },
       ]}
       empty={<EmptyState title={strings.noEvents} />}
     />

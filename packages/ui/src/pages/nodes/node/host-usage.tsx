@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { formatBytes, LineChart, nanosecondsToMs, type Point, formatPercent } from '../../../design/index.ts';
+import { formatBytes, formatPercent, LineChart, nanosecondsToMs, type Point } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 
@@ -44,7 +44,12 @@ export function HostUsage({ id }: { readonly id: string }): JSX.Element {
         most={value?.Memory?.Total ?? 0}
         text={formatBytes}
       />
-      <LineChart label={`${strings.currentUsage}: ${strings.cpu}`} points={points('cpu')} most={1} text={formatPercent} />
+      <LineChart
+        label={`${strings.currentUsage}: ${strings.cpu}`}
+        points={points('cpu')}
+        most={1}
+        text={formatPercent}
+      />
     </div>
   );
 }

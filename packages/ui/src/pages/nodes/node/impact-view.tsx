@@ -3,7 +3,7 @@
 
 import { type Impact, type RouteInput, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice, linkTo } from '../../../app/index.ts';
+import { linkTo, ProblemNotice } from '../../../app/index.ts';
 import { Notice, StatusIcon, type Tone } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { impactStrings as strings } from '../../../strings/nodes.ts';

@@ -36,7 +36,7 @@ test('a plan is told in words', () => {
   const plan = make(JobPlanResult, {
     Annotations: { DesiredTGUpdates: { web: updates }, PreemptedAllocs: null },
   });
-  assert.deepEqual(summarizePlan(plan), [['web', '3 start, 2 are replaced']]);
+  assert.deepEqual(summarizePlan(plan), [['web', '3 to create, 2 to replace']]);
   const metric = make(AllocMetric, {
     NodesEvaluated: 21,
     DimensionExhausted: { memory: 12 },
@@ -44,9 +44,9 @@ test('a plan is told in words', () => {
   });
   assert.equal(
     describePlacementFailure(metric),
-    '12 nodes: no memory left; 9 nodes: ruled out by ${node.class} = gpu',
+    '12 nodes: memory exhausted; 9 nodes: excluded by ${node.class} = gpu',
   );
-  assert.equal(describePlacementFailure(make(AllocMetric, {})), 'no node is there for it');
+  assert.equal(describePlacementFailure(make(AllocMetric, {})), 'no eligible nodes');
 });
 
 test('secrets in the text are noticed, references are not', () => {

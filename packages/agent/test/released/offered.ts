@@ -41,7 +41,7 @@ function exitCodes(text: string): string[] {
   const own = text.split('\n\n').flatMap((paragraph) => {
     command = /^#+ `?([a-z][a-z -]*)/.exec(paragraph)?.[1] ?? command;
     if (command === '') return [];
-    const sentences = paragraph.match(/\b(?:exits\s+with|exit\s+code)[^.]*/gi) ?? [];
+    const sentences = paragraph.match(/\b(?:exits?\s+with|exit\s+code)[^.]*/gi) ?? [];
     return sentences
       .flatMap((each) => each.match(/\b\d+\b/g) ?? [])
       .map((code) => `exit ${code} of ${command}`);

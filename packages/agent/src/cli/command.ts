@@ -45,5 +45,3 @@ export interface Command {
   /** Returns the exit code. */
   run(context: CommandContext, flags: Flags, args: readonly string[]): Promise<number>;
 }
-
-export { UsageError } from '#base';

@@ -2,7 +2,7 @@
 // Flags that many commands share.
 
 import { resolve } from 'node:path';
-import { UsageError } from './command.ts';
+import { UsageError } from '#base';
 import type { FlagSpecs, Flags } from './flags.ts';
 
 export const verboseFlag: FlagSpecs = { verbose: { kind: 'bool', help: 'Show full IDs and more columns.' } };

@@ -3,9 +3,9 @@
 
 import { dirname, resolve } from 'node:path';
 import type { Input, JobSpec, JobSubmission } from '@serai/api';
-import { AppError, systemRandom } from '#base';
+import { AppError, systemRandom, UsageError } from '#base';
 import { localFiles, type ParsedJob, parseJob } from '#jobspec';
-import { type CommandContext, UsageError } from './command.ts';
+import type { CommandContext } from './command.ts';
 import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';

@@ -3,8 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiError } from '@serai/api';
-import { AppError } from '#base';
-import { UsageError } from './command.ts';
+import { AppError, UsageError } from '#base';
 import { CommandFailure, describeFailure } from './failure.ts';
 import { asQueryFailure } from './query-failure.ts';
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs a command line: finds the command, parses its flags, runs it and reports errors.
 
-import { installPaths, stripEnvCarriageReturns, systemClock } from '#base';
-import { type Command, type CommandContext, UsageError } from './command.ts';
+import { installPaths, stripEnvCarriageReturns, systemClock, UsageError } from '#base';
+import type { Command, CommandContext } from './command.ts';
 import { type CommandEntry, commandTable, resolveCommand } from './command-table.ts';
 import { apiFlags } from './connection/settings.ts';
 import { FlagError, type FlagSpecs, parseFlags } from './flags.ts';

@@ -2,6 +2,7 @@
 // The flags that "serai up" and "serai join" share, and the settings that they produce.
 
 import { createServer, isIP } from 'node:net';
+import { UsageError } from '#base';
 import type { AgentSettings } from '#bootstrap';
 import {
   isLoopback,
@@ -11,7 +12,6 @@ import {
   privateAddresses,
   publicAddresses,
 } from '#config';
-import { UsageError } from '../command.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 
 /** The `-data-dir` flag of `serai up`, `join` and `down`. */

@@ -2,11 +2,12 @@
 
 import { resolve } from 'node:path';
 import type { LoadedConfig } from '#agent';
+import { UsageError } from '#base';
 import type { ConfigOrigin } from '#bootstrap';
 import { dataDirLayout, testLeafTtlMs, warningText } from '#bootstrap';
 import { type AgentFlags, compileConfig, configFlags, loadConfig, systemNetwork } from '#config';
 import { downgradeFlag, runAgent } from '../agent/run-agent.ts';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../flags.ts';
 
 const help: Readonly<Record<string, string>> = {

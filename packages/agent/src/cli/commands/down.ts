@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync, readFileSync } from 'node:fs';
-import { AppError, nullLogger, writeFileAtomic } from '#base';
+import { AppError, nullLogger, UsageError, writeFileAtomic } from '#base';
 import {
   agentProcess,
   currentDataDirectory,
@@ -12,7 +12,7 @@ import {
   removePidFile,
 } from '#bootstrap';
 import { dataDirFlag } from '../agent/setup-flags.ts';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import { readContext } from '../context/saved-context.ts';
 
 /** Milliseconds to wait for an agent to exit. Stopping tasks takes longer because of their kill timeouts. */

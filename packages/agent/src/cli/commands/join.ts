@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '#base';
+import { UsageError, writeFileAtomic } from '#base';
 import {
   checkNewConfig,
   clientConfigHcl,
@@ -31,7 +31,7 @@ import {
   startFlags,
 } from '../agent/setup-flags.ts';
 import { formatAgentSummary } from '../agent/summary.ts';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import type { Flags } from '../flags.ts';
 

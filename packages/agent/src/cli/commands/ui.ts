@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
+import { UsageError } from '#base';
 import { isUnspecified, joinHostPort, splitHostPort } from '#config';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { apiSettings } from '../connection/settings.ts';
 import { openBrowser } from '../output/browser.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync, statSync } from 'node:fs';
-import { writeFileAtomic } from '#base';
+import { UsageError, writeFileAtomic } from '#base';
 import {
   checkNewConfig,
   currentDataDirectory,
@@ -34,7 +34,7 @@ import {
   uiPortFlag,
 } from '../agent/setup-flags.ts';
 import { formatAgentSummary, nextSteps } from '../agent/summary.ts';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
 import { apiFlags } from '../connection/settings.ts';

@@ -10,7 +10,7 @@ import {
   type NodeListStub,
   routes,
 } from '@serai/api';
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import { shortId } from '../output/format.ts';
 import { formatList } from '../output/ui.ts';
 import type { Api } from './api.ts';

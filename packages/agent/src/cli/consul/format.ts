@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Consul's CLI output formats, which scripts parse.
 
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import type { FlagSpecs } from '../flags.ts';
 import { formatJson } from '../output/format.ts';
 import { visibleLength } from '../output/width.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul kv …`
 
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import type { FlagSpecs, Flags } from '../flags.ts';
 import {
   type ConsulApi,

@@ -2,7 +2,7 @@
 // `consul lock`
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import { type ConsulCall, consulCommand } from './api.ts';
 import { acquireLock, type HeldLock } from './held-lock.ts';
 

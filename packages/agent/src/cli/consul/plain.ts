@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul keygen` and `consul version`
 
-import { type Command, UsageError } from '../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
 import { consulVersion, versionText } from '../version.ts';

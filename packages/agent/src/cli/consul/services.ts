@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul services …`
 
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import { attempting } from '../failure.ts';
 import { type ConsulCall, consulCommand } from './api.ts';
 

@@ -5,9 +5,9 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { systemRandom } from '#base';
+import { systemRandom, UsageError } from '#base';
 import { dayMs, keyPem, newKey, type Subject, signCertificate } from '#pki';
-import { type Command, type CommandContext, UsageError } from '../command.ts';
+import type { Command, CommandContext } from '../command.ts';
 import { checkDomain, readCa, writeNewFiles } from '../commands/tls/certificate-files.ts';
 import type { FlagSpec, Flags } from '../flags.ts';
 

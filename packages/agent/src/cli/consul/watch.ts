@@ -2,7 +2,7 @@
 // `consul watch`
 
 import { spawn } from 'node:child_process';
-import { UsageError } from '../command.ts';
+import { UsageError } from '#base';
 import type { Flags } from '../flags.ts';
 import { formatJson } from '../output/format.ts';
 import { type ConsulCall, ConsulError, type ConsulQuery, consulCommand, encodeKeyPath } from './api.ts';

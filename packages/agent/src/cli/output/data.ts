@@ -2,8 +2,8 @@
 // The -json and -t flags, which print the API object instead of a command's usual output.
 
 import type { ResponseSpec, Schema } from '@serai/api';
+import { UsageError } from '#base';
 import type { CommandContext } from '../command.ts';
-import { UsageError } from '../command.ts';
 import { jsonFlag } from '../common-flags.ts';
 import type { FlagSpecs, Flags } from '../flags.ts';
 import { formatJson } from './format.ts';

@@ -2,7 +2,8 @@
 
 import { type ACLExplanation, routes } from '@serai/api';
 import { parseAction } from '#acl';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { jsonFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findTokenAccessorId } from '../../connection/find-acl.ts';

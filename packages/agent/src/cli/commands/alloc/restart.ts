@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { type Command, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findAlloc } from '../../connection/find.ts';

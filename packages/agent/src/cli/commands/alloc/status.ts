@@ -8,7 +8,8 @@ import {
   type TaskEvent,
   type TaskState,
 } from '@serai/api';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findAlloc } from '../../connection/find.ts';

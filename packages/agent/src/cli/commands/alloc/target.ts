@@ -2,8 +2,7 @@
 // Resolves the allocation and task that a command targets: `<alloc> [task]`, `-task`, or `-job <job>`.
 
 import { type Allocation, type AllocListStub, routes } from '@serai/api';
-import { systemRandom } from '#base';
-import { UsageError } from '../../command.ts';
+import { systemRandom, UsageError } from '#base';
 import type { Api } from '../../connection/api.ts';
 import { findAlloc, findJob, jobTarget } from '../../connection/find.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';

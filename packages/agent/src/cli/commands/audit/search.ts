@@ -11,7 +11,8 @@ import {
   type SearchCriteria,
   stages,
 } from '#audit';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';

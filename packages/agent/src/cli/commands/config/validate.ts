@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { StartCheck } from '#agent';
-import { AppError, systemClock } from '#base';
+import { AppError, systemClock, UsageError } from '#base';
 import { type CompiledConfig, checkConfig, loadConfig, systemNetwork } from '#config';
 import { formatDiagnostics } from '#hcl';
 import { agentBuildContext } from '../../agent/run-agent.ts';
-import { type Command, UsageError } from '../../command.ts';
+import type { Command } from '../../command.ts';
 
 export const command: Command = {
   usage: 'config validate <path> [<path>...]',

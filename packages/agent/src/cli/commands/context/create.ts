@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { existsSync } from 'node:fs';
+import { UsageError } from '#base';
 import { agentEnvironment, dataDirLayout, describeAgent, type LocalAgent, testLeafTtlMs } from '#bootstrap';
 import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { agentFlags, agentFlagValues, contextCreateCommand } from '../agent.ts';
 

@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '#base';
+import { systemClock, UsageError } from '#base';
 import type { MigratingTask } from '#migrate';
 import { agentBuildContext } from '../../agent/run-agent.ts';
-import { type Command, UsageError } from '../../command.ts';
+import type { Command } from '../../command.ts';
 import { command as agentCommand, agentFlags, loadAgentConfig } from '../agent.ts';
 import { undoClientImport } from './client-undo.ts';
 

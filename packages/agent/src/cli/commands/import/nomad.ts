@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import { ApiClient } from '@serai/api';
-import type { CommandContext } from '../../command.ts';
-import { type Command, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { nodeTransport } from '../../connection/api.ts';
 import { type ApiSettings, apiFlags, apiSettings } from '../../connection/settings.ts';

@@ -2,7 +2,8 @@
 
 import { resolve } from 'node:path';
 import { routes } from '@serai/api';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type Job, type JobListStub, type JobSubmission, routes } from '@serai/api';
-import { type Command, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget, undefinedIfNotFound } from '../../connection/find.ts';

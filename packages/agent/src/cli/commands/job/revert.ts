@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type JobListStub, routes } from '@serai/api';
-import { type Command, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
 import { detachFlag, exactArgs, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';

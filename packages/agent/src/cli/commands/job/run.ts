@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { ApiError, hasApiReason, type Input, type JobSpec, routes } from '@serai/api';
+import { UsageError } from '#base';
 import { toApiJob } from '#jobspec';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import { detachFlag, exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';

@@ -2,7 +2,8 @@
 // Flags and requests shared by the gossip keyring commands.
 
 import { type GossipKeyring, routes } from '@serai/api';
-import { type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';

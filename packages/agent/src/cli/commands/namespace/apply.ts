@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { make, Namespace, routes } from '@serai/api';
-import { systemRandom } from '#base';
+import { systemRandom, UsageError } from '#base';
 import { parseNamespace } from '#jobspec';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type NodeListStub, parseDuration, routes } from '@serai/api';
-import { makeDirectory } from '#base';
+import { makeDirectory, UsageError } from '#base';
 import {
   type CaptureTarget,
   DebugBundle,
@@ -13,7 +13,7 @@ import {
   Redactor,
   writeTarGz,
 } from '#debug';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type Impact, routes } from '@serai/api';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';

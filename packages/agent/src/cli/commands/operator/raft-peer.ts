@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Flags that identify a Raft peer.
 
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
 /** The `-peer-id` and `-peer-address` flags of the `operator raft` commands. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Command, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { loadStoppedServer, stoppedServerFlags } from './stopped-server.ts';
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { X509Certificate } from 'node:crypto';
-import { AppError, systemRandom } from '#base';
+import { AppError, systemRandom, UsageError } from '#base';
 import { dayMs, keyPem, newKey, type Subject, signCertificate } from '#pki';
-import { type Command, UsageError } from '../../command.ts';
+import type { Command } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { checkDomain, readCa, writeNewFiles } from './certificate-files.ts';
 

@@ -2,9 +2,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { AppError, systemRandom } from '#base';
+import { AppError, systemRandom, UsageError } from '#base';
 import { dayMs, keyPem, newKey, type Role, signCertificate, tlsMaterial } from '#pki';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { type CaFiles, checkDomain, defaultCaKeyFile, readCa, writeNewFiles } from './certificate-files.ts';
 

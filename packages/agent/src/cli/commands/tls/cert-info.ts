@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { UsageError } from '#base';
 import { readCertificates } from '#pki';
-import { type Command, UsageError } from '../../command.ts';
+import type { Command } from '../../command.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 import { readPemFile } from './certificate-files.ts';
 import { certificateRows } from './certificate-info.ts';

@@ -2,10 +2,10 @@
 // Parses the arguments of `var put` and `var lock`: a path, a specification file, and key=value items.
 
 import { make, Variable } from '@serai/api';
-import { systemRandom } from '#base';
+import { systemRandom, UsageError } from '#base';
 import { looksLikeJson } from '#hcl';
 import { parseVariable } from '#jobspec';
-import { type CommandContext, UsageError } from '../../command.ts';
+import type { CommandContext } from '../../command.ts';
 import { readDocument } from '../../common-flags.ts';
 
 type Reading = Pick<CommandContext, 'cwd' | 'readInput' | 'ui'>;

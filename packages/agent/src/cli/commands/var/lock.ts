@@ -2,7 +2,8 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { ApiError, parseDuration, routes, type Variable } from '@serai/api';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';

@@ -2,7 +2,8 @@
 // Output formats of the `var` commands.
 
 import { routes, type VariableResponse } from '@serai/api';
-import { type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { CommandContext } from '../../command.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { schemaOf } from '../../output/data.ts';
 import { formatJson, formatUnixNano } from '../../output/format.ts';

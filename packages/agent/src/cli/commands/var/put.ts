@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { ApiError, decode, routes, VariableResponse } from '@serai/api';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';

@@ -2,9 +2,9 @@
 
 import type { JsonWebKey } from 'node:crypto';
 import { routes } from '@serai/api';
-import { systemRandom } from '#base';
+import { systemRandom, UsageError } from '#base';
 import type { SetupStep, VaultSetup } from '#vault';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';

@@ -2,7 +2,7 @@
 // Finds a host volume by name or ID prefix.
 
 import { type ApiClient, type HostVolumeStub, routes } from '@serai/api';
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import type { Flags } from '../../flags.ts';
 
 /** Returns the validated `-type` flag, or '' for both types. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl explain`, which Consul does not have.
 
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { formatJson } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';

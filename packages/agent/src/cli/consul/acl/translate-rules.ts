@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl translate-rules`: converts the legacy rule syntax from before Consul 1.4.
 
+import { UsageError } from '#base';
 import type { Range } from '#hcl';
-import { UsageError } from '../../command.ts';
 import { consulCommand, given } from '../api.ts';
 
 export const translateRules = consulCommand({

@@ -4,11 +4,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { UsageError } from '#base';
 import { testLeafTtlMs, warningText } from '#bootstrap';
 import { type CompiledConfig, compileConfig, systemNetwork } from '#config';
 import { type ConsulConfig, loadConsulConfig, parseConfiguredRegistrations } from '#consul';
 import { downgradeFlag, runAgent } from '../../agent/run-agent.ts';
-import { type Command, type CommandContext, UsageError } from '../../command.ts';
+import type { Command, CommandContext } from '../../command.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
 import { missingClusterSettings } from './cluster-settings.ts';
 

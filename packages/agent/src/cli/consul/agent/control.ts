@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul info`, `consul reload`, `consul maint`, `consul monitor`, `consul event`, `consul rtt`
 
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 

@@ -3,9 +3,8 @@
 
 import { open, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { makeDirectory } from '#base';
+import { makeDirectory, UsageError } from '#base';
 import { Redactor, writeTarGz } from '#debug';
-import { UsageError } from '../../command.ts';
 import { attempting, isCanceled } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { type ConsulCall, consulCommand } from '../api.ts';

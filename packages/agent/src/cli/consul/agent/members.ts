@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul members`, `consul join`, `consul leave`, `consul force-leave`
 
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 import { columns } from '../format.ts';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul operator …` and `consul keyring`
 
-import { UsageError } from '../../command.ts';
+import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 import { columns } from '../format.ts';

@@ -2,7 +2,8 @@
 // Flags and input shared by `acl auth-method create` and `update`.
 
 import { ACLAuthMethodConfig, DecodeError, decode } from '@serai/api';
-import { type CommandContext, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { CommandContext } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 import type { FlagSpecs, Flags } from '../../../flags.ts';
 import { dataFlags } from '../../../output/data.ts';

@@ -2,7 +2,8 @@
 
 import { generatePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { type LoggedCall, linesOf, outcomeOf, readCall, stages } from '#audit';
-import { type Command, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../../command.ts';
 import { auditLogFlags, findAuditLogFiles } from '../../audit/log-files.ts';
 
 export const command: Command = {

@@ -9,7 +9,8 @@ import {
   parseExpectations,
   parsePolicy,
 } from '#acl';
-import { type Command, type CommandContext, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 
 export const command: Command = {

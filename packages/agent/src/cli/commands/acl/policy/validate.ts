@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { parsePolicy } from '#acl';
-import { type Command, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 
 export const command: Command = {

@@ -2,7 +2,8 @@
 // Flags and logic shared by `acl policy apply` and `create`.
 
 import { ACLPolicy, JobACL, make, routes } from '@serai/api';
-import { type CommandContext, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { CommandContext } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 import type { Api } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';

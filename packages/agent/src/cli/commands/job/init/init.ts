@@ -2,8 +2,9 @@
 
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { UsageError } from '#base';
 import { exampleFilename, exampleForDriver, exampleTemplates } from '#jobspec';
-import { type Command, UsageError } from '../../../command.ts';
+import type { Command } from '../../../command.ts';
 import type { Flags } from '../../../flags.ts';
 import { formatList } from '../../../output/ui.ts';
 import { chooseDriver } from './example-driver.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
 import { parseFlags } from '../../../flags.ts';
 import {
   parseBatchSize,

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses and validates the flags of `job restart`.
 
-import { type CommandContext, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { CommandContext } from '../../../command.ts';
 import { type FlagSpecs, type Flags, parseDurationMs } from '../../../flags.ts';
 
 /** The validated flags of `job restart`. */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { UsageError } from '#base';
 import { exampleNodePoolFilename, exampleNodePoolHcl, exampleNodePoolJson } from '#jobspec';
-import { type Command, UsageError } from '../../../command.ts';
+import type { Command } from '../../../command.ts';
 import { writeExample } from '../../../example-file.ts';
 
 export const command: Command = {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { resolve } from 'node:path';
+import { UsageError } from '#base';
 import { readSnapshotAgentConfig, type SnapshotAgentConfig } from '#config';
-import { type Command, type CommandContext, UsageError } from '../../../command.ts';
+import type { Command, CommandContext } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { keyFileFlag, snapshotKey } from '../../../snapshot-key.ts';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { resolve } from 'node:path';
-import { type Command, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
 import { formatTime } from '../../../output/format.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes, type ScalingPolicy } from '@serai/api';
-import { type Command, UsageError } from '../../../command.ts';
+import { UsageError } from '#base';
+import type { Command } from '../../../command.ts';
 import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { type Api, connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Types, lint and format of the whole tree. Prints only what is wrong. A second run checks what has changed since.
+// Checks types, lint, formatting and unused code in the whole tree, and prints only problems. Type checks are incremental.
 
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -35,5 +35,10 @@ const biome = spawnSync(process.execPath, ['scripts/biome.mjs', 'check', '--erro
 if (biome.status !== 0) {
   failed += 1;
   console.error('failed: biome check (npm run fix fixes most of it)');
+}
+const knip = spawnSync(join(bin, 'knip'), ['--no-progress'], { cwd: root, stdio: 'inherit' });
+if (knip.status !== 0) {
+  failed += 1;
+  console.error('failed: knip (remove what is unused, or list a new entry point in knip.json)');
 }
 process.exit(failed > 0 ? 1 : 0);

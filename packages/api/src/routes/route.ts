@@ -164,8 +164,6 @@ export const noBody: RequestSpec<undefined> = { kind: 'none' };
 export const streamBody: RequestSpec<AsyncIterable<Uint8Array>> = { kind: 'stream' };
 /** Declares that a route has no response body. */
 export const emptyResponse: ResponseSpec<undefined> = { kind: 'empty' };
-/** Declares a plain text response. */
-export const textResponse: ResponseSpec<string> = { kind: 'text' };
 /** Declares a binary response. */
 export const byteResponse: ResponseSpec<Uint8Array> = { kind: 'bytes' };
 /** Declares that a route upgrades the connection to a WebSocket. */

@@ -7,7 +7,7 @@ export { Button, CopyButton, LinkButton } from './button.tsx';
 export { type BarSegment, LineChart, Meter, type Point, StackedBar } from './chart.tsx';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { ConfirmDialog, Dialog } from './dialog.tsx';
-export { Checkbox, Field, type Option, SegmentedControl, Select } from './field.tsx';
+export { Checkbox, Field, SegmentedControl, Select } from './field.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
 export {
@@ -17,10 +17,9 @@ export {
   PageHeader,
   Section,
   Statistic,
-  type Tab,
   Tabs,
 } from './layout.tsx';
 export { EmptyState, Loading, Notice, showToast, Toasts } from './notice.tsx';
-export { applyTheme, getPreference, type Preferences, setPreference, usePreference } from './preferences.ts';
+export { applyTheme, getPreference, setPreference, usePreference } from './preferences.ts';
 export { type Column, Pager, type Sort, Table } from './table.tsx';
 export { Time } from './time.tsx';

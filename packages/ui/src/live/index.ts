@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Live queries: API responses that stay current through one event stream per browser. Imports the API client but no page.
 
-export type { LiveEvent } from './event.ts';
 export { LiveCache } from './live-cache.ts';
 export {
   LiveContext,
-  type LiveOptions,
   type LiveResult,
   useLive,
   useLiveCache,

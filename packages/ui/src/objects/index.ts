@@ -17,5 +17,4 @@ export {
   jobState,
   lastFailedExit,
   nodeState,
-  type StatusDisplay,
 } from './state.ts';

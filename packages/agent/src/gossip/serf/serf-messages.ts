@@ -90,7 +90,6 @@ export type LeaveIntent = Decoded<typeof leaveShape>;
 export type JoinIntent = Decoded<typeof joinShape>;
 /** Serf's part of a push/pull exchange: its Lamport clocks, member statuses and recent events. */
 export type SerfState = Decoded<typeof pushPullShape>;
-export type UserEventMessage = Decoded<typeof userEventShape>;
 export type QueryMessage = Decoded<typeof queryShape>;
 export type QueryResponse = Decoded<typeof queryResponseShape>;
 export type KeyResponse = Decoded<typeof keyResponseShape>;

@@ -3,7 +3,6 @@
 
 import type { Logger, Random } from '#base';
 import type { Address } from '../codec/address.ts';
-import { messageType, withType } from '../codec/messages.ts';
 import { PacketError } from '../codec/packet-error.ts';
 import type { PushPullState } from '../codec/push-pull.ts';
 import type { Member, MemberChange } from '../membership.ts';
@@ -306,9 +305,4 @@ export class Serf {
     }
     for (const group of remote.Events ?? []) if (group && !isFirst) this.#events.merge(group);
   }
-}
-
-/** Wraps a Serf message in a memberlist user message. */
-export function userMessage(message: Buffer): Buffer {
-  return withType(messageType.user, message);
 }

@@ -2,16 +2,7 @@
 // Shorthands for declaring functions.
 
 import { type HclNumber, toDouble } from '../value/number.ts';
-import {
-  anyType,
-  boolType,
-  type HclType,
-  listOf,
-  mapOf,
-  numberType,
-  setOf,
-  stringType,
-} from '../value/type.ts';
+import { anyType, type HclType, listOf, numberType, setOf, stringType } from '../value/type.ts';
 import type { HclObject, Value } from '../value/value.ts';
 import type { CallContext, FunctionSpec, Parameter } from './spec.ts';
 
@@ -84,12 +75,9 @@ const parameterOf =
 /** Declares a string parameter. The constants below do the same for the other types. */
 export const text = parameterOf(stringType);
 export const number = parameterOf(numberType);
-export const bool = parameterOf(boolType);
 export const any = parameterOf(anyType);
 export const textList = parameterOf(listOf(stringType));
-export const list = parameterOf(listOf(anyType));
 export const set = parameterOf(setOf(anyType));
-export const map = parameterOf(mapOf(anyType));
 
 /** Returns a copy of a function parameter that also accepts null. */
 export function nullable(parameter: Parameter): Parameter {

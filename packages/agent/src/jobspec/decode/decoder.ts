@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decodes an HCL body into an API object that holds only the fields that were set.
 
-import type { Schema } from '@serai/api';
 import {
   type Block,
   type BlockSchema,
@@ -121,9 +120,4 @@ export function bodySchema(spec: BlockSpec): BodySchema {
     attributes: names.map((name) => ({ name, required: spec.required.includes(name) })),
     blocks,
   };
-}
-
-/** The schema of a field, for tests of the tables. */
-export function fieldSchema(spec: BlockSpec, field: string): Schema | undefined {
-  return spec.schema.fields?.[field];
 }

@@ -14,9 +14,6 @@ export const maxBlockMs = 300_000;
 const jitterFraction = 16;
 const jitterStepMs = 100;
 
-/** A response's query metadata, without the paging token. */
-export type ReplyMeta = Omit<QueryMeta, 'NextToken'>;
-
 /** Builds the query metadata of a response at this index. */
 export function queryMetaAt(index: number, KnownLeader = true): QueryMeta {
   return { Index: index, LastContact: 0, KnownLeader, NextToken: '' };

@@ -3,7 +3,6 @@
 
 import {
   type FunctionTable,
-  GoFloat,
   GoMap,
   GoNumber,
   GoStruct,
@@ -71,11 +70,4 @@ export function intArg(value: Value): number {
 /** Creates a template map from key-value pairs. */
 export function mapFrom(entries: Iterable<readonly [string, Value]>): GoMap {
   return new GoMap(new Map(entries));
-}
-
-/** Returns an integer or float argument as a number. @throws Error for any other type */
-export function numberOf(value: Value): number {
-  if (value instanceof GoFloat) return value.value;
-  if (typeof value === 'number' || typeof value === 'bigint') return Number(value);
-  throw new Error(`expected a number; got ${typeName(value)}`);
 }

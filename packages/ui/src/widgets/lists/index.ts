@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: MPL-2.0
 // The shared layout of region-wide list pages.
 
-export { ListPage, type ListQuery, parseListQuery } from './list-page.tsx';
+export { ListPage, parseListQuery } from './list-page.tsx';

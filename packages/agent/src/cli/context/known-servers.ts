@@ -3,6 +3,7 @@
 // verified against the same CA and server name, so a wrong address costs only a failed attempt.
 
 import { join } from 'node:path';
+import { DecodeError, decode, list, str, struct } from '@serai/api';
 import { writeFileAtomic } from '#base';
 import { readContextFile } from './saved-context.ts';
 
@@ -20,6 +21,8 @@ export interface KnownServers {
   readonly atMs: number;
 }
 
+const StoredServers = struct('KnownServers', { others: list(str), at: str });
+
 const noServers: KnownServers = { others: [], atMs: 0 };
 
 /**
@@ -29,12 +32,12 @@ const noServers: KnownServers = { others: [], atMs: 0 };
 export function readKnownServers(directory: string): KnownServers {
   try {
     const text = readContextFile(join(directory, fileName));
-    const { others, at } = JSON.parse(text ?? '{}') as { others?: unknown; at?: unknown };
-    const atMs = Date.parse(String(at));
-    if (!Array.isArray(others) || Number.isNaN(atMs)) return noServers;
-    return { others: others.filter((each) => typeof each === 'string' && URL.canParse(each)), atMs };
+    const { others, at } = decode(StoredServers, JSON.parse(text ?? '{}'));
+    const atMs = Date.parse(at);
+    if (Number.isNaN(atMs)) return noServers;
+    return { others: (others ?? []).filter((each) => URL.canParse(each)), atMs };
   } catch (error) {
-    if (error instanceof SyntaxError) return noServers;
+    if (error instanceof SyntaxError || error instanceof DecodeError) return noServers;
     throw error;
   }
 }

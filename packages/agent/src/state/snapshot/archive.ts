@@ -8,6 +8,7 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
+import { decode, int, type Static, str, struct } from '@serai/api';
 import tar from 'tar-stream';
 import { AppError } from '#base';
 
@@ -212,18 +213,18 @@ function checked({ small, state }: Parts): OpenedArchive {
   return { meta: parseMeta(metaBytes), state };
 }
 
+const StoredMeta = struct('SnapshotMeta', { Version: int, ID: str, Index: int, Term: int, Size: int });
+
 function parseMeta(bytes: Buffer): SnapshotMeta {
-  let meta: Partial<SnapshotMeta>;
+  let meta: Static<typeof StoredMeta>;
   try {
-    meta = JSON.parse(bytes.toString('utf8')) as Partial<SnapshotMeta>;
+    meta = decode(StoredMeta, JSON.parse(bytes.toString('utf8')));
   } catch {
-    throw damaged(`"${metaName}" is not JSON`);
+    throw damaged(`"${metaName}" is not JSON of the expected form`);
   }
-  const { Version, ID, Index, Term, Size } = meta;
-  if (Version !== 1 || typeof Index !== 'number' || typeof ID !== 'string') {
+  if (meta.Version !== 1 || meta.ID === '')
     throw damaged(`"${metaName}" was written by another program or version`);
-  }
-  return { Version, ID, Index, Term: Term ?? 1, Size: Size ?? 0 };
+  return { ...meta, Version: 1, Term: meta.Term || 1 };
 }
 
 function damaged(why: string): AppError {

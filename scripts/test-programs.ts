@@ -33,7 +33,7 @@ const programs: Readonly<Record<string, string>> = {
   iptables: 'iptables',
   'qemu-system-x86_64': 'qemu-system-x86',
   java: 'default-jre-headless',
-  '/usr/bin/chromium': 'chromium',
+  '/usr/bin/chromium-headless-shell': 'chromium-headless-shell',
   '/usr/lib/cni/bridge': 'containernetworking-plugins',
   conntrack: 'conntrack',
 };

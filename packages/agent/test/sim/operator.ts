@@ -353,7 +353,7 @@ export class Operator {
 }
 
 function isTemporary(message: string): boolean {
-  return /rpc error: (EOF|dial|connection|i\/o)|no answer within|refused, since state log|not accept writes|stopping|no more writes|state engine|too many writes/.test(
+  return /rpc error: (EOF|dial|connection|i\/o)|no answer within|refused, since state log|not accept writes|stopping|writes are disabled|state engine|too many writes/.test(
     message,
   );
 }

@@ -57,6 +57,8 @@ after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }))
 async function machine(t: TestContext, lower: string): Promise<CleanRoot> {
   const clean = await CleanRoot.boot(lower);
   t.after(() => clean.off());
+  // Otherwise every installation rebuilds the index of all manual pages.
+  if (lower === '/') clean.ok('rm -f /var/lib/man-db/auto-update');
   // The packaged configuration needs an address to advertise.
   for (const line of ['link add eth0 type bridge', 'addr add 10.77.0.1/24 dev eth0', 'link set eth0 up'])
     clean.outside(['ip', ...line.split(' ')]);

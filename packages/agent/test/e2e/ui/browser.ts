@@ -4,7 +4,8 @@
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 
-export const chromiumPath = '/usr/bin/chromium';
+/** The headless shell needs far less CPU than the full browser, which is the fallback. */
+export const chromiumPath = ['/usr/bin/chromium-headless-shell'].find(existsSync) ?? '/usr/bin/chromium';
 export const hasBrowser = existsSync(chromiumPath);
 
 /** A browser viewport size in CSS pixels. */

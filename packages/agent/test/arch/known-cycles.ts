@@ -30,7 +30,7 @@ export const knownFileCycles: Cycles = [
 /** A part is a folder or a file directly below its module. */
 export const knownPartCycles: Cycles = [
   ['cli/command-table.ts', 'cli/commands', 'cli/completion', 'cli/consul'],
-  ['cli/command.ts', 'cli/common-flags.ts', 'cli/connection', 'cli/exec', 'cli/output'],
+  ['cli/command.ts', 'cli/connection', 'cli/exec', 'cli/output'],
   [
     'client/consul',
     'client/devices',

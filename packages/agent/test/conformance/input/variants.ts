@@ -62,7 +62,7 @@ export const variants: readonly Variant[] = [
     name: 'comment before JSON',
     syntax: ['json'],
     save: (text) => utf8(`// a note\n${text}`),
-    expect: /JSON does not allow comments/,
+    expect: /JSON has no comments/,
   },
   {
     name: 'comment before HCL',

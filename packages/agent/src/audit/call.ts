@@ -83,4 +83,5 @@ export const failureTexts: Readonly<Record<ErrorCode, string>> = {
 
 /** The values of an audit event's `stage` field. */
 export const stages = { received: 'OperationReceived', complete: 'OperationComplete' } as const;
+/** The stage of a request that an audit event records. */
 export type Stage = (typeof stages)[keyof typeof stages];

@@ -5,6 +5,7 @@ import { Secret } from './secret.ts';
 import type { Clock } from './time/clock.ts';
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'off';
+/** The structured key-value fields of a log entry. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /** A named, leveled logger with structured fields. */

@@ -29,6 +29,7 @@ export interface SampleSummary extends Series {
   /** Quantiles over the last full interval and the current one. Absent if those have no observations. */
   readonly quantiles?: readonly Quantile[];
 }
+/** One quantile of a summary metric and its observed value. */
 export interface Quantile {
   /** 0 to 1 */
   readonly rank: number;

@@ -45,6 +45,7 @@ function uuidOf(nextByte: () => number): string {
   return uuidText.toString('latin1');
 }
 
+/** The production source of random numbers, bytes and UUIDs. */
 export const systemRandom: Random = {
   uuid: () => uuidOf(systemByte),
   float: () => Math.random(),

@@ -20,6 +20,7 @@ const maxHealthResponseBytes = 4 * 1024;
 /** The values of HealthCheckResponse.ServingStatus. */
 const servingStatuses = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 
+/** The address and TLS settings of a gRPC health check. */
 export interface Http2Target {
   /** `host:port`, with brackets around an IPv6 address. */
   readonly address: string;

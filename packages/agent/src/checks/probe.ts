@@ -4,6 +4,7 @@
 import { AppError, type Clock } from '#base';
 import type { CheckConventions } from './conventions.ts';
 
+/** The status of a health check. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';
 
 /** The result of one probe. */

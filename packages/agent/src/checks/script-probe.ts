@@ -4,6 +4,7 @@
 import type { CheckConventions } from './conventions.ts';
 import type { CheckOutcome } from './probe.ts';
 
+/** The exit code and output of a script health check. */
 export interface ScriptResult {
   readonly exitCode: number;
   /** Standard output and standard error, in the order of arrival. */

@@ -9,6 +9,7 @@ import { type CheckOutcome, type CheckTls, checkTlsOptions, type ProbeContext } 
 /** Milliseconds that a UDP probe waits for a refusal before it passes. */
 const udpWaitMs = 500;
 
+/** The host and port that a TCP or UDP health check connects to. */
 export interface SocketTarget {
   /** The address as the output shows it. */
   readonly name: string;

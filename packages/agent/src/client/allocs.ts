@@ -17,6 +17,7 @@ import type { ReadDisk } from './task/disk-reader.ts';
 
 type AllocsOptions = Omit<AllocRunnerOptions, 'alloc' | 'record'> & { readonly stateDir: string };
 
+/** Dependencies of the client's allocation manager. */
 export interface AllocsDependencies
   extends Omit<AllocRunnerDependencies, 'localAllocs' | 'onUpdate' | 'store'> {
   readonly store: AllocStore;

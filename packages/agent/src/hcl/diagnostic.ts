@@ -4,6 +4,7 @@
 import { AppError } from '#base';
 import type { Range } from './source.ts';
 
+/** The severity of an HCL diagnostic. */
 export type Severity = 'error' | 'warning';
 
 /** An error or warning about an HCL source. */

@@ -11,6 +11,7 @@ import { standardFunctions } from './functions/standard.ts';
 import type { HclLimits } from './limits.ts';
 import type { Value } from './value/value.ts';
 
+/** Options for parsing HCL in tests. */
 export interface FixtureOptions extends BodyOptions {
   readonly variables?: Readonly<Record<string, Value>>;
   readonly unknown?: ScopeOptions['unknown'];
@@ -18,6 +19,7 @@ export interface FixtureOptions extends BodyOptions {
   readonly files?: FileAccess;
 }
 
+/** A parsed HCL body and its diagnostics, for tests. */
 export interface Fixture {
   readonly body: Body;
   readonly diagnostics: Diagnostics;
@@ -62,6 +64,7 @@ export function headlines(text: string, options: FixtureOptions = {}): string[] 
   return diagnostics.list.map(formatHeadline);
 }
 
+/** Evaluates all attributes of an HCL body and its nested blocks, for tests. */
 export function evaluateAll(body: Body): void {
   const content = body.everything();
   for (const attribute of content.attributes.values()) attribute.evaluate();

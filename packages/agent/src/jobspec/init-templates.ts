@@ -3,6 +3,7 @@
 
 import { fullExample, shortExample } from './init.ts';
 
+/** A named example job file that `serai job init` can write. */
 export interface ExampleTemplate {
   readonly name: string;
   readonly description: string;
@@ -216,6 +217,7 @@ export const exampleTemplates: readonly ExampleTemplate[] = [
 
 /** The drivers that can run the example jobs, best isolated first. The examples are written for the first. */
 export const exampleDrivers = ['exec', 'docker', 'raw_exec'] as const;
+/** A task driver for which `serai job init` has an example job. */
 export type ExampleDriver = (typeof exampleDrivers)[number];
 
 const images: Readonly<Record<string, string>> = { '/bin/sh': 'busybox:1', python3: 'python:3-alpine' };

@@ -141,4 +141,5 @@ const json = `{
 }
 `;
 
+/** The example host volume specification, in HCL and JSON. */
 export const exampleHostVolume = { hcl, json } as const;

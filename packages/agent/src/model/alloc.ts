@@ -3,7 +3,9 @@
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 
+/** The statuses that the servers can request for an allocation. */
 export const desiredStatus = { run: 'run', stop: 'stop', evict: 'evict' } as const;
+/** The statuses that a client can report for an allocation. */
 export const clientStatus = {
   pending: 'pending',
   running: 'running',

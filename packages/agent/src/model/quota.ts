@@ -15,6 +15,7 @@ export interface QuotaUsage {
   readonly count: number;
 }
 
+/** A quota usage of zero in every dimension. */
 export const noQuotaUsage: QuotaUsage = { cpu: 0, cores: 0, memoryMb: 0, memoryMaxMb: 0, count: 0 };
 
 /** Adds `b` to the quota usage `a`, or subtracts it with sign -1. */

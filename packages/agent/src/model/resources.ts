@@ -14,6 +14,7 @@ export interface ComparableResources {
   readonly diskMb: number;
 }
 
+/** Zero CPU, memory and disk, as the starting value of a sum. */
 export const noResources: ComparableResources = {
   cpuShares: 0,
   cores: [],

@@ -23,6 +23,7 @@ export interface TaskNetworkFiles {
 /** Leaves tasks with the host's own /etc/hosts and /etc/resolv.conf. */
 export const noNetworkFiles: TaskNetworkFiles = { hosts: null, resolvConf: null, lostServers: [] };
 
+/** The input for generating a task's hosts and resolv.conf files. */
 export interface TaskFilesInput {
   readonly directory: string;
   /** The network namespace's host name. Undefined on the host network. */

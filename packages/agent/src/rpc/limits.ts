@@ -17,6 +17,7 @@ export interface MessageLimits {
   readonly maxPendingBytes: number;
 }
 
+/** Default size and nesting limits for RPC messages. */
 export const defaultMessageLimits: MessageLimits = {
   maxMessageBytes: 32 * 1024 * 1024,
   maxDepth: 100,

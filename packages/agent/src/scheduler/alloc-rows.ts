@@ -89,6 +89,7 @@ export function newAllocation(from: NewAllocation): Allocation {
   };
 }
 
+/** Options for stopping an allocation in a scheduler plan. */
 export interface StopOptions {
   readonly description: string;
   /** A client status that the server sets: `lost` or `unknown`. */

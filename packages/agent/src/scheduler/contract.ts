@@ -61,6 +61,7 @@ export interface QuotaState {
   readonly use: QuotaUsage;
 }
 
+/** The scheduler's injected dependencies: randomness, time and an optional node cache. */
 export interface SchedulerDeps {
   readonly random: Random;
   /** Unix nanoseconds. A function so that allocation times can be measured; a test passes a constant. */
@@ -98,6 +99,7 @@ export interface EvalOutcome {
  * response.
  */
 export const yieldPoint = Symbol('yieldPoint');
+/** The marker that a scheduler yields so that other work can run. */
 export type YieldPoint = typeof yieldPoint;
 
 /**

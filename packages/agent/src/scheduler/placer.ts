@@ -20,6 +20,7 @@ import { EvictionTally } from './preempt/eviction-tally.ts';
 import { type Eviction, Preemptor } from './preempt/preemptor.ts';
 import { Ranking, type Selection } from './rank/ranking.ts';
 
+/** Options of the scheduler component that selects a node for each allocation. */
 export interface PlacerOptions {
   readonly state: StateView;
   readonly deps: SchedulerDeps;

@@ -38,6 +38,7 @@ export interface PolicyOutcome {
   readonly output: string;
 }
 
+/** Options of a Sentinel policy. */
 export interface PolicyOptions {
   /** Imports in addition to the standard ones. */
   readonly imports?: ReadonlyMap<string, PolicyImport>;

@@ -12,6 +12,7 @@ import { AppError, type Clock } from '#base';
 import type { ProcessSpec } from './spec.ts';
 import { helperArgv0, parseStartReply } from './start-reply.ts';
 
+/** Options for launching a supervisor process. */
 export interface LauncherOptions {
   /** Path of the launcher binary. */
   readonly path: string;

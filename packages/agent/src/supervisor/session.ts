@@ -63,6 +63,7 @@ export class SupervisorSession {
   }
 }
 
+/** The standard streams and control channel of an exec session. */
 export interface SessionStreams {
   readonly stdin: Writable;
   readonly stdout: Readable;

@@ -9,6 +9,7 @@ import type { LaunchSpec, ProcessSpec } from './spec.ts';
 /** The specification of a task or session that is being started. A session has no logs or state directory. */
 export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
 
+/** The step at which the supervisor failed to start a process, and its errno. */
 export interface StartFailure {
   /** The step's name in native/supervisor.c. */
   readonly step: string;

@@ -46,6 +46,7 @@ export interface SupervisedTaskRef {
   readonly record: ProcessRecord;
 }
 
+/** Dependencies of a supervised task. */
 export interface TaskDependencies {
   readonly clock: Clock;
   readonly cgroups: Cgroups;

@@ -6,6 +6,7 @@ import { createPublicKey, type JsonWebKey } from 'node:crypto';
 import { AppError, type Secret } from '#base';
 import { stringOrEmpty, type VaultCaller } from './vault-client.ts';
 
+/** The settings with which `serai vault setup` configures workload identity login in Vault. */
 export interface VaultSetup {
   /** auth method: `jwt-nomad` */
   readonly mount: string;
@@ -24,6 +25,7 @@ export interface VaultSetup {
     | { readonly kind: 'fixed'; readonly jwks: readonly JsonWebKey[] };
 }
 
+/** One step of `serai vault setup`: what it checks, what is missing, and the write that fixes it. */
 export interface SetupStep {
   readonly what: string;
   /** '' : it is as it should be */
@@ -130,6 +132,7 @@ async function rolesKeyedOnJobId(vault: Vault, mount: string): Promise<readonly 
   return found;
 }
 
+/** An insecurely configured Vault role, with the problem and its fix. */
 export interface UnsafeVaultRole {
   /** `auth/jwt-nomad/role/nomad-workloads` */
   readonly path: string;

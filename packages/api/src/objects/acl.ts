@@ -19,8 +19,10 @@ import {
 
 /** The workloads that a policy is attached to. Each part needs the one before it; '': any. */
 export const JobACL = struct('JobACL', { Namespace: str, JobID: str, Group: str, Task: str });
+/** The workloads that a policy is attached to. */
 export interface JobACL extends Static<typeof JobACL> {}
 
+/** A named set of ACL rules. */
 export const ACLPolicy = struct('ACLPolicy', {
   Name: str,
   Description: str,
@@ -35,6 +37,7 @@ export const ACLPolicy = struct('ACLPolicy', {
 });
 export interface ACLPolicy extends Static<typeof ACLPolicy> {}
 
+/** An ACL policy as it appears in lists, without its rules. */
 export const ACLPolicyListStub = struct('ACLPolicyListStub', {
   Name: str,
   Description: str,
@@ -65,6 +68,7 @@ const tokenFields = {
   /** Null if the token never expires. */
   ExpirationTime: ptr(time),
 } as const;
+/** An ACL token, with its secret and the policies and roles that it grants. */
 export const ACLToken = struct('ACLToken', {
   ...tokenFields,
   /** 0: none was given */
@@ -84,6 +88,7 @@ export const ACLTokenResponse = struct('ACLToken', {
 });
 export interface ACLTokenResponse extends Static<typeof ACLTokenResponse> {}
 
+/** An ACL token as it appears in lists, without its secret. */
 export const ACLTokenListStub = struct('ACLTokenListStub', {
   AccessorID: str,
   Name: str,
@@ -113,6 +118,7 @@ export interface OneTimeToken extends Static<typeof OneTimeToken> {}
 export const ACLRolePolicyLink = struct('ACLRolePolicyLink', { Name: str });
 export interface ACLRolePolicyLink extends Static<typeof ACLRolePolicyLink> {}
 
+/** A named set of ACL policies that tokens can link to. */
 export const ACLRole = struct('ACLRole', {
   ID: str,
   Name: str,
@@ -146,6 +152,7 @@ const claimMappings = {
   ClaimMappings: map(str),
   ListClaimMappings: map(str),
 } as const;
+/** The OIDC or JWT settings of an auth method. */
 export const ACLAuthMethodConfig = struct('ACLAuthMethodConfig', {
   ...authMethodConfig,
   ExpirationLeeway: duration,
@@ -169,6 +176,7 @@ const authMethodTail = {
   CreateIndex: uint,
   ModifyIndex: uint,
 } as const;
+/** An identity provider whose users can log in to get an ACL token. */
 export const ACLAuthMethod = struct('ACLAuthMethod', {
   ...authMethodFields,
   MaxTokenTTL: duration,
@@ -199,6 +207,7 @@ export const ACLAuthMethodResponse = struct('ACLAuthMethod', {
 });
 export interface ACLAuthMethodResponse extends Static<typeof ACLAuthMethodResponse> {}
 
+/** An auth method as it appears in lists, without its configuration. */
 export const ACLAuthMethodStub = struct('ACLAuthMethodStub', {
   Name: str,
   Type: str,
@@ -228,6 +237,7 @@ export const ACLBindingRule = struct('ACLBindingRule', {
 });
 export interface ACLBindingRule extends Static<typeof ACLBindingRule> {}
 
+/** The summary of an ACL binding rule that lists return. */
 export const ACLBindingRuleListStub = struct('ACLBindingRuleListStub', {
   ID: str,
   Description: str,

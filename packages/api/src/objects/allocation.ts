@@ -28,6 +28,7 @@ export const AllocatedMemoryResources = struct('AllocatedMemoryResources', {
   MemoryMB: int,
   MemoryMaxMB: int,
 });
+/** The device instances, such as GPUs, assigned to a task. */
 export const AllocatedDeviceResource = struct('AllocatedDeviceResource', {
   Vendor: str,
   Type: str,
@@ -44,6 +45,7 @@ export const AllocatedTaskResources = struct('AllocatedTaskResources', {
 });
 export interface AllocatedTaskResources extends Static<typeof AllocatedTaskResources> {}
 
+/** A host port assigned to an allocation, with its label and the port it maps to. */
 export const AllocatedPortMapping = struct('AllocatedPortMapping', {
   Label: str,
   Value: int,
@@ -53,6 +55,7 @@ export const AllocatedPortMapping = struct('AllocatedPortMapping', {
 });
 export interface AllocatedPortMapping extends Static<typeof AllocatedPortMapping> {}
 
+/** The networks, disk and ports that all tasks of an allocation share. */
 export const AllocatedSharedResources = struct('AllocatedSharedResources', {
   Networks: list(NetworkResource),
   DiskMB: int,
@@ -60,6 +63,7 @@ export const AllocatedSharedResources = struct('AllocatedSharedResources', {
 });
 export interface AllocatedSharedResources extends Static<typeof AllocatedSharedResources> {}
 
+/** All resources assigned to an allocation, per task and shared. */
 export const AllocatedResources = struct('AllocatedResources', {
   Tasks: map(AllocatedTaskResources),
   TaskLifecycles: map(ptr(TaskLifecycleConfig)),
@@ -120,8 +124,10 @@ export const DesiredTransition = struct('DesiredTransition', {
   ForceReschedule: ptr(bool),
   NoShutdownDelay: ptr(bool),
 });
+/** What the servers want to happen to an allocation next, such as migration or rescheduling. */
 export interface DesiredTransition extends Static<typeof DesiredTransition> {}
 
+/** An allocation's health within its deployment, and whether it is a canary. */
 export const AllocDeploymentStatus = struct('AllocDeploymentStatus', {
   Healthy: ptr(bool),
   Timestamp: time,
@@ -130,6 +136,7 @@ export const AllocDeploymentStatus = struct('AllocDeploymentStatus', {
 });
 export interface AllocDeploymentStatus extends Static<typeof AllocDeploymentStatus> {}
 
+/** One rescheduling of a failed allocation: when, from where, and after what delay. */
 export const RescheduleEvent = struct('RescheduleEvent', {
   RescheduleTime: int,
   PrevAllocID: str,
@@ -148,8 +155,10 @@ export interface RescheduleTracker extends Static<typeof RescheduleTracker> {}
 export const allocStateField = { clientStatus: 0, desiredStatus: 1 } as const;
 /** A recorded change of an allocation's status. */
 export const AllocState = struct('AllocState', { Field: uint, Value: str, Time: time });
+/** A recorded change of an allocation's status. */
 export interface AllocState extends Static<typeof AllocState> {}
 
+/** The interface, addresses and DNS settings of an allocation's network. */
 export const AllocNetworkStatus = struct('AllocNetworkStatus', {
   InterfaceName: str,
   Address: str,
@@ -207,6 +216,7 @@ export const Allocation = struct(
 );
 export interface Allocation extends Static<typeof Allocation> {}
 
+/** The summary of an allocation that lists return. */
 export const AllocListStub = struct('AllocListStub', {
   ID: str,
   EvalID: str,

@@ -51,4 +51,5 @@ export const Attention = struct('Attention', {
   /** What the caller is not permitted to see. */
   Hidden: list(AttentionGap),
 });
+/** The report of all issues in a region that need an operator's attention. */
 export interface Attention extends Static<typeof Attention> {}

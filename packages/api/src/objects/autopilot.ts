@@ -3,6 +3,7 @@
 
 import { bool, duration, int, list, type Static, str, struct, time, uint } from '../schema.ts';
 
+/** Settings for automatic server health management, such as the removal of dead servers. */
 export const AutopilotConfig = struct('AutopilotConfig', {
   CleanupDeadServers: bool,
   ServerStabilizationTime: duration,
@@ -32,6 +33,7 @@ const serverHealth = {
   /** Describes current or imminent problems of the server. */
   Troubles: list(str),
 } as const;
+/** One server's health, as autopilot reports it. */
 export const ServerHealth = struct('ServerHealth', { ...serverHealth, LastContact: duration });
 export interface ServerHealth extends Static<typeof ServerHealth> {}
 /** The Autopilot health report of a region's servers. */

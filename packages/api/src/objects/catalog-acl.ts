@@ -7,6 +7,7 @@ const indexes = { CreateIndex: uint, ModifyIndex: uint } as const;
 
 /** A reference to a catalog ACL policy or role. Either the ID or the name is enough. */
 export const CatalogLink = struct('ACLLink', { ID: str, Name: str });
+/** A reference to a catalog ACL policy or role. */
 export interface CatalogLink extends Static<typeof CatalogLink> {}
 
 /** A service identity of a catalog token or role. Without Datacenters, it applies in all of them. */
@@ -27,6 +28,7 @@ const grants = {
 } as const;
 /** The policies, roles and identities attached to a Consul ACL token. */
 export const CatalogGrants = struct('ACLGrants', { ...grants, Roles: opt(list(CatalogLink)) });
+/** The policies, roles and identities attached to a Consul ACL token. */
 export interface CatalogGrants extends Static<typeof CatalogGrants> {}
 
 /** A Consul ACL token. */

@@ -88,6 +88,7 @@ export const CatalogInstance = struct('CatalogInstance', {
   Service: CatalogService,
   Checks: list(CatalogCheck),
 });
+/** A service instance with its node and the health checks of both. */
 export interface CatalogInstance extends Static<typeof CatalogInstance> {}
 
 /** An entry of the Consul-compatible KV store. */
@@ -145,6 +146,7 @@ export const PreparedQuery = struct('PreparedQuery', {
 });
 export interface PreparedQuery extends Static<typeof PreparedQuery> {}
 
+/** The service instances that a Consul prepared query returned. */
 export const PreparedQueryResult = struct('PreparedQueryResult', {
   Service: str,
   Nodes: list(CatalogInstance),
@@ -161,6 +163,7 @@ export const Coordinate = struct('Coordinate', {
   Adjustment: float,
   Height: float,
 });
+/** A Vivaldi network coordinate, from which round-trip times are estimated. */
 export interface Coordinate extends Static<typeof Coordinate> {}
 /** The network coordinate of a catalog node. */
 export const NodeCoordinate = struct('NodeCoordinate', { Node: str, Segment: str, Coord: Coordinate });

@@ -22,6 +22,7 @@ export const RecentCall = struct('RecentCall', {
   /** The agent that received the request. */
   Agent: str,
 });
+/** A call as the audit log has it. */
 export interface RecentCall extends Static<typeof RecentCall> {}
 
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */
@@ -40,6 +41,7 @@ export const Change = struct('Change', {
   Who: str,
   AccessorID: str,
 });
+/** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export interface Change extends Static<typeof Change> {}
 
 /** The audited calls that the servers keep in memory. */

@@ -4,9 +4,11 @@
 import { bool, int, list, map, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 import { AllocListStub } from './allocation.ts';
 
+/** A location in a storage provider's topology, such as a zone or rack. */
 export const CSITopology = struct('CSITopology', { Segments: map(str) });
 export interface CSITopology extends Static<typeof CSITopology> {}
 
+/** The capabilities of a CSI controller plugin. */
 export const CSIControllerInfo = struct('CSIControllerInfo', {
   SupportsReadOnlyAttach: bool,
   SupportsAttachDetach: bool,
@@ -52,6 +54,7 @@ export const CSIInfo = struct('CSIInfo', {
   ControllerInfo: opt(ptr(CSIControllerInfo)),
   NodeInfo: opt(ptr(CSINodeInfo)),
 });
+/** The status of a CSI plugin on one node. */
 export interface CSIInfo extends Static<typeof CSIInfo> {}
 
 const JobDescription = struct('JobDescription', { Namespace: str, ID: str, Expected: int });
@@ -76,6 +79,7 @@ export const CSIPlugin = struct('CSIPlugin', {
 });
 export interface CSIPlugin extends Static<typeof CSIPlugin> {}
 
+/** The summary of a CSI plugin that lists return. */
 export const CSIPluginListStub = struct('CSIPluginListStub', {
   ID: str,
   Provider: str,

@@ -14,6 +14,7 @@ import { CSIMountOptions } from './job.ts';
 export const CSIVolumeCapability = struct('CSIVolumeCapability', { AttachmentMode: str, AccessMode: str });
 export interface CSIVolumeCapability extends Static<typeof CSIVolumeCapability> {}
 
+/** The required and preferred locations of a new CSI volume. */
 export const CSITopologyRequest = struct('CSITopologyRequest', {
   Required: list(CSITopology),
   Preferred: list(CSITopology),
@@ -57,6 +58,7 @@ export const CSIVolume = struct('CSIVolume', {
 });
 export interface CSIVolume extends Static<typeof CSIVolume> {}
 
+/** The summary of a CSI volume that lists return. */
 export const CSIVolListStub = struct('CSIVolListStub', {
   ID: str,
   Namespace: str,
@@ -92,6 +94,7 @@ export const CSIVolumeExternalStub = struct('CSIVolumeExternalStub', {
   IsAbnormal: bool,
   Status: str,
 });
+/** A volume as the storage provider lists it, whether or not it is registered. */
 export interface CSIVolumeExternalStub extends Static<typeof CSIVolumeExternalStub> {}
 
 /** A snapshot of a CSI volume. CreateTime is in Unix seconds, and SourceVolumeID is the registered volume's ID. */

@@ -17,6 +17,7 @@ export const DeploymentState = struct('DeploymentState', {
   HealthyAllocs: int,
   UnhealthyAllocs: int,
 });
+/** The progress of one task group in a deployment. */
 export interface DeploymentState extends Static<typeof DeploymentState> {}
 
 /**

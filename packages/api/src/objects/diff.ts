@@ -22,6 +22,7 @@ export interface ObjectDiff {
   readonly Fields: readonly FieldDiff[] | null;
   readonly Objects: readonly ObjectDiff[] | null;
 }
+/** The changes to one nested object between two job versions. */
 export const ObjectDiff: Schema<ObjectDiff> & { readonly kind: 'struct'; readonly name: string } = struct(
   'ObjectDiff',
   {
@@ -32,6 +33,7 @@ export const ObjectDiff: Schema<ObjectDiff> & { readonly kind: 'struct'; readonl
   },
 );
 
+/** The changes to a task between two job versions. */
 export const TaskDiff = struct('TaskDiff', {
   Type: str,
   Name: str,
@@ -41,6 +43,7 @@ export const TaskDiff = struct('TaskDiff', {
 });
 export interface TaskDiff extends Static<typeof TaskDiff> {}
 
+/** The changes to a task group between two job versions. */
 export const TaskGroupDiff = struct('TaskGroupDiff', {
   Type: str,
   Name: str,
@@ -65,8 +68,10 @@ export const PlanAnnotations = struct('PlanAnnotations', {
   DesiredTGUpdates: map(DesiredUpdates),
   PreemptedAllocs: list(AllocListStub),
 });
+/** The changes per task group and the preemptions that a job plan predicts. */
 export interface PlanAnnotations extends Static<typeof PlanAnnotations> {}
 
+/** The result of a scheduler dry run: the job's diff, planned changes and placement failures. */
 export const JobPlanResult = struct('JobPlanResult', {
   Annotations: ptr(PlanAnnotations),
   FailedTGAllocs: map(AllocMetric),

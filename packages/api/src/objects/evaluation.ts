@@ -6,6 +6,7 @@ import { Resources } from './job.ts';
 
 /** The scores that one node received during a placement. */
 export const NodeScoreMeta = struct('NodeScoreMeta', { NodeID: str, Scores: map(float), NormScore: float });
+/** The scores that one node received during a placement. */
 export interface NodeScoreMeta extends Static<typeof NodeScoreMeta> {}
 
 /** The scheduler's metrics for one placement: nodes evaluated, filtered and exhausted, and their scores. */
@@ -26,8 +27,10 @@ export const AllocMetric = struct('AllocMetric', {
   AllocationTime: duration,
   CoalescedFailures: int,
 });
+/** The scheduler's metrics for one placement: nodes evaluated, filtered and exhausted, and their scores. */
 export interface AllocMetric extends Static<typeof AllocMetric> {}
 
+/** The summary of a scheduler evaluation that lists return. */
 export const EvaluationStub = struct('EvaluationStub', {
   ID: str,
   Namespace: str,
@@ -103,4 +106,5 @@ export const DesiredUpdates = struct('DesiredUpdates', {
   Canary: uint,
   Preemptions: uint,
 });
+/** The number of a task group's allocations that a plan places, stops, migrates, updates or ignores. */
 export interface DesiredUpdates extends Static<typeof DesiredUpdates> {}

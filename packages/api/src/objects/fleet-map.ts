@@ -37,4 +37,5 @@ export const NodeMap = struct('NodeMap', {
   /** The IDs of removed nodes. */
   Gone: list(str),
 });
+/** The states and utilization of a region's nodes, in columns. */
 export interface NodeMap extends Static<typeof NodeMap> {}

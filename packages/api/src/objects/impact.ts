@@ -17,6 +17,7 @@ export const ImpactAllocation = struct('ImpactAllocation', {
   To: str,
   Why: str,
 });
+/** An allocation that a drain, stop or restart would affect, and what would happen to it. */
 export interface ImpactAllocation extends Static<typeof ImpactAllocation> {}
 
 /** A service that a drain, stop or restart would affect, with its remaining instances. */
@@ -35,4 +36,5 @@ export const Impact = struct('Impact', {
   /** The number of allocations of jobs that the caller may not read. */
   Hidden: int,
 });
+/** The allocations and services that a drain, stop or restart would affect. */
 export interface Impact extends Static<typeof Impact> {}

@@ -28,10 +28,12 @@ export interface Affinity extends Static<typeof Affinity> {}
 
 /** The desired percentage of allocations for one attribute value in a `spread` block. */
 export const SpreadTarget = struct('SpreadTarget', { Value: str, Percent: uint });
+/** The desired percentage of allocations for one attribute value in a `spread` block. */
 export interface SpreadTarget extends Static<typeof SpreadTarget> {}
 
 /** A `spread` block, which distributes allocations across the values of a node attribute. */
 export const Spread = struct('Spread', { Attribute: str, Weight: int, SpreadTarget: list(SpreadTarget) });
+/** A `spread` block, which distributes allocations across the values of a node attribute. */
 export interface Spread extends Static<typeof Spread> {}
 
 export const DNSConfig = struct('DNSConfig', { Servers: list(str), Searches: list(str), Options: list(str) });
@@ -50,9 +52,11 @@ export const Port = struct('Port', {
 });
 export interface Port extends Static<typeof Port> {}
 
+/** The arguments that a `network` block passes to CNI plugins. */
 export const CNIConfig = struct('CNIConfig', { Args: map(str) });
 export interface CNIConfig extends Static<typeof CNIConfig> {}
 
+/** A requested or assigned network: its mode, address, DNS settings and ports. */
 export const NetworkResource = struct('NetworkResource', {
   Mode: str,
   Device: str,
@@ -67,6 +71,7 @@ export const NetworkResource = struct('NetworkResource', {
 });
 export interface NetworkResource extends Static<typeof NetworkResource> {}
 
+/** A `device` block: the devices, such as GPUs, that a task needs. */
 export const RequestedDevice = struct('RequestedDevice', {
   Name: str,
   Count: uint,
@@ -77,6 +82,7 @@ export interface RequestedDevice extends Static<typeof RequestedDevice> {}
 
 /** A task's `numa` block. */
 export const NUMA = struct('NUMA', { Affinity: str, Devices: list(str) });
+/** A task's `numa` block. */
 export interface NUMA extends Static<typeof NUMA> {}
 
 /** The resources that a task requests: CPU in MHz, memory and disk in MiB. */
@@ -96,8 +102,10 @@ export interface Resources extends Static<typeof Resources> {}
 
 /** A `check_restart` block, which restarts a task whose health check keeps failing. */
 export const CheckRestart = struct('CheckRestart', { Limit: int, Grace: duration, IgnoreWarnings: bool });
+/** A `check_restart` block, which restarts a task whose health check keeps failing. */
 export interface CheckRestart extends Static<typeof CheckRestart> {}
 
+/** A service's health check, as defined in a job. */
 export const ServiceCheck = struct('ServiceCheck', {
   Name: str,
   Type: str,
@@ -130,7 +138,9 @@ export const ServiceCheck = struct('ServiceCheck', {
 });
 export interface ServiceCheck extends Static<typeof ServiceCheck> {}
 
+/** How an upstream's traffic is routed through Consul mesh gateways. */
 export const ConsulMeshGateway = struct('ConsulMeshGateway', { Mode: str });
+/** A service that a Connect sidecar proxy makes available on a local port. */
 export const ConsulUpstream = struct('ConsulUpstream', {
   DestinationName: str,
   DestinationNamespace: str,
@@ -147,12 +157,14 @@ export const ConsulUpstream = struct('ConsulUpstream', {
 });
 export interface ConsulUpstream extends Static<typeof ConsulUpstream> {}
 
+/** An HTTP path that a Connect proxy exposes without mTLS. */
 export const ConsulExposePath = struct('ConsulExposePath', {
   Path: str,
   Protocol: str,
   LocalPathPort: int,
   ListenerPort: str,
 });
+/** The HTTP paths that a Connect proxy exposes without mTLS. */
 export const ConsulExposeConfig = struct('ConsulExposeConfig', { Paths: list(ConsulExposePath) });
 export const ConsulTransparentProxy = struct('ConsulTransparentProxy', {
   UID: str,
@@ -163,6 +175,7 @@ export const ConsulTransparentProxy = struct('ConsulTransparentProxy', {
   ExcludeUIDs: list(str),
   NoDNS: bool,
 });
+/** The configuration of a Connect sidecar proxy. */
 export const ConsulProxy = struct('ConsulProxy', {
   LocalServiceAddress: str,
   LocalServicePort: int,
@@ -181,6 +194,7 @@ export const ConsulSidecarService = struct('ConsulSidecarService', {
   Meta: map(str),
 });
 
+/** A task's log rotation settings. */
 export const LogConfig = struct('LogConfig', { MaxFiles: int, MaxFileSizeMB: int, Disabled: bool });
 export interface LogConfig extends Static<typeof LogConfig> {}
 
@@ -238,6 +252,7 @@ export const ConsulGatewayProxy = struct('ConsulGatewayProxy', {
   EnvoyDNSDiscoveryType: str,
   Config: map(any),
 });
+/** Where a gateway gets its certificate through Envoy's secret discovery service (SDS). */
 export const ConsulGatewayTLSSDSConfig = struct('ConsulGatewayTLSSDSConfig', {
   ClusterName: str,
   CertResource: str,
@@ -274,6 +289,7 @@ export const ConsulIngressConfigEntry = struct('ConsulIngressConfigEntry', {
   TLS: ptr(ConsulGatewayTLSConfig),
   Listeners: list(ConsulIngressListener),
 });
+/** An external service behind a Consul terminating gateway. */
 export const ConsulLinkedService = struct('ConsulLinkedService', {
   Name: str,
   CAFile: str,
@@ -281,9 +297,11 @@ export const ConsulLinkedService = struct('ConsulLinkedService', {
   KeyFile: str,
   SNI: str,
 });
+/** The services that a Consul terminating gateway links to. */
 export const ConsulTerminatingConfigEntry = struct('ConsulTerminatingConfigEntry', {
   Services: list(ConsulLinkedService),
 });
+/** Marks a Consul gateway as a mesh gateway. It has no settings. */
 export const ConsulMeshConfigEntry = struct('ConsulMeshConfigEntry', {});
 export const ConsulGateway = struct('ConsulGateway', {
   Proxy: ptr(ConsulGatewayProxy),
@@ -291,6 +309,7 @@ export const ConsulGateway = struct('ConsulGateway', {
   Terminating: ptr(ConsulTerminatingConfigEntry),
   Mesh: ptr(ConsulMeshConfigEntry),
 });
+/** A service's `connect` block, which configures Consul's service mesh. */
 export const ConsulConnect = struct('ConsulConnect', {
   Native: bool,
   SidecarService: ptr(ConsulSidecarService),
@@ -299,6 +318,7 @@ export const ConsulConnect = struct('ConsulConnect', {
 });
 export interface ConsulConnect extends Static<typeof ConsulConnect> {}
 
+/** A service instance's load balancing weights while its checks are passing or warning. */
 export const ServiceWeights = struct('ServiceWeights', { Passing: int, Warning: int });
 
 /** A `service` block, which registers a task or group for service discovery. */
@@ -359,6 +379,7 @@ export const Template = struct('Template', {
 });
 export interface Template extends Static<typeof Template> {}
 
+/** A file or repository that is downloaded before a task starts. */
 export const TaskArtifact = struct('TaskArtifact', {
   GetterSource: str,
   GetterOptions: map(str),
@@ -382,6 +403,7 @@ export const Vault = struct('Vault', {
   ChangeSignal: str,
   AllowTokenExpiration: opt(bool),
 });
+/** A task's `vault` block, which requests a Vault token. */
 export interface Vault extends Static<typeof Vault> {}
 
 /** A task's `lifecycle` block. Hook is prestart, poststart or poststop. */
@@ -404,6 +426,7 @@ export const VolumeRequest = struct('VolumeRequest', {
 });
 export interface VolumeRequest extends Static<typeof VolumeRequest> {}
 
+/** A `csi_plugin` block, which marks a task as a CSI storage plugin. */
 export const TaskCSIPluginConfig = struct('TaskCSIPluginConfig', {
   ID: str,
   Type: str,
@@ -412,6 +435,7 @@ export const TaskCSIPluginConfig = struct('TaskCSIPluginConfig', {
   HealthTimeout: duration,
 });
 export interface TaskCSIPluginConfig extends Static<typeof TaskCSIPluginConfig> {}
+/** The file to which a dispatched job's payload is written for a task. */
 export const DispatchPayloadConfig = struct('DispatchPayloadConfig', { File: str });
 
 /** How a failed task is restarted in its allocation. Mode is fail or delay. */
@@ -424,6 +448,7 @@ export const RestartPolicy = struct('RestartPolicy', {
 });
 export interface RestartPolicy extends Static<typeof RestartPolicy> {}
 
+/** The bounds and autoscaler settings of a `scaling` block. */
 export const ScalingPolicy = struct('ScalingPolicy', {
   ID: str,
   Type: str,
@@ -448,6 +473,7 @@ export const JobAction = struct('JobAction', {
   TaskGroupName: str,
 });
 export interface JobAction extends Static<typeof JobAction> {}
+/** The cron start and end times of a task's `schedule` block. */
 export const TaskScheduleCron = struct('TaskScheduleCron', { Start: str, End: str, Timezone: str });
 /** A task's `schedule` block, which limits when it runs. */
 export const TaskSchedule = struct('TaskSchedule', { Cron: ptr(TaskScheduleCron) });
@@ -498,6 +524,7 @@ export const Task = struct('Task', {
 });
 export interface Task extends Static<typeof Task> {}
 
+/** A task group's scratch disk, and whether its data is kept for a replacement allocation. */
 export const EphemeralDisk = struct('EphemeralDisk', { Sticky: bool, SizeMB: int, Migrate: bool });
 export interface EphemeralDisk extends Static<typeof EphemeralDisk> {}
 
@@ -572,6 +599,7 @@ export const TaskGroup = struct('TaskGroup', {
 });
 export interface TaskGroup extends Static<typeof TaskGroup> {}
 
+/** The cron schedule on which a periodic job is launched. */
 export const PeriodicConfig = struct('PeriodicConfig', {
   Enabled: bool,
   Spec: str,
@@ -582,6 +610,7 @@ export const PeriodicConfig = struct('PeriodicConfig', {
 });
 export interface PeriodicConfig extends Static<typeof PeriodicConfig> {}
 
+/** The payload and metadata that a parameterized job accepts when it is dispatched. */
 export const ParameterizedJobConfig = struct('ParameterizedJobConfig', {
   Payload: str,
   MetaRequired: list(str),
@@ -589,7 +618,9 @@ export const ParameterizedJobConfig = struct('ParameterizedJobConfig', {
 });
 export interface ParameterizedJobConfig extends Static<typeof ParameterizedJobConfig> {}
 
+/** How a multiregion job is rolled out across its regions. */
 export const MultiregionStrategy = struct('MultiregionStrategy', { MaxParallel: int, OnFailure: str });
+/** One region of a multiregion job, with its overrides. */
 export const MultiregionRegion = struct('MultiregionRegion', {
   Name: str,
   Count: int,
@@ -605,7 +636,9 @@ export const Multiregion = struct('Multiregion', {
 export interface Multiregion extends Static<typeof Multiregion> {}
 
 export const JobUILink = struct('JobUILink', { Label: str, URL: str });
+/** The description and links that the web UI shows for a job. */
 export const JobUIConfig = struct('JobUIConfig', { Description: str, Links: list(JobUILink) });
+/** A name and description attached to a job version. */
 export const JobVersionTag = struct('JobVersionTag', { Name: str, Description: str, TaggedTime: int });
 export interface JobVersionTag extends Static<typeof JobVersionTag> {}
 
@@ -674,6 +707,7 @@ export const JobSubmission = struct('JobSubmission', {
 });
 export interface JobSubmission extends Static<typeof JobSubmission> {}
 
+/** A task group's allocation counts by status. */
 export const TaskGroupSummary = struct('TaskGroupSummary', {
   Queued: int,
   Complete: int,
@@ -685,8 +719,10 @@ export const TaskGroupSummary = struct('TaskGroupSummary', {
 });
 export interface TaskGroupSummary extends Static<typeof TaskGroupSummary> {}
 
+/** The counts by status of the jobs launched by a periodic or parameterized job. */
 export const JobChildrenSummary = struct('JobChildrenSummary', { Pending: int, Running: int, Dead: int });
 
+/** A job's allocation counts per task group, and its child job counts. */
 export const JobSummary = struct('JobSummary', {
   JobID: str,
   Namespace: str,
@@ -697,6 +733,7 @@ export const JobSummary = struct('JobSummary', {
 });
 export interface JobSummary extends Static<typeof JobSummary> {}
 
+/** The summary of a job that lists return. */
 export const JobListStub = struct('JobListStub', {
   ID: str,
   ParentID: str,
@@ -721,6 +758,7 @@ export const JobListStub = struct('JobListStub', {
 });
 export interface JobListStub extends Static<typeof JobListStub> {}
 
+/** One entry in a task group's scaling history. */
 export const ScalingEvent = struct('ScalingEvent', {
   Time: int,
   Count: ptr(int),

@@ -27,6 +27,7 @@ export const NodeNetworkAddress = struct('NodeNetworkAddress', {
   ReservedPorts: str,
   Gateway: str,
 });
+/** One of a node's network interfaces and its addresses. */
 export const NodeNetworkResource = struct('NodeNetworkResource', {
   Mode: str,
   Device: str,
@@ -44,13 +45,16 @@ export const NodeCpuResources = struct('NodeCpuResources', {
 });
 export const NodeMemoryResources = struct('NodeMemoryResources', { MemoryMB: int });
 export const NodeDiskResources = struct('NodeDiskResources', { DiskMB: int });
+/** A device's PCI bus address. */
 export const NodeDeviceLocality = struct('NodeDeviceLocality', { PciBusID: str });
+/** One device instance on a node, and its health. */
 export const NodeDevice = struct('NodeDevice', {
   ID: str,
   Healthy: bool,
   HealthDescription: str,
   Locality: ptr(NodeDeviceLocality),
 });
+/** A node's devices of one vendor, type and model. */
 export const NodeDeviceResource = struct('NodeDeviceResource', {
   Vendor: str,
   Type: str,
@@ -72,6 +76,7 @@ export const NodeResources = struct('NodeResources', {
 });
 export interface NodeResources extends Static<typeof NodeResources> {}
 
+/** The resources of a node that are withheld from scheduling. */
 export const NodeReservedResources = struct('NodeReservedResources', {
   Cpu: struct('NodeReservedCpuResources', { CpuShares: int, ReservedCpuCores: list(uint) }),
   Memory: struct('NodeReservedMemoryResources', { MemoryMB: int }),
@@ -88,6 +93,7 @@ export const DriverInfo = struct('DriverInfo', {
   HealthDescription: str,
   UpdateTime: time,
 });
+/** The detection and health status of a task driver on a node. */
 export interface DriverInfo extends Static<typeof DriverInfo> {}
 
 /**
@@ -126,6 +132,7 @@ export const DrainMetadata = struct('DrainMetadata', {
 });
 export interface DrainMetadata extends Static<typeof DrainMetadata> {}
 
+/** A host directory that a node offers to tasks as a volume. */
 export const ClientHostVolumeConfig = struct('ClientHostVolumeConfig', {
   Name: str,
   Path: str,
@@ -133,6 +140,7 @@ export const ClientHostVolumeConfig = struct('ClientHostVolumeConfig', {
   /** Set for a dynamic host volume. */
   ID: opt(str),
 });
+/** A named host network on which a node offers ports. */
 export const ClientHostNetworkConfig = struct('ClientHostNetworkConfig', {
   Name: str,
   CIDR: str,
@@ -189,6 +197,7 @@ export const NodeAllocated = struct('NodeAllocated', {
   Allocations: int,
 });
 
+/** The summary of a node that lists return. */
 export const NodeListStub = struct('NodeListStub', {
   Address: str,
   ID: str,
@@ -217,6 +226,7 @@ export const NodePoolSchedulerConfiguration = struct('NodePoolSchedulerConfigura
   SchedulerAlgorithm: str,
   MemoryOversubscriptionEnabled: ptr(bool),
 });
+/** A named group of nodes that jobs can target. */
 export const NodePool = struct('NodePool', {
   Name: str,
   Description: str,
@@ -228,6 +238,7 @@ export const NodePool = struct('NodePool', {
 });
 export interface NodePool extends Static<typeof NodePool> {}
 
+/** The task drivers and network modes that a namespace allows or denies. */
 export const NamespaceCapabilities = struct('NamespaceCapabilities', {
   EnabledTaskDrivers: list(str),
   DisabledTaskDrivers: list(str),
@@ -235,11 +246,13 @@ export const NamespaceCapabilities = struct('NamespaceCapabilities', {
   DisabledNetworkModes: list(str),
 });
 export interface NamespaceCapabilities extends Static<typeof NamespaceCapabilities> {}
+/** A namespace's default node pool, and the pools that it allows or denies. */
 export const NamespaceNodePoolConfiguration = struct('NamespaceNodePoolConfiguration', {
   Default: str,
   Allowed: list(str),
   Denied: list(str),
 });
+/** A partition of jobs and related objects, with its own access control and quota. */
 export const Namespace = struct('Namespace', {
   Name: str,
   Description: str,
@@ -253,6 +266,7 @@ export const Namespace = struct('Namespace', {
 });
 export interface Namespace extends Static<typeof Namespace> {}
 
+/** Which scheduler types may evict lower-priority allocations. */
 export const PreemptionConfig = struct('PreemptionConfig', {
   SystemSchedulerEnabled: bool,
   SysBatchSchedulerEnabled: bool,

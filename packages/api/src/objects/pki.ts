@@ -17,6 +17,7 @@ export const PkiAuthority = struct('PkiAuthority', {
   CreateIndex: uint,
   ModifyIndex: uint,
 });
+/** A CA certificate that the region knows. */
 export interface PkiAuthority extends Static<typeof PkiAuthority> {}
 
 /** An unexpired leaf certificate that the region's CA has issued. */
@@ -59,6 +60,7 @@ export const JoinTokenStub = struct('JoinTokenStub', {
   CreateIndex: uint,
   ModifyIndex: uint,
 });
+/** A join token's metadata, without its secret. */
 export interface JoinTokenStub extends Static<typeof JoinTokenStub> {}
 
 /** The trusted CAs and the revocation list that every agent keeps in sync. */

@@ -13,6 +13,7 @@ export const PlacementObstacle = struct('PlacementObstacle', {
   /** The number of nodes that are excluded for this reason only. */
   Only: int,
 });
+/** A reason why nodes can't take a group's allocations, with the number of nodes affected. */
 export interface PlacementObstacle extends Static<typeof PlacementObstacle> {}
 
 /** A resource of which no node has enough free for an allocation. Memory and disk are in MiB, and CPU in MHz. */

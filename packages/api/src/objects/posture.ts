@@ -13,6 +13,7 @@ export const PostureFile = struct('PostureFile', {
   Mode: int,
   UserID: int,
 });
+/** A sensitive file of an agent with its permissions, for security checks. */
 export interface PostureFile extends Static<typeof PostureFile> {}
 
 /** A host volume of an agent, for security checks. */
@@ -84,6 +85,7 @@ export const AgentFacts = struct('AgentFacts', {
   /** The value of `allow_security_downgrade`. */
   AllowedDowngrades: list(str),
 });
+/** The security-relevant configuration that an agent reports for the posture checks. */
 export interface AgentFacts extends Static<typeof AgentFacts> {}
 
 /** One security finding, with its severity and fix. */

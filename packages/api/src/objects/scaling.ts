@@ -4,6 +4,7 @@
 import { bool, int, list, map, type Static, str, struct, uint } from '../schema.ts';
 import { ScalingEvent } from './job.ts';
 
+/** The summary of a scaling policy that lists return. */
 export const ScalingPolicyListStub = struct('ScalingPolicyListStub', {
   ID: str,
   Enabled: bool,
@@ -25,6 +26,7 @@ export const TaskGroupScaleStatus = struct('TaskGroupScaleStatus', {
 });
 export interface TaskGroupScaleStatus extends Static<typeof TaskGroupScaleStatus> {}
 
+/** The current counts and scaling history of a job's task groups. */
 export const JobScaleStatus = struct('JobScaleStatus', {
   JobID: str,
   Namespace: str,

@@ -41,8 +41,10 @@ export const ServiceRegistrationStub = struct('ServiceRegistrationStub', {
   ServiceName: str,
   Tags: list(str),
 });
+/** A service in a listing: its name, and the union of its instances' tags. */
 export interface ServiceRegistrationStub extends Static<typeof ServiceRegistrationStub> {}
 
+/** The services that are registered in one namespace. */
 export const ServiceRegistrationListStub = struct('ServiceRegistrationListStub', {
   Namespace: str,
   Services: list(ServiceRegistrationStub),

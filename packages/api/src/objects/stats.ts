@@ -93,6 +93,7 @@ export const AllocResourceUsage = struct('AllocResourceUsage', {
 });
 export interface AllocResourceUsage extends Static<typeof AllocResourceUsage> {}
 
+/** Metadata of a file in an allocation's directory. */
 export const AllocFileInfo = struct('AllocFileInfo', {
   Name: str,
   IsDir: bool,

@@ -9,6 +9,7 @@ import { Constraint } from './job.ts';
  * single-node-single-writer or single-node-multi-writer. AttachmentMode is file-system.
  */
 export const VolumeAccess = struct('HostVolumeCapability', { AttachmentMode: str, AccessMode: str });
+/** A way in which a host volume can be used. */
 export interface VolumeAccess extends Static<typeof VolumeAccess> {}
 
 /** A dynamic host volume. State is pending, ready or unavailable. Times are in Unix nanoseconds. */
@@ -34,6 +35,7 @@ export const HostVolume = struct('HostVolume', {
 });
 export interface HostVolume extends Static<typeof HostVolume> {}
 
+/** The summary of a dynamic host volume that lists return. */
 export const HostVolumeStub = struct('HostVolumeStub', {
   Namespace: str,
   ID: str,

@@ -36,9 +36,12 @@ import {
   write,
 } from './route.ts';
 
+/** Request body that exchanges a JWT for an ACL token. */
 export const ACLLoginBody = struct('', { AuthMethodName: str, LoginToken: str });
+/** Request body that starts an OIDC login. */
 export const OIDCAuthURLBody = struct('', { AuthMethodName: str, RedirectURI: str, ClientNonce: str });
 export const OIDCAuthURLResponse = struct('ACLOIDCAuthURLResponse', { AuthURL: str });
+/** Request body that completes an OIDC login with the provider's authorization code. */
 export const OIDCCompleteAuthBody = struct('', {
   AuthMethodName: str,
   ClientNonce: str,
@@ -164,6 +167,7 @@ export const aclBindingRuleRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for JWT and OIDC login. */
 export const loginRoutes = {
   jwt: route({
     ...changing,

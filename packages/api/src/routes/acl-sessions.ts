@@ -37,6 +37,7 @@ const signsIn: Security = {
 };
 const own: Security = { callers: 'user', bodyLimitBytes: 0, rate: 'write', audit: 'critical' };
 
+/** HTTP route declarations for web UI sessions. */
 export const aclSessionRoutes = {
   /** Answers with a cookie, whose value no script can read. */
   create: route({

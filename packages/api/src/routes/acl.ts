@@ -56,11 +56,13 @@ export const policyBodyBytes = 256 * 1024;
 /** The response to a policy write that has warnings. Without any, the response has no body, as in Nomad. */
 export const PolicyWarnings = struct('', { Warnings: list(str) });
 export const ACLBootstrapBody = struct('', { BootstrapSecret: str });
+/** Request body that exchanges a one-time token for its ACL token. */
 export const OneTimeExchangeBody = struct('', { OneTimeSecretID: str });
 export const OneTimeTokenResponse = struct('OneTimeTokenUpsertResponse', {
   OneTimeToken: ptr(OneTimeToken),
   Index: uint,
 });
+/** The ACL token for which a one-time token was exchanged. */
 export const OneTimeExchangeResponse = struct('OneTimeTokenExchangeResponse', {
   Token: ptr(ACLTokenResponse),
   Index: uint,
@@ -219,9 +221,12 @@ export const aclTokenRoutes = {
   }),
 } as const;
 
+/** Request body with the actions to check the caller's permissions for. */
 export const ACLMayBody = struct('', { Actions: list(str) });
+/** Request body with ACL rules to validate and actions to test against them. */
 export const ACLPolicyCheckBody = struct('', { Rules: str, Actions: list(str) });
 
+/** HTTP route declarations for checking and explaining ACL permissions. */
 export const aclExplainRoutes = {
   /** Serai extension: reports whether the caller may perform each action, and which rule decides. */
   may: route({

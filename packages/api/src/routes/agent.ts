@@ -25,6 +25,7 @@ import {
   write,
 } from './route.ts';
 
+/** An agent's own configuration, gossip membership and statistics. */
 export const AgentSelf = struct('AgentSelf', {
   config: map(any),
   member: AgentMember,
@@ -47,6 +48,7 @@ const SchedulerWorker = struct('SchedulerWorkerStatus', {
   /** WaitingToDequeue, WaitingForRaft, Scheduling, Submitting, Backoff, Paused */
   workload_status: str,
 });
+/** The status of a server's scheduler workers. */
 export const SchedulerWorkers = struct('SchedulerWorkers', {
   server_id: str,
   schedulers: list(SchedulerWorker),
@@ -81,6 +83,7 @@ const SampledValue = struct('SampledValue', {
   Stddev: float,
   Labels: map(str),
 });
+/** An agent's metrics in the JSON format of `/v1/metrics`. */
 export const MetricsSummary = struct('MetricsSummary', {
   Timestamp: str,
   Gauges: list(struct('GaugeValue', { Name: str, Value: float, Labels: map(str) })),
@@ -120,6 +123,7 @@ const keyring = {
   security: writeAgent,
 } as const;
 
+/** HTTP route declarations for an agent's own status and operations. */
 export const agentRoutes = {
   self: route({
     ...reading,
@@ -317,6 +321,7 @@ export const agentRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for the cluster's leader and peers. */
 export const statusRoutes = {
   leader: route({
     ...reading,
@@ -357,6 +362,7 @@ const maintain = {
   security: { ...writeAgent, rate: 'expensive' },
 } as const;
 
+/** HTTP route declarations for cluster maintenance, such as garbage collection. */
 export const systemRoutes = {
   gc: route({ ...maintain, name: 'system.gc', by: System_GarbageCollect, path: '/v1/system/gc' }),
   reconcileSummaries: route({

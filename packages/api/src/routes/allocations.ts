@@ -36,6 +36,7 @@ export const EvalDeleteBody = struct('', { EvalIDs: list(str), Filter: str });
 export const DeploymentPauseBody = struct('', { DeploymentID: str, Pause: bool });
 export const DeploymentUnblockBody = struct('', { DeploymentID: str });
 export const DeploymentPromoteBody = struct('', { DeploymentID: str, All: bool, Groups: list(str) });
+/** Request body that marks a deployment's allocations healthy or unhealthy. */
 export const DeploymentHealthBody = struct('', {
   DeploymentID: str,
   HealthyAllocationIDs: list(str),

@@ -64,6 +64,7 @@ const lifecycle: Security = {
 };
 /** `command`: JSON list of texts. `ws_handshake`: the first message brings the token. */
 const execQuery = { task: text, command: text, tty: flag, ws_handshake: flag } as const;
+/** The authentication, rate limit and audit settings of routes that run commands in tasks. */
 export const execSecurity: Security = {
   callers: 'user',
   bodyLimitBytes: 0,
@@ -73,6 +74,7 @@ export const execSecurity: Security = {
 const plain = { request: noBody, blocking: false, paginated: false, cors: true } as const;
 const files = { ...plain, methods: read, security: readFs } as const;
 
+/** HTTP route declarations for node statistics and operations on running allocations. */
 export const clientRoutes = {
   stats: route({
     ...plain,
@@ -173,6 +175,7 @@ export const clientRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for the files and logs of allocations. */
 export const fsRoutes = {
   list: route({
     ...files,

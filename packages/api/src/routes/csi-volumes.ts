@@ -64,6 +64,7 @@ const deleting = {
   security: { ...writes, bodyLimitBytes: 0 },
 } as const;
 
+/** HTTP route declarations for CSI volumes, snapshots and plugins. */
 export const csiRoutes = {
   registerAll: route({
     ...putting,

@@ -5,6 +5,7 @@ import { Event_Stream } from '../rpc/event.ts';
 import { text, texts } from './query.ts';
 import { noBody, read, route, streamResponse } from './route.ts';
 
+/** HTTP route declarations for the event stream. */
 export const eventRoutes = {
   /** One JSON object a line. `topic`: `Topic` or `Topic:key`. */
   stream: route({

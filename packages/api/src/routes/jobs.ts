@@ -77,6 +77,7 @@ export const JobValidateBody = struct('', { Job: ptr(JobSpec), Region: str, Name
 export const JobParseBody = struct('', { JobHCL: str, Variables: str, Canonicalize: bool, hclv1: bool });
 /** Contains only the fields in the source, unless `Canonicalize` is set. */
 const ParsedJob: Schema<Input<JobSpec>> = { kind: 'any' };
+/** Request body that forces a new evaluation of a job. */
 export const JobEvaluateBody = struct('', {
   JobID: str,
   EvalOptions: struct('EvalOptions', { ForceReschedule: bool }),
@@ -88,6 +89,7 @@ export const JobRevertBody = struct('', {
   ConsulToken: str,
   VaultToken: str,
 });
+/** Request body that marks a job version stable or unstable. */
 export const JobStableBody = struct('', { JobID: str, JobVersion: uint, Stable: bool });
 
 /** Body of a job dispatch request. Payload is in base64. */
@@ -99,7 +101,9 @@ export const JobDispatchBody = struct('', {
   Priority: int,
 });
 
+/** Request body that tags a job version. */
 export const JobTagBody = struct('', { Version: uint, Description: str, Latest: bool });
+/** Request body that selects the jobs whose statuses are returned. */
 export const JobStatusesBody = struct('', { Jobs: list(JobNamespacedID), IncludeChildren: bool });
 
 const user = 'user';

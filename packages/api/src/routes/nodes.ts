@@ -56,6 +56,7 @@ export const NodeDrainBody = struct('', {
   MarkEligible: bool,
   Meta: map(str),
 });
+/** Request body that sets whether a node may receive new allocations. */
 export const NodeEligibilityBody = struct('', { NodeID: str, Eligibility: str });
 
 const readNode: Security = {
@@ -85,6 +86,7 @@ const changing = {
   security: writeNode,
 } as const;
 
+/** Request body that creates an introduction token for a new node. */
 export const NodeIntroductionBody = struct('', { TTL: duration, NodeName: str, NodePool: str });
 
 export const nodeRoutes = {

@@ -51,6 +51,7 @@ const writeOperator: Security = {
   audit: 'critical',
 };
 
+/** HTTP route declarations for cluster administration under `/v1/operator`. */
 export const operatorRoutes = {
   raftConfiguration: route({
     name: 'operator.raft-configuration',

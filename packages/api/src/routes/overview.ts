@@ -32,6 +32,7 @@ const question = {
   security: { callers: 'user', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
 } as const;
 
+/** HTTP route declarations for cluster overviews, such as the issues that need attention. */
 export const overviewRoutes = {
   /** Serai extension: lists problems that need an operator's attention, most severe first. */
   attention: route({

@@ -68,7 +68,9 @@ export const PkiRotateBody = struct('', {
 });
 /** Body of a certificate revocation request. Set one of Serial, NodeID and Holder (`<role>/<name>`). */
 export const PkiRevokeBody = struct('', { Serial: str, NodeID: str, Holder: str, Reason: str });
+/** Request body with a certificate signing request for a CLI client certificate. */
 export const PkiCliBody = struct('', { RequestPEM: str, Label: str, TTL: duration });
+/** Request body that creates a join token. */
 export const JoinTokenBody = struct('', {
   Role: str,
   NodePool: str,
@@ -77,6 +79,7 @@ export const JoinTokenBody = struct('', {
   Uses: int,
 });
 
+/** HTTP route declarations for the certificate authority, certificates and join tokens. */
 export const pkiRoutes = {
   status: route({
     ...reading,

@@ -31,6 +31,7 @@ const blockingRead = {
   paginated: false,
 } as const;
 
+/** HTTP route declarations for job scaling and scaling policies. */
 export const scalingRoutes = {
   jobStatus: route({
     ...blockingRead,

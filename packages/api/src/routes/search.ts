@@ -5,6 +5,7 @@ import { Search_FuzzySearch, Search_PrefixSearch } from '../rpc/search.ts';
 import { str, struct } from '../schema.ts';
 import { body, json, route, type Security, smallBodyBytes, write } from './route.ts';
 
+/** Request body of a search by ID prefix. */
 export const SearchBody = struct('', { Prefix: str, Context: str });
 export const FuzzySearchBody = struct('', { Text: str, Context: str });
 

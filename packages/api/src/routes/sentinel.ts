@@ -26,6 +26,7 @@ const writes: Security = { callers: 'user', bodyLimitBytes: policyBodyBytes, rat
 const reading = { methods: read, query: {}, request: noBody, blocking: true, paginated: false } as const;
 const changing = { query: {}, blocking: false, paginated: false, response: emptyResponse } as const;
 
+/** HTTP route declarations for Sentinel admission policies. */
 export const sentinelRoutes = {
   list: route({
     ...reading,

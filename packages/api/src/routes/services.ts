@@ -32,6 +32,7 @@ const blockingRead = {
 /** Nomad looks at no method here. */
 const anyMethod: readonly HttpMethod[] = ['GET', 'PUT', 'POST'];
 
+/** HTTP route declarations for service discovery. */
 export const serviceRoutes = {
   list: route({
     ...blockingRead,

@@ -101,6 +101,7 @@ const keys: Security = {
   audit: 'read',
 };
 
+/** HTTP route declarations for the root encryption keys. */
 export const keyringRoutes = {
   list: route({
     name: 'keyring.list',

@@ -29,6 +29,7 @@ const Holder = struct('ACLWhoToken', {
   /** The policy that allows the action. Empty for a management token. */
   Policy: str,
 });
+/** The tokens, roles and policies that permit an action. */
 export const ACLWho = struct('ACLWho', {
   Needed: str,
   Tokens: list(Holder),
@@ -40,11 +41,13 @@ export const ACLWho = struct('ACLWho', {
 });
 export interface ACLWho extends Static<typeof ACLWho> {}
 
+/** RPC that lists the tokens, roles and policies that permit an action. */
 export const ACL_Who = method('ACL.Who', readsShared('management', 'list'), {
   request: struct('ACLWhoRequest', { Action: str, ...queryOptions }),
   reply: struct('ACLWhoResponse', { Who: ptr(ACLWho), ...queryMeta }),
 });
 
+/** The result of validating ACL rules: errors, warnings and what each rule grants. */
 export const ACLPolicyCheck = struct('ACLPolicyCheck', {
   /** The parse error with line and column, or '' if the policy is valid. */
   Problem: str,

@@ -16,6 +16,7 @@ const AuthenticatedIdentity = struct('AuthenticatedIdentity', {
   TLSName: str,
   RemoteIP: bytes,
 });
+/** RPC that returns the caller's authenticated identity. */
 export const ACL_WhoAmI = method('ACL.WhoAmI', open, {
   request: GenericRequest,
   reply: struct('ACLWhoAmIResponse', { Identity: ptr(AuthenticatedIdentity), ...queryMeta }),

@@ -104,6 +104,7 @@ export const ACL_UpsertOneTimeToken = method('ACL.UpsertOneTimeToken', writes('n
   request: WriteRequest,
   reply: struct('OneTimeTokenUpsertResponse', { OneTimeToken: ptr(OneTimeToken), ...writeMeta }),
 });
+/** RPC that exchanges a one-time token for its ACL token. */
 export const ACL_ExchangeOneTimeToken = method('ACL.ExchangeOneTimeToken', openWrites, {
   request: struct('OneTimeTokenExchangeRequest', { OneTimeSecretID: str, ...writeRequest }),
   reply: struct('OneTimeTokenExchangeResponse', { Token: ptr(ACLToken), ...writeMeta }),

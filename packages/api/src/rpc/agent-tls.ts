@@ -7,6 +7,7 @@ import { ptr, str, struct } from '../schema.ts';
 import { method } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 
+/** RPC that returns an agent's TLS status. */
 export const AgentTls_Status = method('AgentTls.Status', toNode(readsShared('agent:read')), {
   request: struct('AgentTlsRequest', { ...NodeSpecificRequest.fields, ServerID: str }),
   reply: struct('AgentTlsStatusResponse', { Status: ptr(AgentTlsStatus) }),

@@ -54,8 +54,10 @@ export const HostData = struct('HostData', {
   Environment: map(str),
   Disk: map(DiskUsage),
 });
+/** What the machine of an agent looks like. */
 export interface HostData extends Static<typeof HostData> {}
 
+/** RPC that returns diagnostic data about an agent's host. */
 export const Agent_Host = method('Agent.Host', here(readsShared('agent:read')), {
   request: struct('HostDataRequest', { ServerID: str, NodeID: str, ...queryOptions }),
   reply: struct('HostDataResponse', { AgentID: str, HostData: ptr(HostData) }),

@@ -39,6 +39,7 @@ export const Alloc_List = method('Alloc.List', lists('read-job'), {
   }),
   reply: AllocListResponse,
 });
+/** An RPC request that names one allocation. */
 export const AllocSpecificRequest = struct('AllocSpecificRequest', { AllocID: str, ...queryOptions });
 export interface AllocSpecificRequest extends Static<typeof AllocSpecificRequest> {}
 
@@ -56,10 +57,12 @@ export const Alloc_GetAllocs = method('Alloc.GetAllocs', clientOnly('list'), {
   sparse: true,
   actsFor: ({ AllocIDs }, nodeOf) => (AllocIDs ?? []).map((id) => nodeOf(id) ?? ''),
 });
+/** RPC that stops an allocation so that it is rescheduled. */
 export const Alloc_Stop = method('Alloc.Stop', writes('alloc-lifecycle', 'object'), {
   request: struct('AllocStopRequest', { AllocID: str, NoShutdownDelay: bool, ...writeRequest }),
   reply: struct('AllocStopResponse', { EvalID: str, ...writeMeta }),
 });
+/** RPC that marks allocations for migration or rescheduling. */
 export const Alloc_UpdateDesiredTransition = method('Alloc.UpdateDesiredTransition', writesFromServers, {
   request: struct('AllocUpdateDesiredTransitionRequest', {
     Allocs: map(DesiredTransition),

@@ -21,6 +21,7 @@ import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeReques
 
 const written = struct('CatalogWriteResponse', { ...writeMeta });
 
+/** RPC that registers a node, service or check in the Consul catalog. */
 export const Catalog_Register = method('Catalog.Register', openWrites, {
   request: struct('CatalogRegisterRequest', {
     Node: CatalogNode,
@@ -143,6 +144,7 @@ export const PreparedQuery_Execute = method('PreparedQuery.Execute', open, {
   }),
 });
 
+/** RPC that stores a node's network coordinate, used to estimate round-trip times. */
 export const Coordinate_Update = method('Coordinate.Update', openWrites, {
   request: struct('CoordinateUpdateRequest', { Coordinate: NodeCoordinate, ...writeRequest }),
   reply: written,
@@ -153,10 +155,12 @@ export const Coordinate_List = method('Coordinate.List', open, {
   reply: struct('CoordinateListResponse', { Coordinates: list(NodeCoordinate), ...queryMeta }),
 });
 
+/** RPC that publishes a Consul user event. */
 export const UserEvent_Fire = method('UserEvent.Fire', openWrites, {
   request: struct('UserEventFireRequest', { Event: UserEvent, ...writeRequest }),
   reply: struct('UserEventFireResponse', { ID: str, ...writeMeta }),
 });
+/** RPC that lists recent Consul user events. */
 export const UserEvent_List = method('UserEvent.List', open, {
   request: struct('UserEventListRequest', { Name: str, ...queryOptions }),
   reply: struct('UserEventListResponse', { Events: list(UserEvent), ...queryMeta }),

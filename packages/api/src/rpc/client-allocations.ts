@@ -30,47 +30,60 @@ const checks = {
 const collect = { request: AllocSpecificRequest, reply: GenericResponse };
 const collectAll = { request: NodeSpecificRequest, reply: GenericResponse };
 
+/** RPC that returns a node's host resource usage. */
 export const ClientStats_Stats = method('ClientStats.Stats', toNode(readsShared('node:read')), {
   request: NodeSpecificRequest,
   reply: struct('ClientStatsResponse', { HostStats: ptr(HostStats), ...queryMeta }),
 });
 
+/** Server RPC that forwards a task restart to the allocation's node. */
 export const ClientAllocations_Restart = method(
   'ClientAllocations.Restart',
   toNode(writes('alloc-lifecycle', 'object')),
   restart,
 );
+/** Server RPC that forwards a signal for a task to the allocation's node. */
 export const ClientAllocations_Signal = method(
   'ClientAllocations.Signal',
   toNode(writes('alloc-lifecycle', 'object')),
   signal,
 );
+/** Server RPC that fetches an allocation's resource usage from its node. */
 export const ClientAllocations_Stats = method(
   'ClientAllocations.Stats',
   toNode(readsObject('read-job')),
   stats,
 );
+/** Server RPC that fetches an allocation's health check results from its node. */
 export const ClientAllocations_Checks = method(
   'ClientAllocations.Checks',
   toNode(readsObject('read-job')),
   checks,
 );
+/** Server RPC that has a node garbage-collect one finished allocation. */
 export const ClientAllocations_GarbageCollect = method(
   'ClientAllocations.GarbageCollect',
   toNode(writes('submit-job', 'object')),
   collect,
 );
+/** Server RPC that has a node garbage-collect all its finished allocations. */
 export const ClientAllocations_GarbageCollectAll = method(
   'ClientAllocations.GarbageCollectAll',
   toNode(writes('node:write', 'none')),
   collectAll,
 );
 
+/** Node RPC that restarts an allocation's tasks. */
 export const Allocations_Restart = method('Allocations.Restart', onNode, restart);
+/** Node RPC that sends a signal to an allocation's tasks. */
 export const Allocations_Signal = method('Allocations.Signal', onNode, signal);
+/** Node RPC that returns an allocation's resource usage. */
 export const Allocations_Stats = method('Allocations.Stats', onNode, stats);
+/** Node RPC that returns an allocation's health check results. */
 export const Allocations_Checks = method('Allocations.Checks', onNode, checks);
+/** Node RPC that garbage-collects one finished allocation. */
 export const Allocations_GarbageCollect = method('Allocations.GarbageCollect', onNode, collect);
+/** Node RPC that garbage-collects all finished allocations. */
 export const Allocations_GarbageCollectAll = method('Allocations.GarbageCollectAll', onNode, collectAll);
 
 /**

@@ -32,6 +32,7 @@ function pair<const Name extends string, Q extends Schema, A extends Schema>(
   };
 }
 
+/** The RPC methods through which servers call the CSI plugins on nodes. */
 export const csiCalls = {
   validate: pair('ControllerValidateVolume', {
     request: struct('ClientCSIControllerValidateVolumeRequest', {

@@ -55,6 +55,7 @@ export const CSIVolume_Get = method(
     reply: struct('CSIVolumeGetResponse', { Volume: ptr(CSIVolume), ...queryMeta }),
   },
 );
+/** RPC that lists the volumes known to a CSI plugin's storage provider. */
 export const CSIVolume_ListExternal = method('CSIVolume.ListExternal', toNode(reads(toList, 'list')), {
   request: struct('CSIVolumeExternalListRequest', { PluginID: str, ...queryOptions }),
   reply: struct('CSIVolumeExternalListResponse', { Volumes: list(CSIVolumeExternalStub), ...queryMeta }),

@@ -34,10 +34,12 @@ export const Deployment_GetDeployment = method('Deployment.GetDeployment', reads
   request: DeploymentSpecificRequest,
   reply: struct('SingleDeploymentResponse', { Deployment: ptr(Deployment), ...queryMeta }),
 });
+/** RPC that lists a deployment's allocations. */
 export const Deployment_Allocations = method('Deployment.Allocations', readsObject('read-job'), {
   request: DeploymentSpecificRequest,
   reply: AllocListResponse,
 });
+/** RPC that manually marks a deployment's allocations healthy or unhealthy. */
 export const Deployment_SetAllocHealth = method('Deployment.SetAllocHealth', writes('submit-job', 'object'), {
   request: struct('DeploymentAllocHealthRequest', {
     DeploymentID: str,
@@ -47,10 +49,12 @@ export const Deployment_SetAllocHealth = method('Deployment.SetAllocHealth', wri
   }),
   reply: DeploymentUpdateResponse,
 });
+/** RPC that marks a deployment as failed. */
 export const Deployment_Fail = method('Deployment.Fail', writes('submit-job', 'object'), {
   request: struct('DeploymentFailRequest', { DeploymentID: str, ...writeRequest }),
   reply: DeploymentUpdateResponse,
 });
+/** RPC that pauses or resumes a deployment. */
 export const Deployment_Pause = method('Deployment.Pause', writes('submit-job', 'object'), {
   request: struct('DeploymentPauseRequest', { DeploymentID: str, Pause: bool, ...writeRequest }),
   reply: DeploymentUpdateResponse,
@@ -60,6 +64,7 @@ export const Deployment_Unblock = method('Deployment.Unblock', writes('submit-jo
   request: struct('DeploymentUnblockRequest', { DeploymentID: str, ...writeRequest }),
   reply: DeploymentUpdateResponse,
 });
+/** RPC that promotes a deployment's canaries. */
 export const Deployment_Promote = method('Deployment.Promote', writes('submit-job', 'object'), {
   request: struct('DeploymentPromoteRequest', {
     DeploymentID: str,

@@ -22,10 +22,12 @@ const EvalSpecificRequest = struct('EvalSpecificRequest', {
   ...queryOptions,
 });
 
+/** RPC that returns one scheduler evaluation. */
 export const Eval_GetEval = method('Eval.GetEval', readsObject('read-job'), {
   request: EvalSpecificRequest,
   reply: struct('SingleEvalResponse', { Eval: ptr(Evaluation), ...queryMeta }),
 });
+/** RPC that lists scheduler evaluations. */
 export const Eval_List = method('Eval.List', lists('read-job'), {
   request: struct('EvalListRequest', {
     FilterJobID: str,
@@ -35,10 +37,12 @@ export const Eval_List = method('Eval.List', lists('read-job'), {
   }),
   reply: struct('EvalListResponse', { Evaluations: list(Evaluation), ...sortedMeta, ...queryMeta }),
 });
+/** RPC that counts scheduler evaluations. */
 export const Eval_Count = method('Eval.Count', lists('read-job'), {
   request: GenericRequest,
   reply: struct('EvalCountResponse', { Count: int, ...queryMeta }),
 });
+/** RPC that lists the allocations of a scheduler evaluation. */
 export const Eval_Allocations = method('Eval.Allocations', readsObject('read-job'), {
   request: EvalSpecificRequest,
   reply: struct('EvalAllocationsResponse', { Allocations: list(AllocListStub), ...queryMeta }),

@@ -10,10 +10,12 @@ import { StreamErrWrapper } from './stream-frames.ts';
 
 const FsPathRequest = struct('FsPathRequest', { AllocID: str, Path: str, ...queryOptions });
 
+/** RPC that lists files in an allocation's directory. */
 export const FileSystem_List = method('FileSystem.List', toNode(readsObject('read-fs')), {
   request: FsPathRequest,
   reply: struct('FsListResponse', { Files: list(AllocFileInfo), ...queryMeta }),
 });
+/** RPC that returns the metadata of a file in an allocation's directory. */
 export const FileSystem_Stat = method('FileSystem.Stat', toNode(readsObject('read-fs')), {
   request: FsPathRequest,
   reply: struct('FsStatResponse', { Info: ptr(AllocFileInfo), ...queryMeta }),

@@ -23,6 +23,7 @@ export const HostVolume_Create = method(
   writes(anyOf('host-volume-create', 'host-volume-register', 'host-volume-write'), 'object'),
   { request: VolumeRequest, reply: VolumeResponse },
 );
+/** RPC that registers an existing host directory as a dynamic host volume. */
 export const HostVolume_Register = method(
   'HostVolume.Register',
   writes(anyOf('host-volume-register', 'host-volume-write'), 'object'),
@@ -45,6 +46,7 @@ export const HostVolume_List = method('HostVolume.List', lists(toRead), {
   request: struct('HostVolumeListRequest', { NodeID: str, NodePool: str, PluginID: str, ...queryOptions }),
   reply: struct('HostVolumeListResponse', { Volumes: list(HostVolumeStub), ...queryMeta }),
 });
+/** RPC that lists the claims that bind task groups to sticky host volumes. */
 export const TaskGroupHostVolumeClaim_List = method('TaskGroupHostVolumeClaim.List', lists(toRead), {
   request: struct('TaskGroupVolumeClaimListRequest', {
     JobID: str,
@@ -54,6 +56,7 @@ export const TaskGroupHostVolumeClaim_List = method('TaskGroupHostVolumeClaim.Li
   }),
   reply: struct('TaskGroupVolumeClaimListResponse', { Claims: list(TaskGroupHostVolumeClaim), ...queryMeta }),
 });
+/** RPC that deletes a task group's claim on a sticky host volume. */
 export const TaskGroupHostVolumeClaim_Delete = method(
   'TaskGroupHostVolumeClaim.Delete',
   writes(toDelete, 'object'),
@@ -82,10 +85,12 @@ export const NodeVolumeOrder = struct('NodeVolumeOrder', {
   Parameters: map(str),
   ...queryOptions,
 });
+/** RPC that has a node create a dynamic host volume. */
 export const ClientHostVolume_Create = method('ClientHostVolume.Create', toNode(writesBetweenServers), {
   request: NodeVolumeOrder,
   reply: struct('NodeVolumeAnswer', { HostPath: str, CapacityBytes: int }),
 });
+/** RPC that has a node delete a dynamic host volume. */
 export const ClientHostVolume_Delete = method('ClientHostVolume.Delete', toNode(writesBetweenServers), {
   request: struct('NodeVolumeDelete', { NodeID: str, ID: str, ...queryOptions }),
   reply: struct('NodeVolumeDeleted', {}),

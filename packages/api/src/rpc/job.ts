@@ -33,6 +33,7 @@ export interface JobRegisterResponse extends Static<typeof JobRegisterResponse> 
 
 /** A read request about one job. All includes objects of an earlier job with the same ID. */
 export const JobSpecificRequest = struct('JobSpecificRequest', { JobID: str, All: bool, ...queryOptions });
+/** A read request about one job. */
 export interface JobSpecificRequest extends Static<typeof JobSpecificRequest> {}
 
 /**
@@ -52,10 +53,12 @@ export const Job_Register = method('Job.Register', writes('submit-job'), {
   }),
   reply: JobRegisterResponse,
 });
+/** RPC that lists the predefined commands (`action` blocks) of a job's tasks. */
 export const Job_GetActions = method('Job.GetActions', reads('read-job'), {
   request: struct('JobActionListRequest', { JobID: str, ...queryOptions }),
   reply: struct('JobActionListResponse', { Actions: list(JobAction), ...queryMeta }),
 });
+/** RPC that returns a job's allocation counts per task group. */
 export const Job_Summary = method('Job.Summary', reads('read-job'), {
   request: JobSpecificRequest,
   reply: struct('JobSummaryResponse', { JobSummary: ptr(JobSummary), ...queryMeta }),
@@ -69,6 +72,7 @@ export const Job_Validate = method('Job.Validate', reads('read-job'), {
     Warnings: str,
   }),
 });
+/** RPC that rolls a job back to an earlier version. */
 export const Job_Revert = method('Job.Revert', writes('submit-job'), {
   request: struct('JobRevertRequest', {
     JobID: str,
@@ -80,10 +84,12 @@ export const Job_Revert = method('Job.Revert', writes('submit-job'), {
   }),
   reply: JobRegisterResponse,
 });
+/** RPC that marks a job version stable or unstable. */
 export const Job_Stable = method('Job.Stable', writes('submit-job'), {
   request: struct('JobStabilityRequest', { JobID: str, JobVersion: uint, Stable: bool, ...writeRequest }),
   reply: GenericResponse,
 });
+/** RPC that forces a new scheduler evaluation of a job. */
 export const Job_Evaluate = method('Job.Evaluate', writes('submit-job'), {
   request: struct('JobEvaluateRequest', {
     JobID: str,
@@ -92,6 +98,7 @@ export const Job_Evaluate = method('Job.Evaluate', writes('submit-job'), {
   }),
   reply: JobRegisterResponse,
 });
+/** RPC that stops a job and optionally purges it. */
 export const Job_Deregister = method('Job.Deregister', writes('submit-job'), {
   request: struct('JobDeregisterRequest', {
     JobID: str,
@@ -140,10 +147,12 @@ export const Job_GetJobVersions = method('Job.GetJobVersions', reads('read-job')
   }),
   reply: struct('JobVersionsResponse', { Versions: list(Job), Diffs: list(JobDiff), ...queryMeta }),
 });
+/** RPC that returns the source text from which a job version was submitted. */
 export const Job_GetJobSubmission = method('Job.GetJobSubmission', reads('read-job'), {
   request: struct('JobSubmissionRequest', { JobID: str, Version: uint, ...queryOptions }),
   reply: struct('JobSubmissionResponse', { Submission: ptr(JobSubmission), ...queryMeta }),
 });
+/** Selects the optional fields of the entries in a job list. */
 export const JobStubFields = struct('JobStubFields', { Meta: bool });
 export const JobListResponse = struct('JobListResponse', {
   Jobs: list(JobListStub),
@@ -155,22 +164,27 @@ export const Job_List = method('Job.List', lists('list-jobs'), {
   request: struct('JobListRequest', { Fields: ptr(JobStubFields), ...sortedRequest, ...queryOptions }),
   reply: JobListResponse,
 });
+/** RPC that lists a job's allocations. */
 export const Job_Allocations = method('Job.Allocations', reads('read-job', 'list'), {
   request: JobSpecificRequest,
   reply: struct('JobAllocationsResponse', { Allocations: list(AllocListStub), ...queryMeta }),
 });
+/** RPC that lists a job's scheduler evaluations. */
 export const Job_Evaluations = method('Job.Evaluations', reads('read-job', 'list'), {
   request: JobSpecificRequest,
   reply: struct('JobEvaluationsResponse', { Evaluations: list(Evaluation), ...queryMeta }),
 });
+/** RPC that lists a job's deployments. */
 export const Job_Deployments = method('Job.Deployments', reads('read-job', 'list'), {
   request: JobSpecificRequest,
   reply: DeploymentListResponse,
 });
+/** RPC that returns a job's most recent deployment. */
 export const Job_LatestDeployment = method('Job.LatestDeployment', reads('read-job'), {
   request: JobSpecificRequest,
   reply: struct('SingleDeploymentResponse', { Deployment: ptr(Deployment), ...queryMeta }),
 });
+/** RPC that runs the scheduler on a job as a dry run. */
 export const Job_Plan = method(
   'Job.Plan',
   { ...writes('submit-job'), audit: 'read' },
@@ -191,6 +205,7 @@ export const JobDispatchResponse = struct('JobDispatchResponse', {
 });
 export interface JobDispatchResponse extends Static<typeof JobDispatchResponse> {}
 
+/** RPC that launches an instance of a parameterized job. */
 export const Job_Dispatch = method('Job.Dispatch', writes('dispatch-job'), {
   request: struct('JobDispatchRequest', {
     JobID: str,
@@ -253,6 +268,7 @@ export const JobStatusesJob = struct('JobStatusesJob', {
   Allocs: list(JobStatusesAlloc),
   LatestDeployment: ptr(JobStatusesLatestDeployment),
 });
+/** A job's entry in the job statuses listing. */
 export interface JobStatusesJob extends Static<typeof JobStatusesJob> {}
 export const JobNamespacedID = struct('NamespacedID', { ID: str, Namespace: str });
 /**

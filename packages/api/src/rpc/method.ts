@@ -45,6 +45,7 @@ export const writeMeta = { Index: uint } as const;
 
 /** The request field that selects a list's sort order by name. The reply's Total then counts the rows of all pages. */
 export const sortedRequest = { Sort: str } as const;
+/** The response field with the total number of items in a sorted list. */
 export const sortedMeta = { Total: opt(int) } as const;
 
 /** The fields common to all read requests. */
@@ -52,12 +53,15 @@ export const QueryOptions = struct('QueryOptions', queryOptions);
 export interface QueryOptions extends Static<typeof QueryOptions> {}
 /** The fields common to all read replies. */
 export const QueryMeta = struct('QueryMeta', queryMeta);
+/** The fields common to all read replies. */
 export interface QueryMeta extends Static<typeof QueryMeta> {}
 /** The fields common to all write requests. */
 export const WriteRequest = struct('WriteRequest', writeRequest);
+/** The fields common to all write requests. */
 export interface WriteRequest extends Static<typeof WriteRequest> {}
 /** The fields common to all write replies. */
 export const WriteMeta = struct('WriteMeta', writeMeta);
+/** The fields common to all write replies. */
 export interface WriteMeta extends Static<typeof WriteMeta> {}
 
 /** A read request without fields of its own. */

@@ -21,6 +21,7 @@ export const NodeMeta_Apply = method('NodeMeta.Apply', toNode(writes('node:write
   request: struct('NodeMetaApplyRequest', { NodeID: str, Meta: map(ptr(str)), ...queryOptions }),
   reply: NodeMetaResponse,
 });
+/** RPC that returns a node's metadata. */
 export const NodeMeta_Read = method('NodeMeta.Read', toNode(readsShared('node:read')), {
   request: NodeSpecificRequest,
   reply: NodeMetaResponse,

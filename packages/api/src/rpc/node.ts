@@ -54,6 +54,7 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
 });
 export interface NodeUpdateResponse extends Static<typeof NodeUpdateResponse> {}
 
+/** An RPC request that names one node. */
 export const NodeSpecificRequest = struct('NodeSpecificRequest', {
   NodeID: str,
   SecretID: str,
@@ -147,6 +148,7 @@ export const Node_DeriveVaultToken = method('Node.DeriveVaultToken', atLeader(cl
   }),
   actsFor: ({ NodeID }) => [NodeID],
 });
+/** RPC with which a client records node events. */
 export const Node_EmitEvents = method('Node.EmitEvents', clientOnly('write'), {
   request: struct('EmitNodeEventsRequest', { NodeEvents: map(list(NodeEvent)), ...writeRequest }),
   reply: GenericResponse,
@@ -156,6 +158,7 @@ export const Node_GetNode = method('Node.GetNode', readsWithClients(readsShared(
   request: NodeSpecificRequest,
   reply: struct('SingleNodeResponse', { Node: ptr(Node), ...queryMeta }),
 });
+/** Selects the optional fields of the entries in a node list. */
 export const NodeStubFields = struct('NodeStubFields', { Resources: bool, OS: bool, Allocated: opt(bool) });
 export const NodeListResponse = struct('NodeListResponse', {
   Nodes: list(NodeListStub),
@@ -171,11 +174,13 @@ export const Node_GetAllocs = method('Node.GetAllocs', readsShared('node:read'),
   request: NodeSpecificRequest,
   reply: struct('NodeAllocsResponse', { Allocs: list(Allocation), ...queryMeta }),
 });
+/** RPC that forces scheduler evaluations of the jobs on a node. */
 export const Node_Evaluate = method('Node.Evaluate', writes('node:write', 'none'), {
   request: struct('NodeEvaluateRequest', { NodeID: str, ...writeRequest }),
   reply: NodeUpdateResponse,
 });
 
+/** The response to a node update, with the evaluations that it created. */
 export const NodeChangeResponse = struct('NodeDrainUpdateResponse', {
   NodeModifyIndex: uint,
   EvalIDs: list(str),
@@ -190,6 +195,7 @@ const drains: Access = {
   callers: ['client', 'user', 'server'],
   ownNode: true,
 };
+/** RPC that starts, changes or cancels a node drain. */
 export const Node_UpdateDrain = method('Node.UpdateDrain', drains, {
   request: struct('NodeUpdateDrainRequest', {
     NodeID: str,
@@ -202,6 +208,7 @@ export const Node_UpdateDrain = method('Node.UpdateDrain', drains, {
   }),
   reply: NodeChangeResponse,
 });
+/** RPC that sets whether a node may receive new allocations. */
 export const Node_UpdateEligibility = method('Node.UpdateEligibility', writes('node:write', 'none'), {
   request: struct('NodeUpdateEligibilityRequest', {
     NodeID: str,

@@ -41,6 +41,7 @@ export const Operator_SchedulerSetConfiguration = method(
     reply: struct('SchedulerSetConfigurationResponse', { Updated: bool, ...writeMeta }),
   },
 );
+/** One server in the peer list of Nomad's Raft configuration API. */
 export const RaftServer = struct('RaftServer', {
   ID: str,
   Node: str,
@@ -107,6 +108,7 @@ export const Operator_AutopilotSetConfiguration = method(
     reply: bool,
   },
 );
+/** RPC that returns autopilot's view of the servers' health. */
 export const Operator_ServerHealth = method(
   'Operator.ServerHealth',
   { ...rescues(readsShared('operator:read')), place: 'leader' },

@@ -6,6 +6,7 @@ import { anyOf } from '../permissions/requirement.ts';
 import { type Static, str, struct, uint } from '../schema.ts';
 import { method, writeMeta, writeRequest } from './method.ts';
 
+/** The evaluation created by launching a periodic job immediately. */
 export const PeriodicForceResponse = struct('PeriodicForceResponse', {
   EvalID: str,
   EvalCreateIndex: uint,

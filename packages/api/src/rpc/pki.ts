@@ -49,6 +49,7 @@ export const Pki_Bundle = method('Pki.Bundle', readsWithClients(readsShared('ope
   request: GenericRequest,
   reply: struct('PkiBundleResponse', { Bundle: ptr(TrustBundle), ...queryMeta }),
 });
+/** RPC that returns the status of the cluster's certificate authority. */
 export const Pki_Status = method('Pki.Status', readsShared('operator:read'), {
   request: GenericRequest,
   reply: struct('PkiStatusResponse', {

@@ -26,6 +26,7 @@ export const Job_Scale = method('Job.Scale', writes(anyOf('scale-job', 'submit-j
   }),
   reply: JobRegisterResponse,
 });
+/** RPC that returns the counts and scaling history of a job's task groups. */
 export const Job_ScaleStatus = method('Job.ScaleStatus', reads(anyOf('read-job-scaling', 'read-job')), {
   request: struct('JobScaleStatusRequest', { JobID: str, ...queryOptions }),
   reply: struct('JobScaleStatusResponse', { JobScaleStatus: ptr(JobScaleStatus), ...queryMeta }),

@@ -19,6 +19,7 @@ import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './meth
 const written = struct('ServiceRegistrationWriteResponse', { ...writeMeta });
 const found = struct('ServiceRegistrationsResponse', { Services: list(ServiceRegistration), ...queryMeta });
 
+/** RPC with which a client registers or updates its allocations' services. */
 export const ServiceRegistration_Upsert = method('ServiceRegistration.Upsert', clientOnly('write'), {
   request: struct('ServiceRegistrationUpsertRequest', {
     Services: list(ServiceRegistration),

@@ -6,13 +6,16 @@ import { here, itself, open, readsShared, rescues } from '../permissions/access.
 import { bool, int, list, map, type Static, str, struct, time, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
+/** RPC that checks whether a server responds. */
 export const Status_Ping = method('Status.Ping', itself(open), {
   request: GenericRequest,
   reply: struct('Empty', {}),
 });
 /** Returns the leader's `ip:port`, or "" while there is no leader. */
 export const Status_Leader = method('Status.Leader', here(open), { request: GenericRequest, reply: str });
+/** RPC that lists the addresses of a region's servers. */
 export const Status_Peers = method('Status.Peers', here(open), { request: GenericRequest, reply: list(str) });
+/** RPC that lists the servers in the gossip pool. */
 export const Status_Members = method('Status.Members', rescues(here(readsShared('node:read'))), {
   request: GenericRequest,
   reply: struct('ServerMembersResponse', {
@@ -29,7 +32,9 @@ export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open,
 });
 /** A health condition that impairs a server now (`Stops`) or soon will. Nomad's servers don't report it. */
 export interface Trouble extends Static<typeof Trouble> {}
+/** A health condition that a server reports about itself. */
 export const Trouble = struct('Trouble', { Stops: bool, Text: str });
+/** RPC with which servers read each other's replication status. */
 export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, callers: ['server'] }), {
   request: GenericRequest,
   reply: struct('RaftStats', { LastContact: str, LastTerm: uint, LastIndex: uint, Troubles: list(Trouble) }),
@@ -41,6 +46,7 @@ export const Status_Version = method('Status.Version', here(open), {
 });
 export const Region_List = method('Region.List', here(open), { request: GenericRequest, reply: list(str) });
 
+/** A server's RPC address and datacenter, as reported to nodes. */
 export interface NodeServerInfo extends Static<typeof NodeServerInfo> {}
 export const NodeServerInfo = struct('NodeServerInfo', {
   RPCAdvertiseAddr: str,

@@ -13,6 +13,7 @@ export interface RpcErrorFrame extends Static<typeof RpcErrorFrame> {}
  * the request's PlainText.
  */
 export const StreamErrWrapper = struct('StreamErrWrapper', { Error: ptr(RpcErrorFrame), Payload: rawBytes });
+/** A generic stream frame. */
 export interface StreamErrWrapper extends Static<typeof StreamErrWrapper> {}
 
 /** First frame of Operator.SnapshotSave (`SnapshotChecksum` reads `sha-256=<base64>`), only frame of SnapshotRestore. */

@@ -12,6 +12,7 @@ export const System_GarbageCollect = method(
     reply: GenericResponse,
   },
 );
+/** RPC that recomputes the allocation counts of all jobs. */
 export const System_ReconcileJobSummaries = method('System.ReconcileJobSummaries', manages, {
   request: GenericRequest,
   reply: GenericResponse,

@@ -55,10 +55,12 @@ export const Keyring_Rotate = method('Keyring.Rotate', manages, {
   }),
   reply: struct('KeyringRotateRootKeyResponse', { Key: ptr(RootKeyMeta), ...writeMeta }),
 });
+/** RPC that lists the metadata of the root encryption keys. */
 export const Keyring_List = method('Keyring.List', readsShared('management', 'list'), {
   request: GenericRequest,
   reply: struct('KeyringListRootKeyMetaResponse', { Keys: list(RootKeyMeta), ...queryMeta }),
 });
+/** RPC that deletes a root encryption key. */
 export const Keyring_Delete = method('Keyring.Delete', manages, {
   request: struct('KeyringDeleteRootKeyRequest', { KeyID: str, Force: bool, ...writeRequest }),
   reply: GenericResponse,

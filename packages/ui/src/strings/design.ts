@@ -3,6 +3,7 @@
 
 import { pluralize } from './count.ts';
 
+/** UI strings of the design system's shared components. */
 export const designStrings = {
   loading: 'Loading…',
   close: 'Close',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the application frame: navigation, sign-in, search and keyboard shortcuts.
 
+/** UI strings of the application frame around every page. */
 export const frameStrings = {
   product: 'Serai',
   skip: 'Skip to content',

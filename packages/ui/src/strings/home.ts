@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the overview page. */
 export const homeStrings = {
   title: pageTitles.home,
   healthy: 'Everything is healthy',

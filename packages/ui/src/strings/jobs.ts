@@ -101,6 +101,7 @@ export const jobOverviewStrings = {
   scaled: (group: string, count: number): string => `Scaled “${group}” to ${count}`,
 } as const;
 
+/** UI strings of a job's version history. */
 export const versionStrings = {
   current: 'current',
   stable: 'stable',
@@ -124,6 +125,7 @@ export const deploymentStrings = {
   detail: 'Description',
 } as const;
 
+/** UI strings of a job's definition page. */
 export const definitionStrings = {
   source: 'As submitted',
   json: 'Full definition (JSON)',
@@ -131,6 +133,7 @@ export const definitionStrings = {
   noSource: 'The job file of this version is not stored. This is the parsed job.',
 } as const;
 
+/** UI strings for the launches of periodic and parameterized jobs. */
 export const launchStrings = {
   title: pageTitles.launches,
   next: 'Next launches',

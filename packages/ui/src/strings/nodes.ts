@@ -107,6 +107,7 @@ export const nodePageStrings = {
   unreachable: 'The node is not responding, so its usage is unknown.',
 } as const;
 
+/** UI strings for the predicted impact of losing nodes. */
 export const impactStrings = {
   checking: 'Checking the impact…',
   nothing: 'No allocations are affected.',

@@ -21,6 +21,7 @@ export const jobStateStrings: Readonly<Record<string, string>> = {
   stopped: 'stopped',
 };
 
+/** UI strings for the statuses of objects. */
 export const stateStrings = {
   allocations: {
     running: 'running',

@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the security findings page. */
 export const postureStrings = {
   title: pageTitles.security,
   checking: 'Checking the configuration of all agents…',
@@ -21,6 +22,7 @@ export const postureStrings = {
   nothingExpiring: 'No certificate, token or CA expires soon.',
 } as const;
 
+/** UI strings of the access control pages. */
 export const accessStrings = {
   title: pageTitles.access,
   views: { tokens: 'Tokens', roles: 'Roles', policies: 'Policies', who: 'Who can?', sessions: 'Sessions' },
@@ -106,6 +108,7 @@ export const policyStrings = {
   line: (line: number): string => `line ${line}`,
 } as const;
 
+/** UI strings for looking up who may perform an action. */
 export const whoCanStrings = {
   action: 'Who can do this?',
   hint: 'Examples: submit-job on namespace prod, alloc.exec on namespace default, node.drain, variable.get on variable nomad/jobs/web.',
@@ -152,6 +155,7 @@ export const certificateStrings = {
   valid: 'valid',
 } as const;
 
+/** UI strings for adding a machine with a join token. */
 export const joinStrings = {
   title: pageTitles.join,
   role: 'Role',
@@ -255,6 +259,7 @@ export const variableStrings = {
   needsPath: 'Enter a path.',
 } as const;
 
+/** UI strings for the list of recent changes. */
 export const changeStrings = {
   title: pageTitles.changes,
   since: 'Since',

@@ -25,6 +25,7 @@ const reportBytes = 1024 * 1024;
 
 const gzipName = /\.t?gz$/i;
 
+/** Dependencies for fetching an artifact. */
 export interface FetchDependencies {
   readonly clock: Clock;
   readonly report: (report: FetchReport) => void;

@@ -4,6 +4,7 @@
 import { AppError } from '#base';
 
 const hashNames = ['md5', 'sha1', 'sha256', 'sha512'] as const;
+/** A hash algorithm that an artifact's checksum may use. */
 export type HashName = (typeof hashNames)[number];
 
 /** A hash algorithm with an expected digest. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A change notification that wakes all current waiters and keeps no state.
 
+/** Wakes all callers that are waiting for the next notification. */
 export class Notifier {
   #waiters = new Set<() => void>();
 

@@ -39,6 +39,7 @@ export async function retryOnResourceExhaustion<T>(
   }
 }
 
+/** Options for retrying an operation that failed for lack of system resources. */
 export interface ExhaustionRetryOptions {
   readonly clock: Clock;
   readonly attempts: number;

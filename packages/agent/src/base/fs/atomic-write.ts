@@ -5,6 +5,7 @@ import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { systemRandom } from '../random.ts';
 
+/** The data of an atomic file write, whole or streamed. */
 export type FileContent = string | Uint8Array | AsyncIterable<Uint8Array>;
 
 export interface AtomicWriteOptions {

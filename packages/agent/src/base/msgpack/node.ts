@@ -17,6 +17,7 @@ export type MsgpackNode =
   | { readonly type: 'array'; readonly items: readonly MsgpackNode[] }
   | { readonly type: 'map'; readonly entries: readonly (readonly [MsgpackNode, MsgpackNode])[] };
 
+/** Reads one MessagePack value as an untyped syntax tree. */
 export function readNode(reader: MsgpackReader): MsgpackNode {
   const byte = reader.peek();
   if (reader.nil()) return { type: 'nil' };
@@ -54,6 +55,7 @@ function readMap(reader: MsgpackReader): MsgpackNode {
   return { type: 'map', entries };
 }
 
+/** Writes one untyped MessagePack syntax tree. */
 export function writeNode(writer: MsgpackWriter, node: MsgpackNode): void {
   if (node.type === 'nil') writer.nil();
   else if (node.type === 'bool') writer.bool(node.value);
@@ -81,6 +83,7 @@ export function decodeNodes(bytes: Uint8Array): MsgpackNode[] {
   return nodes;
 }
 
+/** Encodes a sequence of MessagePack syntax trees into one buffer. */
 export function encodeNodes(nodes: readonly MsgpackNode[]): Buffer {
   const writer = new MsgpackWriter();
   for (const node of nodes) writeNode(writer, node);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Bounded reads of an HTTP response body. Stopping early destroys the stream, which closes its connection.
 
+/** The maximum size of an HTTP body, and the error to throw beyond it. */
 export interface BodyLimit {
   readonly maxBytes: number;
   /** Creates the error for a body that exceeds `maxBytes`. */

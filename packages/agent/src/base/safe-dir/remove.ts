@@ -38,6 +38,7 @@ interface Removal {
   moved: boolean;
 }
 
+/** Options for removing a directory tree. */
 export interface RemoveOptions {
   readonly path: string;
   readonly recursive: boolean;

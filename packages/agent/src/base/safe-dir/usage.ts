@@ -23,6 +23,7 @@ export interface TreeUsage {
   readonly complete: boolean;
 }
 
+/** Options for measuring a directory's disk usage. */
 export interface MeasureOptions {
   readonly maxEntries: number;
   readonly signal?: AbortSignal | undefined;

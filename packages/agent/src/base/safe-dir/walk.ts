@@ -26,8 +26,10 @@ const maxLinks = 40;
  */
 export type LinkPolicy = 'refuse' | 'inside';
 
+/** The file type of a directory entry. */
 export type EntryKind = 'file' | 'directory' | 'symlink' | 'fifo' | 'socket' | 'device';
 
+/** Returns the file type that a `stat` result describes. */
 export function entryKindOf(stats: Stats | BigIntStats): EntryKind {
   if (stats.isFile()) return 'file';
   if (stats.isDirectory()) return 'directory';
@@ -38,6 +40,7 @@ export function entryKindOf(stats: Stats | BigIntStats): EntryKind {
 }
 
 /** Returns the /proc/self/fd path of an entry in an open directory, as a substitute for openat(). */
+/** Returns a path to an entry that is resolved relative to an open directory handle. */
 export function childPath(directory: FileHandle, name: string): string;
 export function childPath(directory: FileHandle, name: string | Buffer): string | Buffer;
 export function childPath(directory: FileHandle, name: string | Buffer): string | Buffer {
@@ -50,6 +53,7 @@ export function selfPath(handle: FileHandle): string {
   return `/proc/self/fd/${handle.fd}`;
 }
 
+/** Opens the directory that a symlink-safe path walk starts from. */
 export async function openRoot(root: string): Promise<FileHandle> {
   try {
     return await open(root, oPath | constants.O_DIRECTORY);
@@ -199,6 +203,7 @@ class Walk {
   }
 }
 
+/** Returns an error's `code`, such as `ENOENT`, or '' if it has none. */
 export function errorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : '';
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The Clock interface and its system implementation. This is the only file that may use timers and dates directly.
 
+/** A handle that cancels a scheduled callback. */
 export interface Timer {
   cancel(): void;
 }
@@ -73,4 +74,5 @@ export function sleepOn(clock: Pick<Clock, 'after'>, delayMs: number, signal?: A
   });
 }
 
+/** The production clock, backed by the system's time and timers. */
 export const systemClock: Clock = new SystemClock();

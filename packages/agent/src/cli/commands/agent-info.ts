@@ -6,6 +6,7 @@ import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
 
+/** The `serai agent-info` command. */
 export const command: Command = {
   usage: 'agent-info [options]',
   help: 'Shows server, client and runtime statistics of the agent.',

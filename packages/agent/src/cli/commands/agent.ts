@@ -58,6 +58,7 @@ export const agentFlags: FlagSpecs = {
   ...downgradeFlag,
 };
 
+/** The `serai agent` command. */
 export const command: Command = {
   usage: 'agent [options]',
   help: `

@@ -12,6 +12,7 @@ import { type Color, paint } from '../output/ui.ts';
 const severities = ['high', 'medium', 'low'];
 const colors: Readonly<Record<string, Color>> = { high: 'red', medium: 'yellow', low: 'cyan' };
 
+/** The `serai attention` command. */
 export const command: Command = {
   usage: 'attention [options]',
   help: `

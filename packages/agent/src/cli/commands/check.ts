@@ -8,6 +8,7 @@ import { type Api, connect } from '../connection/api.ts';
 
 const critical = 2;
 
+/** The `serai check` command. */
 export const command: Command = {
   usage: 'check [options]',
   help: 'Checks the health of the agent: a server by its peers, a client by its known servers.',

@@ -5,6 +5,7 @@ import type { Command } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { completionScript, shells } from '../completion/script.ts';
 
+/** The `serai completion` command. */
 export const command: Command = {
   usage: 'completion <bash|zsh|fish>',
   help: `

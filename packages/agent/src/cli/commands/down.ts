@@ -20,6 +20,7 @@ const exitWaitMs = 60_000;
 const exitWithTasksWaitMs = 180_000;
 const pollMs = 50;
 
+/** The `serai down` command. */
 export const command: Command = {
   usage: 'down [options]',
   help: `

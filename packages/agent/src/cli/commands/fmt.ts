@@ -10,6 +10,7 @@ const extensions = ['.hcl', '.nomad'];
 /** Maximum directory depth that `fmt -recursive` searches. Deeper directories are skipped. */
 const maxDepth = 64;
 
+/** The `serai fmt` command. */
 export const command: Command = {
   usage: 'fmt [options] [path ...]',
   help: `

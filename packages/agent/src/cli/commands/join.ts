@@ -38,6 +38,7 @@ import type { Flags } from '../flags.ts';
 const rpcPort = 4647;
 const form = 'serai-1-…@host[:port]';
 
+/** The `serai join` command. */
 export const command: Command = {
   usage: 'join [options] <token>@<host>[:<port>]',
   help: `

@@ -8,6 +8,7 @@ import { findNode } from '../connection/find.ts';
 import { checkStreamEnd } from '../connection/stream-end.ts';
 import { isCanceled } from '../failure.ts';
 
+/** The `serai monitor` command. */
 export const command: Command = {
   usage: 'monitor [options]',
   help: 'Streams the logs of an agent until interrupted. By default, this is the agent that the CLI connects to.',

@@ -73,6 +73,7 @@ const ownFlags: FlagSpecs = {
   short: { kind: 'bool', help: 'Show only basic information.' },
 };
 
+/** The `serai status` command. */
 export const command: Command = {
   usage: 'status [options] [id]',
   help: `

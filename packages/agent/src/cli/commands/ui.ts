@@ -16,6 +16,7 @@ const pages: Readonly<Record<string, string>> = {
   Nodes: 'clients',
 };
 
+/** The `serai ui` command. */
 export const command: Command = {
   usage: 'ui [options] [id]',
   help: 'Opens the web UI in a browser, optionally at the job, allocation or node with the given ID.',

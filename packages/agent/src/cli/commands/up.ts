@@ -43,6 +43,7 @@ import type { Flags } from '../flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
 import { fetchNodeCapabilitiesText } from '../sections/node-capabilities.ts';
 
+/** The `serai up` command. */
 export const command: Command = {
   usage: 'up [options]',
   help: `

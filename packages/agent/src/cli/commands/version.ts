@@ -3,6 +3,7 @@
 import type { Command } from '../command.ts';
 import { versionText } from '../version.ts';
 
+/** The `serai version` command. */
 export const command: Command = {
   usage: 'version',
   help: 'Prints the version of Serai and the version of Nomad that it is compatible with.',

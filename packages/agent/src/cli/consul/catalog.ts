@@ -27,6 +27,7 @@ const mapText = (map: Readonly<Record<string, string>> | null | undefined): stri
     .sort()
     .join(', ');
 
+/** The `serai consul catalog datacenters` command. */
 export const datacenters = consulCommand({
   usage: 'catalog datacenters',
   help: 'Lists the datacenters, the nearest first.',
@@ -36,6 +37,7 @@ export const datacenters = consulCommand({
   },
 });
 
+/** The `serai consul catalog nodes` command. */
 export const nodes = consulCommand({
   usage: 'catalog nodes [options]',
   help: 'Lists the nodes of a datacenter.',
@@ -81,6 +83,7 @@ export const nodes = consulCommand({
 /** Between names and tags. */
 const wide = 6;
 
+/** The `serai consul catalog services` command. */
 export const services = consulCommand({
   usage: 'catalog services [options]',
   help: 'Lists the services of a datacenter, or of one node.',

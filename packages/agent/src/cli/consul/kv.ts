@@ -59,6 +59,7 @@ function detailed(pair: Pair, flags: Flags): string {
   ).replace(/^Value +$/m, 'Value');
 }
 
+/** The `serai consul kv get` command. */
 export const get = consulCommand({
   usage: 'kv get [options] [key or prefix]',
   help: 'Prints the value of a key, or with -recurse or -keys the entries under a prefix.',
@@ -112,6 +113,7 @@ function casOf(flags: Flags): string | undefined {
   return String(flags.int('modify-index'));
 }
 
+/** The `serai consul kv put` command. */
 export const put = consulCommand({
   usage: 'kv put [options] <key> [value]',
   help: 'Writes a key. The value is the argument, @file for the content of a file, or - for standard input.',
@@ -152,6 +154,7 @@ export const put = consulCommand({
   },
 });
 
+/** The `serai consul kv delete` command. */
 export const remove = consulCommand({
   usage: 'kv delete [options] <key or prefix>',
   help: 'Deletes a key, or with -recurse all keys with a prefix.',
@@ -179,6 +182,7 @@ interface Exported {
   readonly value: string;
 }
 
+/** The `serai consul kv export` command. */
 export const exportKeys = consulCommand({
   usage: 'kv export [prefix]',
   help: 'Prints all keys with a prefix as JSON, for "kv import".',
@@ -194,6 +198,7 @@ export const exportKeys = consulCommand({
   },
 });
 
+/** The `serai consul kv import` command. */
 export const importKeys = consulCommand({
   usage: 'kv import <json, @file or ->',
   help: 'Writes the keys that "kv export" has printed.',

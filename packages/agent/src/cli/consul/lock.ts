@@ -9,6 +9,7 @@ import { acquireLock, type HeldLock } from './held-lock.ts';
 /** Milliseconds between sending the child SIGTERM and SIGKILL. */
 const graceMs = 5_000;
 
+/** The `serai consul lock` command. */
 export const lock = consulCommand({
   usage: 'lock [options] <prefix> <command …>',
   help: `

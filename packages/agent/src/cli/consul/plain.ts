@@ -7,6 +7,7 @@ import { exactArgs } from '../common-flags.ts';
 import { newGossipKey } from '../gossip-key.ts';
 import { consulVersion, versionText } from '../version.ts';
 
+/** The `serai consul keygen` command. */
 export const keygen: Command = {
   usage: 'consul keygen',
   help: 'Generates a gossip encryption key for the encrypt setting: 32 random bytes in base64.',
@@ -19,6 +20,7 @@ export const keygen: Command = {
   },
 };
 
+/** The `serai consul version` command. */
 export const version: Command = {
   usage: 'consul version [options]',
   help: 'Prints the Consul version that Serai is compatible with, and Serai’s own version.',

@@ -35,6 +35,7 @@ function tagged(items: readonly string[]): Record<string, { Address: string; Por
   );
 }
 
+/** The `serai consul services register` command. */
 export const register = consulCommand({
   usage: 'services register [options] [file …]',
   help: 'Registers services with the agent, from configuration files or from flags.',
@@ -76,6 +77,7 @@ export const register = consulCommand({
   },
 });
 
+/** The `serai consul services deregister` command. */
 export const deregister = consulCommand({
   usage: 'services deregister [options] [file …]',
   help: 'Removes services from the agent where they were registered.',

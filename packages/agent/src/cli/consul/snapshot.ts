@@ -17,6 +17,7 @@ const fileOf = (args: readonly string[], cwd: string): string => {
   return resolve(cwd, file);
 };
 
+/** The `serai consul snapshot save` command. */
 export const save = consulCommand({
   usage: 'snapshot save [options] <file>',
   help: 'Saves a snapshot of the servers’ state to a file. It contains secrets, so only you can read it.',
@@ -34,6 +35,7 @@ export const save = consulCommand({
   },
 });
 
+/** The `serai consul snapshot restore` command. */
 export const restore = consulCommand({
   usage: 'snapshot restore [options] <file>',
   help: 'Restores a snapshot, replacing all of the servers’ state.',
@@ -54,6 +56,7 @@ interface SnapshotInfo {
   readonly tables: readonly { readonly name: string; readonly rows: number; readonly bytes: number }[];
 }
 
+/** The `serai consul snapshot inspect` command. */
 export const inspect = consulCommand({
   usage: 'snapshot inspect [options] <file>',
   help: 'Verifies a snapshot file from Serai or Consul and shows its contents.',

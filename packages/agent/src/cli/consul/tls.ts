@@ -33,6 +33,7 @@ function daysOf(context: CommandContext, flags: Flags): number {
   return days;
 }
 
+/** The `serai consul tls ca create` command. */
 export const createCa: Command = {
   usage: 'consul tls ca create [options]',
   help: `
@@ -115,6 +116,7 @@ const serverWarning = `==> WARNING: Server Certificates grants authority to beco
 
 const roles = ['server', 'client', 'cli'] as const;
 
+/** The `serai consul tls cert create` command. */
 export const createCertificate: Command = {
   usage: 'consul tls cert create -server|-client|-cli [options]',
   help: `

@@ -47,6 +47,7 @@ const views: Readonly<Record<string, (flags: Flags) => View>> = {
 const retryMs = 5_000;
 const waitTime = '5m';
 
+/** The `serai consul watch` command. */
 export const watch = consulCommand({
   usage: 'watch -type=<type> [options] [command …]',
   help: `

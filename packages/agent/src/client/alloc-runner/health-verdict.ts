@@ -35,6 +35,7 @@ export type HealthVerdict =
   /** Evaluate again at that time, or when a task changes. */
   | { readonly kind: 'unknown'; readonly againAtMs: number };
 
+/** The task states, check results and policy that decide an allocation's health. */
 export interface HealthInput {
   readonly policy: HealthPolicy;
   readonly tasks: readonly Pick<HookedTask, 'name' | 'phase' | 'sidecar' | 'state'>[];

@@ -8,6 +8,7 @@ import type { AllocStore } from '../store/alloc-store.ts';
 /** Delay in milliseconds before a failed write is retried. */
 const saveAgainMs = 5_000;
 
+/** Dependencies of the writer that persists an allocation's state on the client. */
 export interface RecordWriterDependencies {
   readonly store: AllocStore;
   readonly clock: Clock;

@@ -22,6 +22,7 @@ export type ScriptRunner = (
   signal: AbortSignal,
 ) => Promise<ScriptResult>;
 
+/** Dependencies for running a health check once. */
 export interface ProbeDependencies {
   readonly clock: Clock;
   readonly runScript: ScriptRunner;

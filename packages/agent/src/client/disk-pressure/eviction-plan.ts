@@ -19,6 +19,7 @@ export const bytesPerInode = 4096;
 /** Nothing is evicted unless allocations together exceed their sizes by this fraction of the threshold. */
 const minExcessFraction = 0.25;
 
+/** What a filesystem can run out of. */
 export type DiskResource = 'bytes' | 'inodes';
 
 /** A disk resource whose free amount is below its threshold. */

@@ -22,6 +22,7 @@ const measurePauseMs = 5_000;
  */
 const evictionTimeoutMs = 10_000;
 
+/** Dependencies of allocation eviction under disk pressure. */
 export interface EvictorDependencies {
   readonly clock: Clock;
   readonly log: Logger;

@@ -18,6 +18,7 @@ const maxExecArguments = 4_096;
 /** The terminal size until the caller sends its own. */
 const firstSize = { rows: 24, columns: 80 };
 
+/** Dependencies of the client's `alloc exec` endpoint. */
 export interface ExecDependencies {
   readonly timed: Timed;
   readonly log: Logger;

@@ -27,6 +27,7 @@ export const heartbeatMs = 1_000;
  */
 const maxFileStreams = 256;
 
+/** Dependencies of the client's endpoints for allocation files and logs. */
 export interface FileSystemDependencies {
   readonly clock: Clock;
   readonly timed: Timed;

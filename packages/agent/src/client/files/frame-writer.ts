@@ -3,6 +3,7 @@
 
 import type { RpcStream } from '#rpc';
 
+/** The contents of one frame of a file or log stream. */
 export interface FrameFields {
   readonly data?: Buffer;
   readonly file?: string;

@@ -25,6 +25,7 @@ export interface Fingerprint {
   readonly devices?: readonly NodeDeviceResource[];
 }
 
+/** What a fingerprinter uses to detect a node's attributes. */
 export interface FingerprintContext {
   readonly host: HostReader;
   readonly options: ClientOptions;

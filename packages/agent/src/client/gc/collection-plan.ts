@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides which finished allocations to garbage collect. Pure.
 
+/** A candidate for the client's allocation garbage collection. */
 export interface CollectableAlloc {
   readonly id: string;
   /** Whether it is finished and may be removed. */
@@ -9,11 +10,13 @@ export interface CollectableAlloc {
   readonly endedMs: number;
 }
 
+/** The disk and inode usage that drives the client's garbage collection. */
 export interface DiskState {
   readonly diskUsedPercent: number;
   readonly inodesUsedPercent: number;
 }
 
+/** The thresholds above which a client garbage-collects allocations. */
 export interface CollectionLimits {
   readonly diskUsagePercent: number;
   readonly inodeUsagePercent: number;

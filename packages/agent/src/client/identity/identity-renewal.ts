@@ -9,6 +9,7 @@ import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 import { issueIdentities, requestedIdentities } from './task-identities.ts';
 
+/** Dependencies of workload identity renewal. */
 export interface IdentityDependencies {
   /** Obtains signed workload identities from the servers. */
   readonly identities: IdentitySigner;

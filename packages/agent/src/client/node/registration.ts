@@ -29,11 +29,13 @@ const heartbeatTimeoutMs = 8_000;
  */
 const serverTimeoutMs = 2_500;
 
+/** Options for registering a node with the servers. */
 export interface RegistrationOptions {
   readonly region: string;
   readonly devMode: boolean;
 }
 
+/** Dependencies for registering a node with the servers. */
 export interface RegistrationDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

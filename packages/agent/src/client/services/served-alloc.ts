@@ -23,6 +23,7 @@ export interface ServedTask {
   addEvent(event: TaskEventDraft): void;
 }
 
+/** Dependencies for managing one allocation's services. */
 export interface ServedAllocDependencies {
   readonly region: string;
   readonly node: () => Node;

@@ -33,6 +33,7 @@ export interface PlannedService {
   readonly obstacle: string | undefined;
 }
 
+/** The input for computing an allocation's service registrations. */
 export interface ServicePlanInput {
   readonly region: string;
   readonly node: Node;

@@ -3,6 +3,7 @@
 
 import type { TaskView } from '../task/task-view.ts';
 
+/** The task states that decide whether a service should be registered. */
 export interface ReadinessInput {
   readonly tasks: readonly TaskView[];
   /** The service's task. Undefined for a group service. */

@@ -13,6 +13,7 @@ import type { HostStatsCollector } from './host-stats.ts';
  */
 export const endedCountersMs = 120_000;
 
+/** Dependencies of the client's metrics publisher. */
 export interface PublisherDependencies {
   readonly clock: Clock;
   readonly log: Logger;

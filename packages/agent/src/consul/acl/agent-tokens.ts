@@ -12,6 +12,7 @@ export const agentTokenKinds = [
   'replication',
   'config_file_service_registration',
 ] as const;
+/** The purpose of one of a Consul agent's own ACL tokens. */
 export type AgentTokenKind = (typeof agentTokenKinds)[number];
 
 const older: Readonly<Record<string, AgentTokenKind>> = {

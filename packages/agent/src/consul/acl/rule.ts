@@ -5,9 +5,11 @@ import type { AccessLevel } from './authorizer.ts';
 
 /** The Consul policy resources whose rules take a name: `service "web"`, `service_prefix "we"`. */
 export const namedResources = ['service', 'node', 'agent', 'key', 'session', 'event', 'query'] as const;
+/** A Consul ACL resource type whose rules apply to a name or prefix. */
 export type NamedResource = (typeof namedResources)[number];
 /** The Consul policy resources whose rules take no name: `operator = "read"`. */
 export const unnamedResources = ['acl', 'operator', 'keyring', 'mesh', 'peering'] as const;
+/** A Consul ACL resource type whose rule takes no name. */
 export type UnnamedResource = (typeof unnamedResources)[number];
 /** A type of resource that a Consul ACL rule applies to. */
 export type Resource = NamedResource | UnnamedResource;

@@ -36,6 +36,7 @@ export type RunProgram = (
   options: { readonly shell: string; readonly signal: AbortSignal },
 ) => Promise<ScriptResult>;
 
+/** Dependencies of the Consul agent's health check runner. */
 export interface RunnerDependencies {
   readonly clock: Clock;
   readonly random: Random;

@@ -14,6 +14,7 @@ import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
 import type { CatalogSource, ReadOptions, ReadResult } from './source.ts';
 
+/** Options for reading the service catalog over RPC. */
 export interface RpcSourceOptions {
   readonly region: string;
   /** This agent's datacenter, which is treated as an alias of its region. */

@@ -24,6 +24,7 @@ export interface ResponderOptions {
   readonly ratePerAddress: number;
 }
 
+/** Dependencies of the DNS query handler. */
 export interface ResponderDependencies {
   readonly source: CatalogSource;
   /** Returns the current token for DNS queries, which carry none of their own. */

@@ -14,6 +14,7 @@ const idleTimeoutMs = 10_000;
  */
 export const maxPipelined = 8;
 
+/** Dependencies of a DNS-over-TCP connection. */
 export interface ConnectionDependencies {
   /** Returns the response to a query; undefined closes the connection. */
   readonly respond: (packet: Buffer) => Promise<Buffer | undefined>;

@@ -23,6 +23,7 @@ export const defaultPidsLimit = 4096;
 /** Highest `pids_limit` that the kernel supports, in processes. Higher values are rejected. */
 const maxPidsLimit = 4_194_304;
 
+/** A sandboxed task's PID and IPC namespace modes and Linux capability changes. */
 export interface TaskIsolation {
   readonly hostPids: boolean;
   readonly hostIpc: boolean;

@@ -11,6 +11,7 @@ import type { Mount } from '../contract.ts';
 const systemDirectories = ['/dev', '/proc', '/sys'];
 const usableSystemPaths = ['/dev/hugepages', '/dev/log', '/dev/shm'];
 
+/** The mounts of a sandboxed task. */
 export interface MountPlan {
   /** Directories of the host that tasks can't change. They are mounted first. */
   readonly host: readonly Mount[];

@@ -24,6 +24,7 @@ export interface CpuSample extends CpuTime {
   readonly byPid: ReadonlyMap<number, CpuTime>;
 }
 
+/** The time, previous CPU sample and cgroup data for computing a task's resource usage. */
 export interface UsageContext {
   readonly atMs: number;
   /** Unix time. */

@@ -27,6 +27,7 @@ const defaultKillSignal = 'SIGINT';
 const defaultTerm = 'xterm';
 const megabyte = 1024 * 1024;
 
+/** Options shared by the drivers that run tasks under a supervisor process. */
 export interface SupervisedOptions {
   readonly enabled: boolean;
   /** Disables the use of cgroups for tracking the task's processes. */

@@ -57,11 +57,13 @@ const aliveShape = struct('alive', {
   Vsn: bytes,
 });
 const errorShape = struct('errResp', { Error: text });
+/** The wire schema of the header of a gossip full-state exchange. */
 export const pushPullHeaderShape = struct('pushPullHeader', {
   Nodes: integer,
   UserStateLen: integer,
   Join: flag,
 });
+/** The wire schema of one member's state in a gossip full-state exchange. */
 export const nodeStateShape = struct('pushNodeState', {
   Name: text,
   Addr: bytes,
@@ -71,6 +73,7 @@ export const nodeStateShape = struct('pushNodeState', {
   State: integer,
   Vsn: bytes,
 });
+/** The wire schema of a compressed gossip message. */
 export const compressShape = struct('compress', { Algo: count, Buf: bytes });
 
 const shapes = {

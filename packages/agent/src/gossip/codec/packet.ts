@@ -103,6 +103,7 @@ function* partsOf(compound: Buffer): Generator<Buffer> {
 
 /** Overhead in bytes of each message in a compound message, and of the compound itself. */
 export const compoundPartBytes = 2;
+/** Header size of a gossip packet that bundles several messages. */
 export const compoundHeaderBytes = 2;
 
 /** Packs 1 to 255 gossip messages into the content of one datagram, as a compound message if there are several. */

@@ -8,6 +8,7 @@ import type { TimerQueue } from '../swim/timer-queue.ts';
 
 const reconnectIntervalMs = 30_000;
 
+/** Dependencies for reconnecting to failed gossip members. */
 export interface ReconnectorDependencies {
   readonly timers: TimerQueue;
   readonly random: Random;

@@ -90,8 +90,11 @@ export type LeaveIntent = Decoded<typeof leaveShape>;
 export type JoinIntent = Decoded<typeof joinShape>;
 /** Serf's part of a push/pull exchange: its Lamport clocks, member statuses and recent events. */
 export type SerfState = Decoded<typeof pushPullShape>;
+/** A Serf query, broadcast to the members of a gossip pool. */
 export type QueryMessage = Decoded<typeof queryShape>;
+/** One member's response to a Serf query. */
 export type QueryResponse = Decoded<typeof queryResponseShape>;
+/** One member's response to a gossip keyring query. */
 export type KeyResponse = Decoded<typeof keyResponseShape>;
 
 type Kind = keyof typeof serfShapes;

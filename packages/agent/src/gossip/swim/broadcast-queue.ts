@@ -9,6 +9,7 @@ interface Broadcast {
   live: boolean;
 }
 
+/** Options for queueing a gossip broadcast. */
 export interface BroadcastOptions {
   /** The subject. A new broadcast replaces a queued one with the same subject. */
   readonly about?: string;

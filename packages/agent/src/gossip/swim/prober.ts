@@ -16,6 +16,7 @@ const maxRelays = 1024;
 const answersStreams = 3;
 const sendsNacks = 4;
 
+/** Dependencies of the gossip failure detector. */
 export interface ProberDependencies {
   readonly timers: TimerQueue;
   readonly table: PeerTable;

@@ -3,6 +3,7 @@
 
 import type { QueuedTimer, TimerQueue } from './timer-queue.ts';
 
+/** Parameters of the timer that declares a suspected gossip member dead. */
 export interface SuspicionOptions {
   readonly minMs: number;
   readonly maxMs: number;

@@ -19,6 +19,7 @@ export const maxStreamMessageBytes = 8 * 1024 * 1024;
 /** Maximum decompressed size in bytes of a gossip message over TCP. Larger ones are rejected. */
 const maxStreamUnpackedBytes = 16 * 1024 * 1024;
 
+/** Dependencies for wrapping and unwrapping gossip messages. */
 export interface EnvelopeDependencies {
   readonly random: Random;
   /** read anew for each message: it changes while packets come in */

@@ -14,6 +14,7 @@ import { StreamReader } from './stream-reader.ts';
 
 const nothing = Buffer.alloc(0);
 
+/** Dependencies of gossip exchanges over TCP. */
 export interface ExchangerDependencies {
   /** with its time up to date */
   readonly serf: () => Serf;

@@ -74,9 +74,13 @@ const parameterOf =
 
 /** Declares a string parameter. The constants below do the same for the other types. */
 export const text = parameterOf(stringType);
+/** Declares a number parameter of an HCL function. */
 export const number = parameterOf(numberType);
+/** Declares an HCL function parameter of any type. */
 export const any = parameterOf(anyType);
+/** Declares a list-of-strings parameter of an HCL function. */
 export const textList = parameterOf(listOf(stringType));
+/** Declares a set parameter of an HCL function. */
 export const set = parameterOf(setOf(anyType));
 
 /** Returns a copy of a function parameter that also accepts null. */

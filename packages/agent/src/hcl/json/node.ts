@@ -13,6 +13,7 @@ export type JsonNode =
   | { readonly kind: 'array'; readonly items: readonly JsonNode[]; readonly range: Range }
   | JsonObject;
 
+/** A string in HCL's JSON syntax, with its source range. */
 export interface JsonString {
   readonly kind: 'string';
   readonly value: string;
@@ -21,6 +22,7 @@ export interface JsonString {
   readonly range: Range;
 }
 
+/** An object in HCL's JSON syntax, with its source range. */
 export interface JsonObject {
   readonly kind: 'object';
   /** In order, repeated names included. */
@@ -28,6 +30,7 @@ export interface JsonObject {
   readonly range: Range;
 }
 
+/** One property of an object in HCL's JSON syntax. */
 export interface JsonMember {
   readonly name: string;
   readonly nameRange: Range;

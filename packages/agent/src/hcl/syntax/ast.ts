@@ -93,6 +93,7 @@ export interface SplatItem extends Node {
   readonly kind: 'splat-item';
 }
 
+/** An HCL function call expression. */
 export interface FunctionCall extends Node {
   readonly kind: 'call';
   readonly name: string;
@@ -102,6 +103,7 @@ export interface FunctionCall extends Node {
   readonly expandFinal: boolean;
 }
 
+/** An HCL expression with a prefix operator: `-a` or `!a`. */
 export interface Unary extends Node {
   readonly kind: 'unary';
   readonly operator: '-' | '!';
@@ -123,6 +125,7 @@ export type BinaryOperator =
   | '/'
   | '%';
 
+/** An HCL expression with an infix operator, such as `a + b`. */
 export interface Binary extends Node {
   readonly kind: 'binary';
   readonly operator: BinaryOperator;
@@ -130,6 +133,7 @@ export interface Binary extends Node {
   readonly right: Expression;
 }
 
+/** An HCL conditional expression: `a ? b : c`. */
 export interface Conditional extends Node {
   readonly kind: 'conditional';
   readonly condition: Expression;
@@ -150,22 +154,26 @@ export interface For extends Node {
   readonly group: boolean;
 }
 
+/** An HCL tuple expression: `[a, b]`. */
 export interface Tuple extends Node {
   readonly kind: 'tuple';
   readonly items: readonly Expression[];
 }
 
+/** One key-value pair of an HCL object expression. */
 export interface ObjectItem {
   /** A bare word is already a plain string here; `(word)` is an expression. */
   readonly key: Expression;
   readonly value: Expression;
 }
 
+/** An HCL object expression: `{ key = value }`. */
 export interface ObjectExpression extends Node {
   readonly kind: 'object';
   readonly items: readonly ObjectItem[];
 }
 
+/** A parenthesized HCL expression. */
 export interface Parentheses extends Node {
   readonly kind: 'parentheses';
   readonly inner: Expression;
@@ -190,17 +198,20 @@ export type Expression =
   | ObjectExpression
   | Parentheses;
 
+/** An HCL attribute: `name = value`. */
 export interface AttributeNode extends Node {
   readonly name: string;
   readonly nameRange: Range;
   readonly value: Expression;
 }
 
+/** A label of an HCL block, such as `"web"` in `job "web" {}`. */
 export interface Label {
   readonly text: string;
   readonly range: Range;
 }
 
+/** An HCL block with its type, labels and body. */
 export interface BlockNode extends Node {
   readonly type: string;
   readonly typeRange: Range;
@@ -208,6 +219,7 @@ export interface BlockNode extends Node {
   readonly body: BodyNode;
 }
 
+/** The attributes and blocks of an HCL file or block. */
 export interface BodyNode extends Node {
   readonly attributes: readonly AttributeNode[];
   readonly blocks: readonly BlockNode[];

@@ -17,6 +17,7 @@ export interface Grammar {
 /** `hcl1` reads what the first HCL allowed in agent configuration: quoted names, commas, repeated keys, no templates. */
 export type Dialect = 'hcl2' | 'hcl1';
 
+/** Options of the HCL parser's position in its source text. */
 export interface CursorOptions {
   readonly source: Source;
   readonly limits: HclLimits;

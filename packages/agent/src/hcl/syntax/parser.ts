@@ -11,6 +11,7 @@ import { parseExpression } from './expression-parser.ts';
 import { withLookalike } from './lookalike.ts';
 import { parseBareTemplate, parseTemplate } from './template-parser.ts';
 
+/** Options for parsing native HCL syntax. */
 export interface SyntaxOptions {
   readonly diagnostics: Diagnostics;
   readonly limits?: HclLimits;

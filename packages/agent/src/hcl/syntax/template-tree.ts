@@ -5,6 +5,7 @@ import { HclError } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { Expression, Template, TemplatePart, TemplateWrap } from './ast.ts';
 
+/** A run of literal text in an HCL string template. */
 export interface TextPiece {
   readonly kind: 'text';
   text: string;

@@ -13,6 +13,7 @@ export type HclType =
   | { readonly kind: 'tuple'; readonly elements: readonly HclType[] }
   | { readonly kind: 'object'; readonly attributes: ReadonlyMap<string, ObjectAttribute> };
 
+/** One attribute of an HCL object type, with its default if it is optional. */
 export interface ObjectAttribute {
   readonly type: HclType;
   /** `optional(type)` or `optional(type, default)`: a missing attribute becomes the default, or null. */
@@ -20,19 +21,26 @@ export interface ObjectAttribute {
   readonly default?: Value;
 }
 
+/** The HCL type constraint `any`. */
 export const anyType: HclType = { kind: 'any' };
+/** The HCL type `string`. */
 export const stringType: HclType = { kind: 'string' };
+/** The HCL type `number`. */
 export const numberType: HclType = { kind: 'number' };
+/** The HCL type `bool`. */
 export const boolType: HclType = { kind: 'bool' };
 
+/** Returns the HCL type `list(element)`. */
 export function listOf(element: HclType): HclType {
   return { kind: 'list', element };
 }
 
+/** Returns the HCL type `set(element)`. */
 export function setOf(element: HclType): HclType {
   return { kind: 'set', element };
 }
 
+/** Returns the HCL type `map(element)`. */
 export function mapOf(element: HclType): HclType {
   return { kind: 'map', element };
 }

@@ -35,6 +35,7 @@ import { RequestAudit } from './request-audit.ts';
 import type { ResponseWriter } from './response-writer.ts';
 import type { UiFiles } from './ui-files.ts';
 
+/** Options of the HTTP request pipeline. */
 export interface PipelineOptions {
   readonly api: HttpApi;
   readonly region: string;

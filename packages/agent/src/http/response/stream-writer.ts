@@ -5,6 +5,7 @@ import type { ServerResponse } from 'node:http';
 import { AppError, type Clock } from '#base';
 import { streamStallMs } from '../limits.ts';
 
+/** The headers and clock with which a streaming HTTP response starts. */
 export interface StreamHead {
   readonly headers: readonly string[];
   readonly clock: Clock;

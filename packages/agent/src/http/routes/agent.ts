@@ -59,6 +59,7 @@ function workersOf(agent: AgentInfo): AgentWorkers {
   return workers;
 }
 
+/** HTTP handlers for an agent's own status and operations. */
 export const agentHandlers: HandlersOf<typeof routes.agent> = {
   self: (call) => json(call.services.agent.self()),
 
@@ -217,12 +218,14 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
   },
 };
 
+/** HTTP handlers for the cluster's leader and peers. */
 export const statusHandlers: HandlersOf<typeof routes.status> = {
   leader: async (call) => json(await call.services.rpc.call(Status_Leader, call.read(), call)),
   peers: async (call) => json((await call.services.rpc.call(Status_Peers, call.read(), call)) ?? []),
   regions: async (call) => json((await call.services.rpc.call(Region_List, call.read(), call)) ?? []),
 };
 
+/** HTTP handlers for cluster maintenance, such as garbage collection. */
 export const systemHandlers: HandlersOf<typeof routes.system> = {
   gc: async (call) => {
     await call.services.rpc.call(System_GarbageCollect, call.read(), call);

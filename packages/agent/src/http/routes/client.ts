@@ -18,6 +18,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
 import { execOutcome, parseCommand } from './exec.ts';
 
+/** HTTP handlers for node statistics and operations on running allocations. */
 export const clientHandlers: HandlersOf<typeof routes.client> = {
   stats: async (call) => {
     const NodeID = nodeId(call.query.node_id, call.services.agent);

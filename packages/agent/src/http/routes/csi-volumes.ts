@@ -28,6 +28,7 @@ import { found, listed } from './found.ts';
 /** Secrets for a plugin that are not stored: `key=value,other=value`. */
 const secretsHeader = 'x-nomad-csi-secrets';
 
+/** HTTP handlers for CSI volumes, snapshots and plugins. */
 export const csiHandlers: HandlersOf<typeof routes.csi> = {
   registerAll: async (call) => {
     const args = { ...call.write(), Volumes: call.body.Volumes };

@@ -8,6 +8,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { describeFailure } from '../response/failure.ts';
 import { jsonType } from '../response/headers.ts';
 
+/** HTTP handlers for the event stream. */
 export const eventHandlers: HandlersOf<typeof routes.events> = {
   stream: async (call) => {
     const Index = wantedIndex(call.query.index);

@@ -20,6 +20,7 @@ import { json, type Outcome } from '../response/outcome.ts';
 
 const tarType = 'application/x-tar';
 
+/** HTTP handlers for the files and logs of allocations. */
 export const fsHandlers: HandlersOf<typeof routes.fs> = {
   list: async (call) => {
     const args = { ...call.read(), AllocID: call.params.id, Path: call.query.path };

@@ -12,6 +12,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { json, type Outcome } from '../response/outcome.ts';
 import { listed } from './found.ts';
 
+/** HTTP handlers for the root encryption keys. */
 export const keyringHandlers: HandlersOf<typeof routes.keyring> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Keyring_List, call.read(), call);
@@ -45,6 +46,7 @@ const cacheFraction = 10;
 const maxCacheSeconds = 3_600;
 const nsPerSecond = 1e9;
 
+/** HTTP handlers for the `/.well-known` documents used to verify workload identities. */
 export const wellKnownHandlers: HandlersOf<typeof routes.wellKnown> = {
   keys: async (call) => {
     const reply = await call.services.rpc.call(Keyring_ListPublic, call.read(), call);

@@ -30,6 +30,7 @@ import { found } from './found.ts';
 /** Bytes of one frame of a state archive on its way to the server. */
 const archivePieceBytes = 64 * 1024;
 
+/** HTTP handlers for cluster administration under `/v1/operator`. */
 export const operatorHandlers: HandlersOf<typeof routes.operator> = {
   raftConfiguration: async (call) => {
     const reply = await call.services.rpc.call(Operator_RaftGetConfiguration, call.read(), call);

@@ -16,6 +16,7 @@ import { json } from '../response/outcome.ts';
 import { found } from './found.ts';
 import { jobLogs } from './job-logs.ts';
 
+/** HTTP handlers for cluster overviews, such as the issues that need attention. */
 export const overviewHandlers: HandlersOf<typeof routes.overview> = {
   attention: async (call) => {
     // Who looks after a region wants to know of all namespaces, unless one is named.

@@ -17,6 +17,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { empty, json } from '../response/outcome.ts';
 import { listed } from './found.ts';
 
+/** HTTP handlers for the certificate authority, certificates and join tokens. */
 export const pkiHandlers: HandlersOf<typeof routes.pki> = {
   status: async (call) => {
     const reply = await call.services.rpc.call(Pki_Status, call.read(), call);

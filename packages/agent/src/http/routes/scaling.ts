@@ -5,6 +5,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for job scaling and scaling policies. */
 export const scalingHandlers: HandlersOf<typeof routes.scaling> = {
   jobStatus: async (call) => {
     const args = { ...call.read(), JobID: call.params.id };

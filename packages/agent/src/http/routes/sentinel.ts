@@ -11,6 +11,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { empty } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for Sentinel admission policies. */
 export const sentinelHandlers: HandlersOf<typeof routes.sentinel> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Sentinel_ListPolicies, call.read(), call);

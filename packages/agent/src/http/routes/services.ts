@@ -14,6 +14,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { empty, json, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for service discovery. */
 export const serviceHandlers: HandlersOf<typeof routes.services> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(ServiceRegistration_List, call.read(), call);

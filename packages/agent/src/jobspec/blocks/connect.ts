@@ -188,6 +188,7 @@ const gatewaySpec: BlockSpec = blockSpec(ConsulGateway, {
   },
 });
 
+/** How a job file's `connect` block is decoded. */
 export const connectSpec: BlockSpec = blockSpec(ConsulConnect, {
   attributes: { native: 'Native' },
   blocks: {

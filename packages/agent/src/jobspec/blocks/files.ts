@@ -4,6 +4,7 @@
 import { ChangeScript, DispatchPayloadConfig, second, TaskArtifact, Template, WaitConfig } from '@serai/api';
 import { type BlockSpec, blockSpec, one } from '../decode/block-spec.ts';
 
+/** How a job file's `artifact` block is decoded. */
 export const artifactSpec: BlockSpec = blockSpec(TaskArtifact, {
   attributes: {
     source: 'GetterSource',
@@ -27,6 +28,7 @@ const changeScriptSpec: BlockSpec = blockSpec(ChangeScript, {
 
 const waitSpec: BlockSpec = blockSpec(WaitConfig, { attributes: { min: 'Min', max: 'Max' } });
 
+/** How a job file's `template` block is decoded. */
 export const templateSpec: BlockSpec = blockSpec(Template, {
   attributes: {
     source: 'SourcePath',
@@ -56,6 +58,7 @@ export const templateSpec: BlockSpec = blockSpec(Template, {
   },
 });
 
+/** How a job file's `dispatch_payload` block is decoded. */
 export const dispatchPayloadSpec: BlockSpec = blockSpec(DispatchPayloadConfig, {
   attributes: { file: 'File' },
 });

@@ -19,6 +19,7 @@ import { serviceSpec } from './service.ts';
 import { taskSpec } from './task.ts';
 import { ephemeralDiskSpec, volumeSpec } from './volume.ts';
 
+/** How a job file's `group` block is decoded. */
 export const groupSpec: BlockSpec = blockSpec(TaskGroup, {
   labelField: 'Name',
   attributes: {

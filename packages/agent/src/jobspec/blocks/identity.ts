@@ -4,6 +4,7 @@
 import { Consul, TaskSecret, Vault, WorkloadIdentity } from '@serai/api';
 import { type BlockSpec, blockSpec } from '../decode/block-spec.ts';
 
+/** How a job file's `identity` block is decoded. */
 export const identitySpec: BlockSpec = blockSpec(WorkloadIdentity, {
   attributes: {
     name: 'Name',
@@ -19,6 +20,7 @@ export const identitySpec: BlockSpec = blockSpec(WorkloadIdentity, {
   maps: { extra_claims: 'ExtraClaims' },
 });
 
+/** How a job file's `vault` block is decoded. */
 export const vaultSpec: BlockSpec = blockSpec(Vault, {
   attributes: {
     policies: 'Policies',
@@ -34,10 +36,12 @@ export const vaultSpec: BlockSpec = blockSpec(Vault, {
   finish: (fields) => ({ Env: true, ChangeMode: 'restart', ...fields }),
 });
 
+/** How a job file's `consul` block is decoded. */
 export const consulSpec: BlockSpec = blockSpec(Consul, {
   attributes: { namespace: 'Namespace', cluster: 'Cluster', partition: 'Partition' },
 });
 
+/** How a job file's `secret` block is decoded. */
 export const secretSpec: BlockSpec = blockSpec(TaskSecret, {
   labelField: 'Name',
   attributes: { provider: 'Provider', path: 'Path' },

@@ -44,6 +44,7 @@ const uiSpec: BlockSpec = blockSpec(JobUIConfig, {
   blocks: { link: many('Links', () => linkSpec) },
 });
 
+/** How a job file's `job` block is decoded. */
 export const jobSpec: BlockSpec = blockSpec(JobSpec, {
   labelField: 'ID',
   attributes: {

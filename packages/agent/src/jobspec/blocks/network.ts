@@ -21,6 +21,7 @@ const portSpec: BlockSpec = blockSpec(Port, {
   finish: (fields) => ({ Value: 0, To: 0, HostNetwork: '', ...fields }),
 });
 
+/** How a job file's `network` block is decoded. */
 export const networkSpec: BlockSpec = blockSpec(NetworkResource, {
   attributes: {
     mode: 'Mode',

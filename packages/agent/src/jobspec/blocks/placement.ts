@@ -53,12 +53,14 @@ function withoutEmptyOperand(fields: Fields): Fields {
   return rest;
 }
 
+/** How a job file's `constraint` block is decoded. */
 export const constraintSpec: BlockSpec = blockSpec(Constraint, {
   attributes: { attribute: 'LTarget', operator: 'Operand', value: 'RTarget' },
   extraAttributes: [...shortOperators, 'distinct_property', 'distinct_hosts', 'is_set', 'is_not_set'],
   finish: finishConstraint,
 });
 
+/** How a job file's `affinity` block is decoded. */
 export const affinitySpec: BlockSpec = blockSpec(Affinity, {
   attributes: { attribute: 'LTarget', operator: 'Operand', value: 'RTarget', weight: 'Weight' },
   extraAttributes: shortOperators,
@@ -74,6 +76,7 @@ const spreadTargetSpec: BlockSpec = blockSpec(SpreadTarget, {
   attributes: { value: 'Value', percent: 'Percent' },
 });
 
+/** How a job file's `spread` block is decoded. */
 export const spreadSpec: BlockSpec = blockSpec(Spread, {
   attributes: { attribute: 'Attribute', weight: 'Weight' },
   blocks: { target: many('SpreadTarget', () => spreadTargetSpec) },

@@ -13,6 +13,7 @@ import {
 } from '@serai/api';
 import { type BlockSpec, blockSpec } from '../decode/block-spec.ts';
 
+/** How a job file's `restart` block is decoded. */
 export const restartSpec: BlockSpec = blockSpec(RestartPolicy, {
   attributes: {
     attempts: 'Attempts',
@@ -23,6 +24,7 @@ export const restartSpec: BlockSpec = blockSpec(RestartPolicy, {
   },
 });
 
+/** How a job file's `reschedule` block is decoded. */
 export const rescheduleSpec: BlockSpec = blockSpec(ReschedulePolicy, {
   attributes: {
     attempts: 'Attempts',
@@ -34,6 +36,7 @@ export const rescheduleSpec: BlockSpec = blockSpec(ReschedulePolicy, {
   },
 });
 
+/** How a job file's `update` block is decoded. */
 export const updateSpec: BlockSpec = blockSpec(UpdateStrategy, {
   attributes: {
     stagger: 'Stagger',
@@ -48,6 +51,7 @@ export const updateSpec: BlockSpec = blockSpec(UpdateStrategy, {
   },
 });
 
+/** How a job file's `migrate` block is decoded. */
 export const migrateSpec: BlockSpec = blockSpec(MigrateStrategy, {
   attributes: {
     max_parallel: 'MaxParallel',
@@ -57,6 +61,7 @@ export const migrateSpec: BlockSpec = blockSpec(MigrateStrategy, {
   },
 });
 
+/** How a job file's `disconnect` block is decoded. */
 export const disconnectSpec: BlockSpec = blockSpec(DisconnectStrategy, {
   attributes: {
     lost_after: 'LostAfter',
@@ -104,6 +109,7 @@ export const taskScalingSpec: BlockSpec = blockSpec(ScalingPolicy, {
   },
 });
 
+/** How a job file's `periodic` block is decoded. */
 export const periodicSpec: BlockSpec = blockSpec(PeriodicConfig, {
   attributes: {
     cron: 'Spec',
@@ -115,6 +121,7 @@ export const periodicSpec: BlockSpec = blockSpec(PeriodicConfig, {
   finish: (fields) => ({ ...fields, SpecType: 'cron' }),
 });
 
+/** How a job file's `parameterized` block is decoded. */
 export const parameterizedSpec: BlockSpec = blockSpec(ParameterizedJobConfig, {
   attributes: { payload: 'Payload', meta_required: 'MetaRequired', meta_optional: 'MetaOptional' },
 });

@@ -17,6 +17,7 @@ const deviceSpec: BlockSpec = blockSpec(RequestedDevice, {
 
 const numaSpec: BlockSpec = blockSpec(NUMA, { attributes: { affinity: 'Affinity', devices: 'Devices' } });
 
+/** How a job file's `resources` block is decoded. */
 export const resourcesSpec: BlockSpec = blockSpec(Resources, {
   attributes: {
     cpu: 'CPU',
@@ -34,6 +35,7 @@ export const resourcesSpec: BlockSpec = blockSpec(Resources, {
   },
 });
 
+/** How a job file's `logs` block is decoded. */
 export const logsSpec: BlockSpec = blockSpec(LogConfig, {
   attributes: { max_files: 'MaxFiles', max_file_size: 'MaxFileSizeMB', disabled: 'Disabled' },
   extraAttributes: ['enabled'],

@@ -60,6 +60,7 @@ const weightsSpec: BlockSpec = blockSpec(ServiceWeights, {
   attributes: { passing: 'Passing', warning: 'Warning' },
 });
 
+/** How a job file's `service` block is decoded. */
 export const serviceSpec: BlockSpec = blockSpec(Service, {
   attributes: {
     name: 'Name',

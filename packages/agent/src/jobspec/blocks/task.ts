@@ -27,6 +27,7 @@ const scheduleSpec: BlockSpec = blockSpec(TaskSchedule, {
   blocks: { cron: one('Cron', () => scheduleCronSpec) },
 });
 
+/** How a job file's `task` block is decoded. */
 export const taskSpec: BlockSpec = blockSpec(Task, {
   labelField: 'Name',
   attributes: {

@@ -8,6 +8,7 @@ const mountOptionsSpec: BlockSpec = blockSpec(CSIMountOptions, {
   attributes: { fs_type: 'FSType', mount_flags: 'MountFlags' },
 });
 
+/** How a job file's `volume` block is decoded. */
 export const volumeSpec: BlockSpec = blockSpec(VolumeRequest, {
   labelField: 'Name',
   attributes: {
@@ -22,6 +23,7 @@ export const volumeSpec: BlockSpec = blockSpec(VolumeRequest, {
   blocks: { mount_options: one('MountOptions', () => mountOptionsSpec) },
 });
 
+/** How a job file's `volume_mount` block is decoded. */
 export const volumeMountSpec: BlockSpec = blockSpec(VolumeMount, {
   attributes: {
     volume: 'Volume',
@@ -32,6 +34,7 @@ export const volumeMountSpec: BlockSpec = blockSpec(VolumeMount, {
   },
 });
 
+/** How a job file's `csi_plugin` block is decoded. */
 export const csiPluginSpec: BlockSpec = blockSpec(TaskCSIPluginConfig, {
   attributes: {
     id: 'ID',
@@ -42,6 +45,7 @@ export const csiPluginSpec: BlockSpec = blockSpec(TaskCSIPluginConfig, {
   },
 });
 
+/** How a job file's `ephemeral_disk` block is decoded. */
 export const ephemeralDiskSpec: BlockSpec = blockSpec(EphemeralDisk, {
   attributes: { sticky: 'Sticky', size: 'SizeMB', migrate: 'Migrate' },
 });

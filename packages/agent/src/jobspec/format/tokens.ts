@@ -18,6 +18,7 @@ export type TokenKind =
   | 'newline'
   | 'operator';
 
+/** A lexical token of the HCL formatter. */
 export interface Token {
   readonly kind: TokenKind;
   readonly text: string;

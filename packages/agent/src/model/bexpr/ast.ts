@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Syntax tree of a filter expression.
 
+/** A comparison operator of a filter expression. */
 export type MatchOperator = 'equal' | 'in' | 'matches' | 'empty';
 
 /** A field path in a filter expression. `Meta["a"].b` is ['Meta', 'a', 'b']. */

@@ -3,6 +3,7 @@
 
 import { AppError } from '#base';
 
+/** The kind of a lexical token in a filter expression. */
 export type TokenKind = 'word' | 'string' | 'number' | 'symbol' | 'end';
 
 /** A lexical token of a filter expression. */

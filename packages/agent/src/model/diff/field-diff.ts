@@ -3,6 +3,7 @@
 
 import type { FieldDiff } from '@serai/api';
 
+/** How a field or object changed between two job versions. */
 export type DiffType = 'None' | 'Added' | 'Deleted' | 'Edited';
 /** Flattened field names, such as `Meta[key]`, with their values as strings. */
 export type FlatFields = ReadonlyMap<string, string>;
@@ -38,6 +39,7 @@ export function sortFields(fields: readonly FieldDiff[]): FieldDiff[] {
   );
 }
 
+/** Orders two strings by code unit, for sorting diffs. */
 export function compare(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;

@@ -15,6 +15,7 @@ export interface Pair<T> {
 
 type Data = Readonly<Record<string, unknown>>;
 
+/** The changed fields and nested objects of one object in a job diff. */
 export interface StructDiff {
   readonly fields: readonly FieldDiff[];
   readonly objects: readonly ObjectDiff[];

@@ -18,6 +18,7 @@ export interface SortedPageOptions<T>
   readonly keyOf: (item: T) => string;
 }
 
+/** One page of a sorted list, with the total number of items. */
 export interface SortedPage<T> extends Page<T> {
   /** rows of all pages */
   readonly total: number;

@@ -155,6 +155,7 @@ export function validateAffinities(errors: ErrorList, affinities: readonly Affin
   }
 }
 
+/** Validates `spread` blocks. */
 export function validateSpreads(errors: ErrorList, spreads: readonly Spread[] | null): void {
   for (const [i, spread] of (spreads ?? []).entries())
     errors.nest(`Spread ${i + 1} validation failed`, (inner) => validateSpread(inner, spread));

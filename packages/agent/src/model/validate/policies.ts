@@ -18,6 +18,7 @@ const minRestartInterval = 5 * second;
 const minRescheduleInterval = 15 * second;
 const minRescheduleDelay = 5 * second;
 
+/** Validates a `restart` block. */
 export function validateRestart(errors: ErrorList, policy: RestartPolicy): void {
   errors.addIf(
     policy.Mode !== 'fail' && policy.Mode !== 'delay',
@@ -40,6 +41,7 @@ export function validateRestart(errors: ErrorList, policy: RestartPolicy): void 
 
 const delayFunctions = ['constant', 'exponential', 'fibonacci'];
 
+/** Validates a `reschedule` block. */
 export function validateReschedule(errors: ErrorList, policy: ReschedulePolicy): void {
   errors.addIf(policy.Attempts < 0, `Reschedule attempts can't be negative; got ${policy.Attempts}`);
   if (policy.Attempts <= 0 && !policy.Unlimited) return;
@@ -99,6 +101,7 @@ function nextDelay(delayFunction: string, at: { previous: number; delay: number 
   return at.delay;
 }
 
+/** Validates an `update` block, the rolling update strategy. */
 export function validateUpdate(errors: ErrorList, update: UpdateStrategy): void {
   errors.addIf(
     !['checks', 'task_states', 'manual'].includes(update.HealthCheck),
@@ -140,6 +143,7 @@ function validateHealthTimes(
   );
 }
 
+/** Validates a `migrate` block, the strategy for node drains. */
 export function validateMigrate(errors: ErrorList, migrate: MigrateStrategy): void {
   errors.addIf(migrate.MaxParallel < 0, `MaxParallel must be >= 0 but found ${migrate.MaxParallel}`);
   errors.addIf(

@@ -67,6 +67,7 @@ export function lockTimes({ TTL, LockDelay }: Pick<VariableLock, 'TTL' | 'LockDe
   return { TTL: TTL || defaultLockTtlMs * 1e6, LockDelay: LockDelay || defaultLockTtlMs * 1e6 };
 }
 
+/** Validates a variable lock's TTL and lock delay, and returns the errors. */
 export function validateLock(lock: Pick<VariableLock, 'TTL' | 'LockDelay'>): readonly string[] {
   const { TTL, LockDelay } = lockTimes(lock);
   const errors = new ErrorList();

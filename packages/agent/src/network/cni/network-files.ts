@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { AppError } from '#base';
 import { type CniNetwork, parseCniNetwork } from './network-config.ts';
 
+/** The CNI networks loaded from configuration files, and the problems found in them. */
 export interface NetworkFiles {
   /** By name. If two files use one name, the first wins. */
   readonly networks: ReadonlyMap<string, CniNetwork>;

@@ -3,6 +3,7 @@
 
 import type { DNSConfig } from '@serai/api';
 
+/** The host's resolver files and the job's DNS settings, from which a task's resolv.conf is built. */
 export interface ResolverInput {
   /** Content of the host's /etc/resolv.conf. */
   readonly host: string;
@@ -14,6 +15,7 @@ export interface ResolverInput {
   readonly isIsolated: boolean;
 }
 
+/** A generated resolv.conf for a task. */
 export interface Resolver {
   readonly text: string;
   /** The host's loopback resolvers, if they were dropped and no other remains. Names can't be resolved then. */

@@ -11,11 +11,13 @@ import { explainUnknownStream, type Router } from '../router.ts';
 import { runStreamHandler } from '../stream-failure.ts';
 import { localStream } from './local-stream.ts';
 
+/** Options of the in-process RPC client. */
 export interface LocalCallerOptions {
   /** The caller for reverse RPCs to the client in this process. */
   readonly reverse?: RpcCaller;
 }
 
+/** Dependencies of the in-process RPC client. */
 export interface LocalCallerDependencies {
   readonly router: Router;
   readonly clock: Clock;

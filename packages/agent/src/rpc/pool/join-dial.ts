@@ -20,6 +20,7 @@ export interface JoinDialOptions {
   readonly timeoutMs?: number;
 }
 
+/** Dependencies for connecting to a server in order to join the cluster. */
 export interface JoinDialDependencies {
   readonly clock: Clock;
   readonly log: Logger;

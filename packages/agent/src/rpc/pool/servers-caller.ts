@@ -18,12 +18,14 @@ import type { ConnectionPool } from './connection-pool.ts';
 import { ServerList } from './server-list.ts';
 import { TimeoutBackoff } from './timeout-backoff.ts';
 
+/** Options of the RPC client that calls the servers, with failover. */
 export interface ServersCallerOptions {
   /** Addresses known from the configuration. */
   readonly servers: readonly string[];
   readonly region: string;
 }
 
+/** Dependencies of the RPC client that calls the servers, with failover. */
 export interface ServersCallerDependencies {
   readonly pool: Pick<ConnectionPool, 'call' | 'stream' | 'open'>;
   readonly clock: Clock;

@@ -17,6 +17,7 @@ export const frameType = {
   /** The length field is the reason. Sent on stream 0. */
   goAway: 3,
 } as const;
+/** The type of a yamux frame. */
 export type FrameType = (typeof frameType)[keyof typeof frameType];
 
 /** The flag bits of a yamux frame header. */

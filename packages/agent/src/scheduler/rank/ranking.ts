@@ -20,6 +20,7 @@ import { SharedScores } from './shared-scores.ts';
 /** Nodes whose scores are recorded with a placement. */
 const scoredNodesMax = 5;
 
+/** Options for ranking nodes by placement score. */
 export interface RankingOptions {
   readonly proposal: Proposal;
   readonly job: Job;

@@ -42,6 +42,7 @@ export interface TaintSets {
   readonly ignore: Allocation[];
 }
 
+/** The class of an allocation according to the state of its node. */
 export type TaintKind = keyof TaintSets;
 
 /** Groups allocations by the state of their node. */

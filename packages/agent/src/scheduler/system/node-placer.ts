@@ -31,6 +31,7 @@ interface GroupStack {
   readonly preemptor: Preemptor | undefined;
 }
 
+/** Options for placing a system job's allocations on given nodes. */
 export interface NodePlacerOptions {
   readonly placer: Placer;
   readonly deps: SchedulerDeps;

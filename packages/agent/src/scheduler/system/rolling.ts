@@ -5,6 +5,7 @@
 import type { Allocation, Job } from '@serai/api';
 import { stopReason } from '../reconcile/result.ts';
 
+/** The batch size and delay of one step of a system job's rolling update. */
 export interface RollingStep {
   /** how many may be replaced now */
   readonly parallel: number;

@@ -18,6 +18,7 @@ export interface TransitOptions extends VaultServer {
 /** The delay in milliseconds before each retry while Vault is unavailable. */
 const retryDelaysMs = [250, 1_000, 3_000, 5_000];
 
+/** Dependencies for wrapping keys with Vault's transit engine. */
 export interface TransitDependencies {
   readonly clock: Clock;
   readonly random: Random;

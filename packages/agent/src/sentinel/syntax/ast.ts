@@ -22,6 +22,7 @@ export type ComparisonOperator =
   | 'not matches';
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
 export type LogicalOperator = 'and' | 'or' | 'xor';
+/** A Sentinel keyword that iterates over a collection. */
 export type Quantifier = 'all' | 'any' | 'filter' | 'map';
 
 /** An expression node of a Sentinel syntax tree. */

@@ -18,12 +18,14 @@ export type Token =
   | { readonly kind: 'stop'; readonly text: string; readonly start: number; readonly end: number }
   | { readonly kind: 'end'; readonly text: string; readonly start: number; readonly end: number };
 
+/** The keywords of the Sentinel policy language. */
 export const reservedWords: ReadonlySet<string> = new Set(
   'all any as break case continue default else empty filter for func if import map param return rule when'.split(
     ' ',
   ),
 );
 
+/** The Sentinel operators that are spelled as words. */
 export const wordOperators: ReadonlySet<string> = new Set('and contains in is matches not or xor'.split(' '));
 
 /** The keywords and brackets after which a line break ends a statement, as it does after names and literals. */

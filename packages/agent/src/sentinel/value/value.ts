@@ -136,6 +136,7 @@ export function searchSteps(text: string, part: string): number {
   return Math.floor((Math.max(0, text.length - part.length) * part.length) / 1_024);
 }
 
+/** Returns the number of elements in a Sentinel list or map. */
 export function sizeOf(collection: ListValue | MapValue): number {
   return collection instanceof ListValue ? collection.items.length : collection.entries.size;
 }

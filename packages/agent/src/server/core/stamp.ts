@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import type { Clock, Random } from '#base';
 
+/** The current time and a UUID generator, passed into state operations. */
 export interface Stamp {
   /** A fixed time and a repeatable UUID sequence, used by state operations instead of the clock and randomness. */
   readonly nowMs: number;

@@ -33,11 +33,13 @@ function operate(a: Value, b: Value, { whole, float }: Operation): Value {
 /** The piped value is the first operand: `{{ 5 | subtract 2 }}` is 3. */
 const operation = (of: Operation): TemplateFunction => defineFunction(2, (b, a) => operate(a, b, of));
 
+/** Integer division for templates. Throws on a zero divisor. */
 export function divided(a: bigint, b: bigint): bigint {
   if (b === 0n) throw new Error('integer divide by zero');
   return a / b;
 }
 
+/** Integer remainder for templates. Throws on a zero divisor. */
 export function remainder(a: bigint, b: bigint): bigint {
   if (b === 0n) throw new Error('integer divide by zero');
   return a % b;

@@ -30,6 +30,7 @@ export interface RenderRequest {
   readonly isEnv: boolean;
 }
 
+/** A rendered template, with the dependencies that it used and those still missing. */
 export interface RenderResult {
   /** Empty while anything is missing. */
   readonly bytes: Uint8Array;

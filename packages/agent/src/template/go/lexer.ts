@@ -3,6 +3,7 @@
 
 import { TemplateError } from './template-error.ts';
 
+/** The kind of a lexical token in a Go template. */
 export type TokenKind =
   | 'text'
   | 'open'
@@ -32,6 +33,7 @@ export interface Delimiters {
   readonly right: string;
 }
 
+/** The default action delimiters of a Go template. */
 export const defaultDelimiters: Delimiters = { left: '{{', right: '}}' };
 
 const blanks = ' \t\r\n';

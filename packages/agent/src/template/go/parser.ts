@@ -7,6 +7,7 @@ import { characterCode, parseNumber, unquote } from './literal.ts';
 import type { Branch, Command, Operand, Pipeline, TemplateNode, TemplateTree } from './node.ts';
 import { TemplateError } from './template-error.ts';
 
+/** Options for parsing a Go template. */
 export interface ParseOptions {
   /** The template's name in error messages. */
   readonly name: string;

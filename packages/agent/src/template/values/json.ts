@@ -19,6 +19,7 @@ export function parseJson(text: string): Value {
 /** How numbers come out. */
 type NumberOf = (value: number) => Value;
 
+/** Wraps a JSON number as a Go float for templates. */
 export const asFloat: NumberOf = (value) => new GoFloat(value);
 /** Converts a JSON number to Go's `json.Number`, as in Vault secrets: it prints unchanged and acts as a string. */
 export const asJsonNumber: NumberOf = (value) => new GoNumber(String(value));

@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { tokenText } from './show.ts';
 
+/** The `serai acl bootstrap` command. */
 export const command: Command = {
   usage: 'acl bootstrap [options] [<path>]',
   help: `

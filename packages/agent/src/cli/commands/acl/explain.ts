@@ -15,6 +15,7 @@ const requestId = /^[0-9a-f]{16}$/;
 /** Matches an operation name from the audit log, such as `job.register`. */
 const operation = /^[a-z-]+\.[a-z-]+\b/;
 
+/** The `serai acl explain` command. */
 export const command: Command = {
   usage: 'acl explain [options] <action | request id>',
   help: `

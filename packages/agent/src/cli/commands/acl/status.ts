@@ -8,6 +8,7 @@ import { undefinedIfNotFound } from '../../connection/find.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai acl status` command. */
 export const command: Command = {
   usage: 'acl status [options]',
   help: `

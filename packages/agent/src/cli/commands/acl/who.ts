@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai acl who` command. */
 export const command: Command = {
   usage: 'acl who [options] <action>',
   help: `

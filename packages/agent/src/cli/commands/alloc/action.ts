@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { findAlloc, findJob, jobTarget } from '../../connection/find.ts';
 import { execSessionFlags, openExecSession } from './exec.ts';
 
+/** The `serai job action` command. */
 export const command: Command = {
   usage: 'job action [options] <action>',
   help: `

@@ -11,6 +11,7 @@ import { formatTime, shortId } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 import { sanitizeCheckOutput, sortedChecks, taskOfCheck } from './check-results.ts';
 
+/** The `serai alloc checks` command. */
 export const command: Command = {
   usage: 'alloc checks [options] <allocation>',
   help: 'Shows the latest health check results of an allocation, for services with provider "nomad".',

@@ -23,6 +23,7 @@ export const execSessionFlags: FlagSpecs = {
   },
 };
 
+/** The `serai alloc exec` command. */
 export const command: Command = {
   usage: 'alloc exec [options] <allocation> <command> [arguments]',
   help: `

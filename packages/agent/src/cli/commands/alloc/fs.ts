@@ -16,6 +16,7 @@ const defaultTailBytes = 10_000;
 const bytesPerLine = 120;
 const defaultTailLines = 10;
 
+/** The `serai alloc fs` command. */
 export const command: Command = {
   usage: 'alloc fs [options] <allocation> [path]',
   help: `

@@ -15,6 +15,7 @@ const defaultTailBytes = 10_000;
 const bytesPerLine = 120;
 const defaultTailLines = 10;
 
+/** The `serai alloc logs` command. */
 export const command: Command = {
   usage: 'alloc logs [options] <allocation> [task]',
   help: `

@@ -9,6 +9,7 @@ import { findAlloc } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { taskFlag } from './target.ts';
 
+/** The `serai alloc restart` command. */
 export const command: Command = {
   usage: 'alloc restart [options] <allocation> [task]',
   help: 'Restarts the running tasks of an allocation, or one task, in place.',

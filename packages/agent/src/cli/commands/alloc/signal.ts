@@ -9,6 +9,7 @@ import { findAlloc } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { taskFlag } from './target.ts';
 
+/** The `serai alloc signal` command. */
 export const command: Command = {
   usage: 'alloc signal [options] <allocation> [task]',
   help: 'Sends a signal to the tasks of an allocation, or to one of them.',

@@ -20,6 +20,7 @@ import { formatKeyValue, formatList, paint } from '../../output/ui.ts';
 import { allocationTable } from '../../sections/job.ts';
 import { checkTable, fetchCheckResults } from './check-results.ts';
 
+/** The `serai alloc status` command. */
 export const command: Command = {
   usage: 'alloc status [options] <allocation>',
   help: 'Shows an allocation: its node, its addresses, and the state and recent events of its tasks.',

@@ -8,6 +8,7 @@ import { findAlloc } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
+/** The `serai alloc stop` command. */
 export const command: Command = {
   usage: 'alloc stop [options] <allocation>',
   help: 'Stops an allocation. The scheduler replaces it if the job still needs it.',

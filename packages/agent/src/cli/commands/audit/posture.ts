@@ -18,6 +18,7 @@ const severities = ['high', 'medium', 'low'] as const;
 type Severity = (typeof severities)[number];
 const colors = { high: 'red', medium: 'yellow', low: 'cyan' } as const;
 
+/** The `serai audit posture` command. */
 export const command: Command = {
   usage: 'audit posture [options]',
   help: `

@@ -21,6 +21,7 @@ import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
 const outcomes = ['ok', 'denied', 'failed'] as const;
 const defaultCount = 100;
 
+/** The `serai audit search` command. */
 export const command: Command = {
   usage: 'audit search [options] [file ...]',
   help: `

@@ -11,6 +11,7 @@ import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
 /** Maximum number of findings that audit log verification prints. Further ones are only counted. */
 const maxShownFindings = 100;
 
+/** The `serai audit verify` command. */
 export const command: Command = {
   usage: 'audit verify [options] [file ...]',
   help: `

@@ -6,6 +6,7 @@ import { exactArgs, readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai ca import` command. */
 export const command: Command = {
   usage: 'ca import [options]',
   help: `

@@ -9,6 +9,7 @@ import { apiSettings } from '../../connection/settings.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 
+/** The `serai ca rotate` command. */
 export const command: Command = {
   usage: 'ca rotate [options]',
   help: `

@@ -10,6 +10,7 @@ import { formatKeyValue, formatList } from '../../output/ui.ts';
 
 type Status = ReplyOf<typeof Pki_Status>;
 
+/** The `serai ca status` command. */
 export const command: Command = {
   usage: 'ca status [options]',
   help: `

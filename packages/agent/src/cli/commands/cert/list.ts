@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai cert list` command. */
 export const command: Command = {
   usage: 'cert list [options]',
   help: "Lists the certificates that the cluster's CA has issued and that have not expired.",

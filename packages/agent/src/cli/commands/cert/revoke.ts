@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai cert revoke` command. */
 export const command: Command = {
   usage: 'cert revoke [options] <serial | role/holder>',
   help: `

@@ -7,6 +7,7 @@ import { formatDiagnostics } from '#hcl';
 import { agentBuildContext } from '../../agent/run-agent.ts';
 import type { Command } from '../../command.ts';
 
+/** The `serai config validate` command. */
 export const command: Command = {
   usage: 'config validate <path> [<path>...]',
   help: `

@@ -9,6 +9,7 @@ import type { Command, CommandContext } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { agentFlags, agentFlagValues, contextCreateCommand } from '../agent.ts';
 
+/** The `serai context create` command. */
 export const command: Command = {
   usage: 'context create [options of the agent]',
   help: `

@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { shortId } from '../../output/format.ts';
 
+/** The `serai deployment fail` command. */
 export const command: Command = {
   usage: 'deployment fail [options] <deployment>',
   help: 'Marks a deployment as failed. The rollout stops, and the job rolls back if auto_revert is set.',

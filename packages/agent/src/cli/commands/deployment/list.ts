@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { deploymentTable } from '../../sections/deployment.ts';
 
+/** The `serai deployment list` command. */
 export const command: Command = {
   usage: 'deployment list [options]',
   help: 'Lists the deployments of the namespace, newest first.',

@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 
 import { shortId } from '../../output/format.ts';
 
+/** The `serai deployment pause` command. */
 export const command: Command = {
   usage: 'deployment pause [options] <deployment>',
   help: 'Pauses a deployment. No further allocations are placed until it is resumed.',

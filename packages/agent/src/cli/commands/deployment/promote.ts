@@ -18,6 +18,7 @@ export const promoteGroupFlag: FlagSpecs = {
   },
 };
 
+/** The `serai deployment promote` command. */
 export const command: Command = {
   usage: 'deployment promote [options] <deployment>',
   help: 'Promotes the canaries of a deployment, which continues the rollout.',

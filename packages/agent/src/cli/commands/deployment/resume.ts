@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { shortId } from '../../output/format.ts';
 
+/** The `serai deployment resume` command. */
 export const command: Command = {
   usage: 'deployment resume [options] <deployment>',
   help: 'Resumes a paused deployment.',

@@ -15,6 +15,7 @@ import { deploymentText } from '../../sections/deployment.ts';
 import { allocationsText } from '../../sections/job.ts';
 import { command as list } from './list.ts';
 
+/** The `serai deployment status` command. */
 export const command: Command = {
   usage: 'deployment status [options] [deployment]',
   help: `

@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { shortId } from '../../output/format.ts';
 
+/** The `serai deployment unblock` command. */
 export const command: Command = {
   usage: 'deployment unblock [options] <deployment>',
   help: 'Unblocks a deployment that is waiting for the deployments of other regions.',

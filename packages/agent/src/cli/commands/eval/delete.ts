@@ -7,6 +7,7 @@ import { type Api, connect } from '../../connection/api.ts';
 import { findEval } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai eval delete` command. */
 export const command: Command = {
   usage: 'eval delete [options] [<evaluation>...]',
   help: `

@@ -9,6 +9,7 @@ import { shortId } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { placementFailureCell } from '../../sections/job.ts';
 
+/** The `serai eval list` command. */
 export const command: Command = {
   usage: 'eval list [options]',
   help: 'Lists the evaluations of the namespace.',

@@ -12,6 +12,7 @@ import { formatUnixNano, shortId } from '../../output/format.ts';
 import { formatKeyValue, paint } from '../../output/ui.ts';
 import { placementFailureCell } from '../../sections/job.ts';
 
+/** The `serai eval status` command. */
 export const command: Command = {
   usage: 'eval status [options] <evaluation>',
   help: `

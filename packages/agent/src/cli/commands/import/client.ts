@@ -9,6 +9,7 @@ import type { Command } from '../../command.ts';
 import { command as agentCommand, agentFlags, loadAgentConfig } from '../agent.ts';
 import { undoClientImport } from './client-undo.ts';
 
+/** The `serai import client` command. */
 export const command: Command = {
   usage: 'import client -config=<path> [options]',
   help: `

@@ -12,6 +12,7 @@ import type { Flags } from '../../flags.ts';
 /** Maximum size in bytes of a Compose file. Larger files are rejected. */
 const maxComposeBytes = 4 * 1024 * 1024;
 
+/** The `serai import compose` command. */
 export const command: Command = {
   usage: 'import compose [options] <file>',
   help: `

@@ -10,6 +10,7 @@ import { type ApiSettings, apiFlags, apiSettings } from '../../connection/settin
 import { type Flags, parseFlags } from '../../flags.ts';
 import { waitFlagMs } from '../../wait-flag.ts';
 
+/** The `serai import nomad` command. */
 export const command: Command = {
   usage: 'import nomad -address=<old cluster> [options]',
   help: `

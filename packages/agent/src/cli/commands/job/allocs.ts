@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { allocationTable } from '../../sections/job.ts';
 
+/** The `serai job allocs` command. */
 export const command: Command = {
   usage: 'job allocs [options] <job>',
   help: 'Lists the allocations of a job, newest first.',

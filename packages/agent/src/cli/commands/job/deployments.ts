@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { deploymentTable, deploymentText } from '../../sections/deployment.ts';
 
+/** The `serai job deployments` command. */
 export const command: Command = {
   usage: 'job deployments [options] <job>',
   help: 'Lists the deployments of a job, newest first.',

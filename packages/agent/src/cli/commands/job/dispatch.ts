@@ -19,6 +19,7 @@ import { formatKeyValue } from '../../output/ui.ts';
  */
 const maxReadBytes = 64 * 1024;
 
+/** The `serai job dispatch` command. */
 export const command: Command = {
   usage: 'job dispatch [options] <parameterized job> [input source]',
   help: `

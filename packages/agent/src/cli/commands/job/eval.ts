@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
+/** The `serai job eval` command. */
 export const command: Command = {
   usage: 'job eval [options] <job>',
   help: 'Forces a new evaluation of a job and monitors it.',

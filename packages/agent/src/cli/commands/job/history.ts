@@ -12,6 +12,7 @@ import { formatBool, formatJson, formatUnixNano } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai job history` command. */
 export const command: Command = {
   usage: 'job history [options] <job>',
   help: 'Lists the retained versions of a job, newest first. Use "job revert" to return to one.',

@@ -10,6 +10,7 @@ import type { Flags } from '../../flags.ts';
 import { printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
 
+/** The `serai job inspect` command. */
 export const command: Command = {
   usage: 'job inspect [options] <job>',
   help: 'Prints a job as JSON, in the format that the HTTP API accepts.',

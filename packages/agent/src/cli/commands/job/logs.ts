@@ -11,6 +11,7 @@ import { type Color, paint } from '../../output/ui.ts';
 
 const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
 
+/** The `serai job logs` command. */
 export const command: Command = {
   usage: 'job logs [options] <job>',
   help: `

@@ -24,6 +24,7 @@ const maxPreemptionsShown = 10;
 /** Nomad's exit codes for `job plan`: 0 for no allocation changes, 1 for changes, 255 for an error. */
 const exit = { same: 0, changes: 1, error: 255 } as const;
 
+/** The `serai job plan` command. */
 export const command: Command = {
   usage: 'job plan [options] <path>',
   help: `

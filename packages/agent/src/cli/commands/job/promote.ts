@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
 import { promoteDeployment, promoteGroupFlag } from '../deployment/promote.ts';
 
+/** The `serai job promote` command. */
 export const command: Command = {
   usage: 'job promote [options] <job>',
   help: "Promotes the canaries of a job's latest deployment, which continues the rollout.",

@@ -10,6 +10,7 @@ import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { paint } from '../../output/ui.ts';
 
+/** The `serai job revert` command. */
 export const command: Command = {
   usage: 'job revert [options] <job> <version|tag>',
   help: `

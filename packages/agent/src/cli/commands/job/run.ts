@@ -14,6 +14,7 @@ import { formatJson, formatTime, formatUntil } from '../../output/format.ts';
 import { paint } from '../../output/ui.ts';
 import { withVaultToken } from '../../vault-token.ts';
 
+/** The `serai job run` command. */
 export const command: Command = {
   usage: 'job run [options] <path>',
   help: `

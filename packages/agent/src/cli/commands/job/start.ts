@@ -10,6 +10,7 @@ import { followUnlessDetached } from '../../monitor/follow.ts';
 import { paint } from '../../output/ui.ts';
 import { withVaultToken } from '../../vault-token.ts';
 
+/** The `serai job start` command. */
 export const command: Command = {
   usage: 'job start [options] <job>',
   help: `

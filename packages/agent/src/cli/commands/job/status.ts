@@ -24,6 +24,7 @@ import {
 } from '../../sections/job.ts';
 import { waitingTasksText } from '../../sections/waiting-tasks.ts';
 
+/** The `serai job status` command. */
 export const command: Command = {
   usage: 'job status [options] [job]',
   help: 'Lists jobs, or shows one job: its summary, latest deployment, allocations and placement failures.',

@@ -10,6 +10,7 @@ import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
+/** The `serai job stop` command. */
 export const command: Command = {
   usage: 'job stop [options] <job> [<job>...]',
   help: `

@@ -8,6 +8,7 @@ import { attempting } from '../../failure.ts';
 import { readJobFile } from '../../job-file.ts';
 import { withVaultToken } from '../../vault-token.ts';
 
+/** The `serai job validate` command. */
 export const command: Command = {
   usage: 'job validate [options] <path>',
   help: `

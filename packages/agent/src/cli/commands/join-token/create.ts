@@ -9,6 +9,7 @@ import { attempting } from '../../failure.ts';
 import { formatJson, formatUntil } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai join-token create` command. */
 export const command: Command = {
   usage: 'join-token create [options]',
   help: `

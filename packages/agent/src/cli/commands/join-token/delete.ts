@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai join-token delete` command. */
 export const command: Command = {
   usage: 'join-token delete [options] <token id>',
   help: 'Deletes a join token. Machines that have already joined with it are not affected.',

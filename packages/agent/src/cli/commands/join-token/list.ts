@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatUntil } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai join-token list` command. */
 export const command: Command = {
   usage: 'join-token list [options]',
   help: 'Lists the join tokens that can still be used. Their secrets are not stored.',

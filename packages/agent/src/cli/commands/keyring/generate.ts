@@ -4,6 +4,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { newGossipKey } from '../../gossip-key.ts';
 
+/** The `serai operator gossip keyring generate` command. */
 export const command: Command = {
   usage: 'operator gossip keyring generate',
   help: 'Generates a gossip encryption key, 32 random bytes in base64, for server { encrypt = "…" }.',

@@ -3,6 +3,7 @@
 import type { Command } from '../../command.ts';
 import { gossipKeyArgument, gossipKeyFlags, runGossipKeyChange } from './key-change.ts';
 
+/** The `serai operator gossip keyring install` command. */
 export const command: Command = {
   usage: 'operator gossip keyring install [options] <key>',
   help: `

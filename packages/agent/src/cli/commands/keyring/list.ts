@@ -6,6 +6,7 @@ import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
 import { gossipTypeFlag, listGossipKeys, requireServerType } from './key-change.ts';
 
+/** The `serai operator gossip keyring list` command. */
 export const command: Command = {
   usage: 'operator gossip keyring list [options]',
   help: `

@@ -5,6 +5,7 @@ import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { changeGossipKey, gossipKeyArgument, gossipKeyFlags, listGossipKeys } from './key-change.ts';
 
+/** The `serai operator gossip keyring remove` command. */
 export const command: Command = {
   usage: 'operator gossip keyring remove [options] <key>',
   help: `

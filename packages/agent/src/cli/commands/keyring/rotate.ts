@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { newGossipKey } from '../../gossip-key.ts';
 import { changeGossipKey, type GossipKeyOperation, listGossipKeys } from './key-change.ts';
 
+/** The `serai operator gossip keyring rotate` command. */
 export const command: Command = {
   usage: 'operator gossip keyring rotate [options]',
   help: `

@@ -3,6 +3,7 @@
 import type { Command } from '../../command.ts';
 import { gossipKeyArgument, gossipKeyFlags, runGossipKeyChange } from './key-change.ts';
 
+/** The `serai operator gossip keyring use` command. */
 export const command: Command = {
   usage: 'operator gossip keyring use [options] <key>',
   help: 'Makes a gossip key the primary key on all servers. It must already be installed on all of them.',

@@ -10,6 +10,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { tokenText } from '../acl/show.ts';
 import { oidcLogin } from './oidc-login.ts';
 
+/** The `serai login` command. */
 export const command: Command = {
   usage: 'login [options]',
   help: `

@@ -12,6 +12,7 @@ import { undefinedIfNotFound } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 
+/** The `serai namespace apply` command. */
 export const command: Command = {
   usage: 'namespace apply [options] <input>',
   help: `

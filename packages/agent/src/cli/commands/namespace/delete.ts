@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai namespace delete` command. */
 export const command: Command = {
   usage: 'namespace delete [options] <namespace>',
   help: 'Deletes a namespace. It must have no running jobs. The "default" namespace cannot be deleted.',

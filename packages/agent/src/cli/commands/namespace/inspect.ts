@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { printData, schemaOf, templateFlag } from '../../output/data.ts';
 import { formatJson } from '../../output/format.ts';
 
+/** The `serai namespace inspect` command. */
 export const command: Command = {
   usage: 'namespace inspect [options] <namespace>',
   help: 'Prints a namespace as JSON.',

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai namespace list` command. */
 export const command: Command = {
   usage: 'namespace list [options]',
   help: 'Lists the namespaces.',

@@ -9,6 +9,7 @@ import { formatKeyValue, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 import { quotaLimitsText } from '../quota/limits.ts';
 
+/** The `serai namespace status` command. */
 export const command: Command = {
   usage: 'namespace status [options] <namespace>',
   help: 'Shows a namespace: its description, capabilities, node pools and quota usage.',

@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 
+/** The `serai node config` command. */
 export const command: Command = {
   usage: 'node config [options] [server...]',
   help: `

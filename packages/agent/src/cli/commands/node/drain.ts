@@ -14,6 +14,7 @@ import { localNodeId } from './target.ts';
 const forceMs = -1_000;
 const nanosecondsPerMs = 1e6;
 
+/** The `serai node drain` command. */
 export const command: Command = {
   usage: 'node drain [options] <node>',
   help: `

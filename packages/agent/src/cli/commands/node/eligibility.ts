@@ -8,6 +8,7 @@ import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { localNodeId } from './target.ts';
 
+/** The `serai node eligibility` command. */
 export const command: Command = {
   usage: 'node eligibility [options] [node]',
   help: 'Sets whether a node is eligible for new allocations. Existing allocations are not affected.',

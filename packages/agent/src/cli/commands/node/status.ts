@@ -21,6 +21,7 @@ import {
   hostUsageText,
 } from './usage.ts';
 
+/** The `serai node status` command. */
 export const command: Command = {
   usage: 'node status [options] [node]',
   help: 'Lists nodes, or shows one node: its drivers, events, resources and allocations.',

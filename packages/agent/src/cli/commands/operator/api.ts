@@ -9,6 +9,7 @@ import { apiSettings } from '../../connection/settings.ts';
 import { checkStreamEnd } from '../../connection/stream-end.ts';
 import type { Flags } from '../../flags.ts';
 
+/** The `serai operator api` command. */
 export const command: Command = {
   usage: 'operator api [options] <path>',
   help: `

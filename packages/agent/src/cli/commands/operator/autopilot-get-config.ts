@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai operator autopilot get-config` command. */
 export const command: Command = {
   usage: 'operator autopilot get-config [options]',
   help: 'Shows the Autopilot configuration.',

@@ -10,6 +10,7 @@ import { formatKeyValue, formatList } from '../../output/ui.ts';
 
 type Health = Static<typeof OperatorHealthResponse>;
 
+/** The `serai operator autopilot health` command. */
 export const command: Command = {
   usage: 'operator autopilot health [options]',
   help: 'Shows the health of the servers. Exits with 2 if they are unhealthy.',

@@ -11,6 +11,7 @@ import type { FlagSpec, Flags } from '../../flags.ts';
 /** Declares a boolean flag that requires a value, as in Nomad: `-cleanup-dead-servers=false`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
 
+/** The `serai operator autopilot set-config` command. */
 export const command: Command = {
   usage: 'operator autopilot set-config [options]',
   help: 'Updates the Autopilot configuration. Settings without a flag are unchanged.',

@@ -9,6 +9,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatTime } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai operator changes` command. */
 export const command: Command = {
   usage: 'operator changes [options]',
   help: `

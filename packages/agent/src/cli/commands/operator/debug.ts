@@ -25,6 +25,7 @@ import { debugFlags } from './debug-flags.ts';
 /** Exit code when part of the capture failed. The bundle's index lists what is missing. */
 const exitCaptureError = 2;
 
+/** The `serai operator debug` command. */
 export const command: Command = {
   usage: 'operator debug [options]',
   help: `

@@ -9,6 +9,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatList, paint } from '../../output/ui.ts';
 
+/** The `serai operator impact` command. */
 export const command: Command = {
   usage: 'operator impact [options]',
   help: `

@@ -7,6 +7,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { printData, templateFlag } from '../../output/data.ts';
 
+/** The `serai operator metrics` command. */
 export const command: Command = {
   usage: 'operator metrics [options]',
   help: 'Prints the metrics of the agent as JSON or in Prometheus format.',

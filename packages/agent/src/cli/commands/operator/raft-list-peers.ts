@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai operator raft list-peers` command. */
 export const command: Command = {
   usage: 'operator raft list-peers [options]',
   help: "Lists the servers that replicate the state, in the format of Nomad's Raft peer list.",

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { peerFlags, peerQuery } from './raft-peer.ts';
 
+/** The `serai operator raft remove-peer` command. */
 export const command: Command = {
   usage: 'operator raft remove-peer [options]',
   help: 'Removes a permanently failed server from the peer set. The last server cannot be removed.',

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { peerFlags, peerQuery } from './raft-peer.ts';
 
+/** The `serai operator raft transfer-leadership` command. */
 export const command: Command = {
   usage: 'operator raft transfer-leadership [options]',
   help: 'Transfers leadership to another server. Naming the current leader has no effect.',

@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatBool } from '../../output/format.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai operator scheduler get-config` command. */
 export const command: Command = {
   usage: 'operator scheduler get-config [options]',
   help: 'Shows the scheduler configuration.',

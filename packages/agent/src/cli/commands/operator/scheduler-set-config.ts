@@ -11,6 +11,7 @@ import type { FlagSpec, Flags } from '../../flags.ts';
 /** Declares a boolean flag that requires a value, as in Nomad: `-pause-eval-broker=true`. */
 const setting = (help: string): FlagSpec => ({ kind: 'text', hint: 'true|false', help });
 
+/** The `serai operator scheduler set-config` command. */
 export const command: Command = {
   usage: 'operator scheduler set-config [options]',
   help: 'Updates the scheduler configuration. Settings without a flag are unchanged.',

@@ -10,6 +10,7 @@ import { shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 
+/** The `serai plugin status` command. */
 export const command: Command = {
   usage: 'plugin status [options] [plugin]',
   help: 'Lists CSI plugins, or shows one plugin: its nodes, health and capabilities.',

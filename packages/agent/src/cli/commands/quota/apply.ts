@@ -8,6 +8,7 @@ import { exactArgs, readDocument } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai quota apply` command. */
 export const command: Command = {
   usage: 'quota apply [options] <input>',
   help: `

@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai quota delete` command. */
 export const command: Command = {
   usage: 'quota delete [options] <quota>',
   help: 'Deletes a quota. No namespace may still reference it.',

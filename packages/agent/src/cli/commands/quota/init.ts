@@ -5,6 +5,7 @@ import { exampleQuotaFilename, exampleQuotaHcl, exampleQuotaJson } from '#jobspe
 import type { Command } from '../../command.ts';
 import { writeExample } from '../../example-file.ts';
 
+/** The `serai quota init` command. */
 export const command: Command = {
   usage: 'quota init [options] [filename]',
   help: `

@@ -8,6 +8,7 @@ import { dataFlags, printData } from '../../output/data.ts';
 
 const QuotaInspection = struct('QuotaInspection', { Spec: QuotaSpec, Usages: QuotaUsage });
 
+/** The `serai quota inspect` command. */
 export const command: Command = {
   usage: 'quota inspect [options] <quota>',
   help: 'Prints a quota and its usage as JSON.',

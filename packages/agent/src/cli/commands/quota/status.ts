@@ -9,6 +9,7 @@ import { formatKeyValue } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 import { quotaLimitsText } from './limits.ts';
 
+/** The `serai quota status` command. */
 export const command: Command = {
   usage: 'quota status [options] <quota>',
   help: 'Shows a quota: its limits and their usage in this region.',

@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { formatBool, formatUnixNano } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai job scaling-events` command. */
 export const command: Command = {
   usage: 'job scaling-events [options] <job>',
   help: 'Lists the scaling events of a job, newest first. -verbose adds errors, messages and evaluations.',

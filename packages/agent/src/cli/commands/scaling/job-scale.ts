@@ -9,6 +9,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 
+/** The `serai job scale` command. */
 export const command: Command = {
   usage: 'job scale [options] <job> [<group>] <count>',
   help: `

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { builtinPolicySource, readPolicyFile } from './policy-file.ts';
 
+/** The `serai sentinel apply` command. */
 export const command: Command = {
   usage: 'sentinel apply [options] <name> [<file>]',
   help: `

@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai sentinel delete` command. */
 export const command: Command = {
   usage: 'sentinel delete [options] <name>',
   help: 'Deletes a Sentinel policy.',

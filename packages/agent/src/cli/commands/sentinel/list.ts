@@ -8,6 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai sentinel list` command. */
 export const command: Command = {
   usage: 'sentinel list [options]',
   help: 'Lists the Sentinel policies.',

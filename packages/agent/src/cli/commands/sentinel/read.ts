@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
+/** The `serai sentinel read` command. */
 export const command: Command = {
   usage: 'sentinel read [options] <name>',
   help: 'Shows a Sentinel policy and its source.',

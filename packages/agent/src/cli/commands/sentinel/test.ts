@@ -23,6 +23,7 @@ import type { Flags } from '../../flags.ts';
 import { readJobFile } from '../../job-file.ts';
 import { type PolicyCase, parsePolicyCase } from './case-file.ts';
 
+/** The `serai sentinel test` command. */
 export const command: Command = {
   usage: 'sentinel test [options] [<policy file>...]',
   help: `

@@ -7,6 +7,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai server force-leave` command. */
 export const command: Command = {
   usage: 'server force-leave [options] <node>',
   help: 'Forces a failed server into the "left" state. Use the name shown by "server members".',

@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 
+/** The `serai server join` command. */
 export const command: Command = {
   usage: 'server join [options] <addr>...',
   help: 'Joins the server that the CLI connects to with the servers at the given addresses.',

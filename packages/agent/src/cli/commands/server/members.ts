@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatBool } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai server members` command. */
 export const command: Command = {
   usage: 'server members [options]',
   help: "Lists the known servers, with each region's leader and each server's version.",

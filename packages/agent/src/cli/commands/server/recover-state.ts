@@ -5,6 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { loadStoppedServer, stoppedServerFlags } from './stopped-server.ts';
 
+/** The `serai server recover-state` command. */
 export const command: Command = {
   usage: 'server recover-state -alone [options]',
   help: `

@@ -6,6 +6,7 @@ import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 
+/** The `serai service delete` command. */
 export const command: Command = {
   usage: 'service delete [options] <service> <id>',
   help: `

@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 
+/** The `serai service info` command. */
 export const command: Command = {
   usage: 'service info [options] <service>',
   help: 'Shows the instances of a service, with their allocations and addresses.',

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatList } from '../../output/ui.ts';
 
+/** The `serai service list` command. */
 export const command: Command = {
   usage: 'service list [options]',
   help: 'Lists the services with provider "nomad", with the tags of all their instances.',

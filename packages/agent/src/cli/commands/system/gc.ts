@@ -5,6 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 
+/** The `serai system gc` command. */
 export const command: Command = {
   usage: 'system gc [options]',
   help: `

@@ -5,6 +5,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 
+/** The `serai system reconcile summaries` command. */
 export const command: Command = {
   usage: 'system reconcile summaries [options]',
   help: 'Recomputes the summaries of all jobs from their allocations.',

@@ -12,6 +12,7 @@ const defaultDays = 1825;
 /** How far the certificate is backdated to tolerate clock skew, in milliseconds. */
 const backdateMs = 60_000;
 
+/** The `serai tls ca create` command. */
 export const command: Command = {
   usage: 'tls ca create [options]',
   help: `

@@ -7,6 +7,7 @@ import { formatKeyValue } from '../../output/ui.ts';
 import { readPemFile } from './certificate-files.ts';
 import { caRows } from './certificate-info.ts';
 
+/** The `serai tls ca info` command. */
 export const command: Command = {
   usage: 'tls ca info <CA file>',
   help: `

@@ -12,6 +12,7 @@ const defaultDays = 365;
 /** How far the certificate is backdated to tolerate clock skew, in milliseconds. */
 const backdateMs = 60_000;
 
+/** The `serai tls cert create` command. */
 export const command: Command = {
   usage: 'tls cert create -server|-client|-cli [options]',
   help: `

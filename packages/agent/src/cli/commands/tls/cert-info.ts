@@ -7,6 +7,7 @@ import { formatKeyValue } from '../../output/ui.ts';
 import { readPemFile } from './certificate-files.ts';
 import { certificateRows } from './certificate-info.ts';
 
+/** The `serai tls cert info` command. */
 export const command: Command = {
   usage: 'tls cert info <certificate file>',
   help: `

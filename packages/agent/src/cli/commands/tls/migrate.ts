@@ -6,6 +6,7 @@ import { nodeTransport } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import { waitFlagMs } from '../../wait-flag.ts';
 
+/** The `serai tls migrate` command. */
 export const command: Command = {
   usage: 'tls migrate [options]',
   help: `

@@ -16,6 +16,7 @@ const TlsStatusReport = struct('TlsStatusReport', {
   Silent: list(struct('SilentAgent', { Name: str, Reason: str })),
 });
 
+/** The `serai tls status` command. */
 export const command: Command = {
   usage: 'tls status [options]',
   help: `

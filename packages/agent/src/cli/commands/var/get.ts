@@ -8,6 +8,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { printVariable, variableOutputFlags, variableOutputFormat } from './output.ts';
 
+/** The `serai var get` command. */
 export const command: Command = {
   usage: 'var get [options] <path>',
   help: 'Prints a variable with its items, or the value of one of them.',

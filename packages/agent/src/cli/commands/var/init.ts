@@ -5,6 +5,7 @@ import { exampleVariableFilename, exampleVariableHcl, exampleVariableJson } from
 import type { Command } from '../../command.ts';
 import { writeExample } from '../../example-file.ts';
 
+/** The `serai var init` command. */
 export const command: Command = {
   usage: 'var init [options] [filename]',
   help: `

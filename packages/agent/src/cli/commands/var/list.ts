@@ -13,6 +13,7 @@ import { renderGoTemplate, variableOutputFormat } from './output.ts';
 
 const formats = ['go-template', 'json', 'table', 'terse'];
 
+/** The `serai var list` command. */
 export const command: Command = {
   usage: 'var list [options] [prefix]',
   help: 'Lists the variables that your token can see, optionally by path prefix. Their items are not read.',

@@ -15,6 +15,7 @@ const retryMs = 2_000;
 const renewFraction = 3;
 const nsPerMs = 1e6;
 
+/** The `serai var lock` command. */
 export const command: Command = {
   usage: 'var lock [options] <path | @file> <command> [arguments …]',
   help: `

@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { printCasConflict, variableCasIndex } from './put.ts';
 
+/** The `serai var purge` command. */
 export const command: Command = {
   usage: 'var purge [options] <path>',
   help: 'Permanently deletes a variable and all of its items.',

@@ -12,6 +12,7 @@ import { printVariable, variableOutputFlags, variableOutputFormat } from './outp
 
 const http = { conflict: 409 } as const;
 
+/** The `serai var put` command. */
 export const command: Command = {
   usage: 'var put [options] [path] [@file | -] [key=value …]',
   help: `

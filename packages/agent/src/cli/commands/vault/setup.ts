@@ -14,6 +14,7 @@ import { paint } from '../../output/ui.ts';
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
 const maxCaBytes = 1024 * 1024;
 
+/** The `serai vault setup` command. */
 export const command: Command = {
   usage: 'vault setup [options]',
   help: `

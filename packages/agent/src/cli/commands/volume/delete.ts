@@ -8,6 +8,7 @@ import { attempting } from '../../failure.ts';
 import { csiSecretFlag, csiSecretHeaders, findCsiVolume } from './csi.ts';
 import { findHostVolume, volumeType } from './find.ts';
 
+/** The `serai volume delete` command. */
 export const command: Command = {
   usage: 'volume delete [options] <volume>',
   help: `

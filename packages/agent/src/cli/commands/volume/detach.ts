@@ -7,6 +7,7 @@ import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { requireCsiVolume } from './csi.ts';
 
+/** The `serai volume detach` command. */
 export const command: Command = {
   usage: 'volume detach [options] <volume> <node>',
   help: `

@@ -6,6 +6,7 @@ import type { Command } from '../../command.ts';
 import { writeExample } from '../../example-file.ts';
 import { volumeType } from './find.ts';
 
+/** The `serai volume init` command. */
 export const command: Command = {
   usage: 'volume init [options] [filename]',
   help: `

@@ -3,6 +3,7 @@
 import type { Command } from '../../command.ts';
 import { putVolume, putVolumeFlags } from './put.ts';
 
+/** The `serai volume register` command. */
 export const command: Command = {
   usage: 'volume register [options] <input>',
   help: `

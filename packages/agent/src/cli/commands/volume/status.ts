@@ -11,6 +11,7 @@ import { heading } from '../../sections/job.ts';
 import { csiStatusFlags, csiVolumesText, findCsiVolume, listCsiVolumes, showCsiVolume } from './csi.ts';
 import { findHostVolume, volumeType } from './find.ts';
 
+/** The `serai volume status` command. */
 export const command: Command = {
   usage: 'volume status [options] [volume]',
   help: `

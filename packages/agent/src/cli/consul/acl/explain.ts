@@ -21,6 +21,7 @@ interface Explanation {
   readonly Remedy: string;
 }
 
+/** The `serai consul acl explain` command. */
 export const explain = consulCommand({
   usage: 'acl explain [options] <read|list|write> <resource> [name]',
   help: `

@@ -75,6 +75,7 @@ const nameOf = ({ flags }: ConsulCall): string => {
   return flags.text('name');
 };
 
+/** The `serai consul acl auth-method create` command. */
 export const createMethod = consulCommand({
   usage: 'acl auth-method create -name=<name> -type=<type> [options]',
   help: 'Creates an auth method, which lets users exchange credentials from an identity provider for a token.',
@@ -91,6 +92,7 @@ export const createMethod = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl auth-method read` command. */
 export const readMethod = consulCommand({
   usage: 'acl auth-method read -name=<name> [options]',
   help: 'Shows an auth method.',
@@ -101,6 +103,7 @@ export const readMethod = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl auth-method list` command. */
 export const listMethods = consulCommand({
   usage: 'acl auth-method list [options]',
   help: 'Lists the auth methods.',
@@ -120,6 +123,7 @@ export const listMethods = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl auth-method update` command. */
 export const updateMethod = consulCommand({
   usage: 'acl auth-method update -name=<name> [options]',
   help: 'Updates an auth method. Omitted settings keep their values.',
@@ -135,6 +139,7 @@ export const updateMethod = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl auth-method delete` command. */
 export const removeMethod = consulCommand({
   usage: 'acl auth-method delete -name=<name>',
   help: 'Deletes an auth method, its binding rules and the tokens of its logins.',
@@ -175,6 +180,7 @@ const ruleId: FlagSpecs = { id: { kind: 'text', hint: 'id', help: 'ID or ID pref
 const ruleOf = async ({ api, flags }: ConsulCall): Promise<string> =>
   await attempting('Error determining binding rule ID', idByPrefix(api, 'binding-rule', flags.text('id')));
 
+/** The `serai consul acl binding-rule create` command. */
 export const createRule = consulCommand({
   usage: 'acl binding-rule create [options]',
   help: 'Creates a binding rule, which determines the permissions of a login.',
@@ -199,6 +205,7 @@ export const createRule = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl binding-rule read` command. */
 export const readRule = consulCommand({
   usage: 'acl binding-rule read -id=<id> [options]',
   help: 'Shows a binding rule.',
@@ -209,6 +216,7 @@ export const readRule = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl binding-rule list` command. */
 export const listRules = consulCommand({
   usage: 'acl binding-rule list [options]',
   help: 'Lists the binding rules.',
@@ -230,6 +238,7 @@ export const listRules = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl binding-rule update` command. */
 export const updateRule = consulCommand({
   usage: 'acl binding-rule update -id=<id> [options]',
   help: 'Updates a binding rule. Omitted settings keep their values.',
@@ -254,6 +263,7 @@ export const updateRule = consulCommand({
     return 0;
   },
 });
+/** The `serai consul acl binding-rule delete` command. */
 export const removeRule = consulCommand({
   usage: 'acl binding-rule delete -id=<id>',
   help: 'Deletes a binding rule.',
@@ -269,6 +279,7 @@ export const removeRule = consulCommand({
   },
 });
 
+/** The `serai consul login` command. */
 export const login = consulCommand({
   usage: 'login -method=<name> [options]',
   help: 'Logs in with an auth method and writes the secret of the new token to a file that only you can read.',
@@ -297,6 +308,7 @@ export const login = consulCommand({
     return 0;
   },
 });
+/** The `serai consul logout` command. */
 export const logout = consulCommand({
   usage: 'logout',
   help: 'Deletes the current token, which must have been created by a login.',

@@ -39,6 +39,7 @@ async function rulesOf({ context, flags }: ConsulCall): Promise<string> {
   return rules;
 }
 
+/** The `serai consul acl policy create` command. */
 export const create = consulCommand({
   usage: 'acl policy create -name=<name> [options]',
   help: 'Creates a policy, and warns about rules that probably do not match what was intended.',
@@ -61,6 +62,7 @@ export const create = consulCommand({
   },
 });
 
+/** The `serai consul acl policy read` command. */
 export const read = consulCommand({
   usage: 'acl policy read -id=<id>|-name=<name> [options]',
   help: 'Shows a policy.',
@@ -76,6 +78,7 @@ export const read = consulCommand({
   },
 });
 
+/** The `serai consul acl policy list` command. */
 export const list = consulCommand({
   usage: 'acl policy list [options]',
   help: 'Lists the policies.',
@@ -90,6 +93,7 @@ export const list = consulCommand({
   },
 });
 
+/** The `serai consul acl policy update` command. */
 export const update = consulCommand({
   usage: 'acl policy update -id=<id>|-name=<name> [options]',
   help: 'Updates a policy. Omitted settings keep their values unless -no-merge is set.',
@@ -121,6 +125,7 @@ export const update = consulCommand({
   },
 });
 
+/** The `serai consul acl policy delete` command. */
 export const remove = consulCommand({
   usage: 'acl policy delete -id=<id>|-name=<name>',
   help: 'Deletes a policy. Tokens and roles that reference it lose its permissions.',

@@ -14,6 +14,7 @@ const selectorFlags: FlagSpecs = {
 };
 const description: FlagSpecs = { description: { kind: 'text', hint: 'text', help: 'What the role is for.' } };
 
+/** The `serai consul acl role create` command. */
 export const create = consulCommand({
   usage: 'acl role create -name=<name> [options]',
   help: 'Creates a role: a named set of policies and identities to attach to tokens.',
@@ -37,6 +38,7 @@ export const create = consulCommand({
   },
 });
 
+/** The `serai consul acl role read` command. */
 export const read = consulCommand({
   usage: 'acl role read -id=<id>|-name=<name> [options]',
   help: 'Shows a role.',
@@ -52,6 +54,7 @@ export const read = consulCommand({
   },
 });
 
+/** The `serai consul acl role list` command. */
 export const list = consulCommand({
   usage: 'acl role list [options]',
   help: 'Lists the roles.',
@@ -66,6 +69,7 @@ export const list = consulCommand({
   },
 });
 
+/** The `serai consul acl role update` command. */
 export const update = consulCommand({
   usage: 'acl role update -id=<id>|-name=<name> [options]',
   help: 'Updates a role. Policies and identities are added to the existing ones unless -no-merge is set.',
@@ -100,6 +104,7 @@ export const update = consulCommand({
   },
 });
 
+/** The `serai consul acl role delete` command. */
 export const remove = consulCommand({
   usage: 'acl role delete -id=<id>|-name=<name>',
   help: 'Deletes a role. Tokens that reference it lose its permissions.',

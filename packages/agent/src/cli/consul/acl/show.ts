@@ -39,10 +39,13 @@ function tokenLines(token: Token, meta: boolean): string[] {
   ];
 }
 
+/** Formats a Consul ACL token for the terminal. */
 export const tokenText = (token: Token, meta: boolean): string => tokenLines(token, meta).join('\n');
+/** Formats a list of Consul ACL tokens for the terminal. */
 export const tokensText = (tokens: readonly Token[], meta: boolean): string =>
   tokens.map((token) => `${tokenLines(token, meta).join('\n')}\n`).join('\n');
 
+/** Formats a Consul ACL role for the terminal. */
 export const roleText = (role: Role, meta: boolean): string =>
   [
     `ID:           ${role.ID}`,
@@ -53,6 +56,7 @@ export const roleText = (role: Role, meta: boolean): string =>
     ...identityLines(role, ''),
   ].join('\n');
 
+/** Formats a list of Consul ACL roles for the terminal. */
 export const rolesText = (roles: readonly Role[], meta: boolean): string =>
   roles
     .map((role) =>
@@ -67,6 +71,7 @@ export const rolesText = (roles: readonly Role[], meta: boolean): string =>
     )
     .join('\n');
 
+/** Formats a Consul ACL policy for the terminal. */
 export const policyText = (policy: Policy, meta: boolean): string =>
   [
     `ID:           ${policy.ID}`,
@@ -78,6 +83,7 @@ export const policyText = (policy: Policy, meta: boolean): string =>
     policy.Rules,
   ].join('\n');
 
+/** Formats a list of Consul ACL policies for the terminal. */
 export const policiesText = (policies: readonly Policy[], meta: boolean): string =>
   policies
     .map((policy) =>

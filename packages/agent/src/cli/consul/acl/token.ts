@@ -22,6 +22,7 @@ async function tokenId(api: ConsulApi, flags: Flags): Promise<string> {
   return await attempting('Error determining token ID', idByPrefix(api, 'token', id));
 }
 
+/** The `serai consul acl token create` command. */
 export const create = consulCommand({
   usage: 'acl token create [options]',
   help: 'Creates a token. Its secret is shown only once, unless the servers keep secrets readable.',
@@ -59,6 +60,7 @@ export const create = consulCommand({
   },
 });
 
+/** The `serai consul acl token read` command. */
 export const read = consulCommand({
   usage: 'acl token read -id=<id>|-self [options]',
   help: 'Shows a token.',
@@ -76,6 +78,7 @@ export const read = consulCommand({
   },
 });
 
+/** The `serai consul acl token list` command. */
 export const list = consulCommand({
   usage: 'acl token list [options]',
   help: 'Lists the tokens, without their secrets.',
@@ -97,6 +100,7 @@ export const list = consulCommand({
 
 const merges = ['policies', 'roles', 'service-identities', 'node-identities'] as const;
 
+/** The `serai consul acl token update` command. */
 export const update = consulCommand({
   usage: 'acl token update -id=<id> [options]',
   help: `
@@ -146,6 +150,7 @@ other -merge flags to keep them.`,
   },
 });
 
+/** The `serai consul acl token clone` command. */
 export const clone = consulCommand({
   usage: 'acl token clone -id=<id> [options]',
   help: 'Creates a token with the same permissions as another one.',
@@ -165,6 +170,7 @@ export const clone = consulCommand({
 
 const anonymousId = '00000000-0000-0000-0000-000000000002';
 
+/** The `serai consul acl token delete` command. */
 export const remove = consulCommand({
   usage: 'acl token delete -id=<id>',
   help: 'Deletes a token, which revokes it immediately.',
@@ -177,6 +183,7 @@ export const remove = consulCommand({
   },
 });
 
+/** The `serai consul acl bootstrap` command. */
 export const bootstrap = consulCommand({
   usage: 'acl bootstrap [options] [secret]',
   help: `
@@ -208,6 +215,7 @@ const agentTokens: Readonly<Record<string, string>> = {
   'config-file-registration': 'config_file_service_registration',
 };
 
+/** The `serai consul acl set-agent-token` command. */
 export const setAgentToken = consulCommand({
   usage: 'acl set-agent-token <kind> <secret>',
   help: `

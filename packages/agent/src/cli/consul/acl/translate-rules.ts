@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import type { Range } from '#hcl';
 import { consulCommand, given } from '../api.ts';
 
+/** The `serai consul acl translate-rules` command. */
 export const translateRules = consulCommand({
   usage: 'acl translate-rules <rules|@file|->',
   help: `

@@ -120,6 +120,7 @@ async function takeNodeId({ ui }: CommandContext, config: CompiledConfig, nodeId
     ui.warn(`==> WARNING: node_id has no effect: this agent already has the ID ${known}.`);
 }
 
+/** The `serai consul agent` command. */
 export const agent: Command = {
   usage: 'consul agent [options]',
   help: `
@@ -163,6 +164,7 @@ To run the catalog and jobs in one agent, set catalog { enabled = true } in that
   },
 };
 
+/** The `serai consul validate` command. */
 export const validate: Command = {
   usage: 'consul validate [options] <file or directory> …',
   help: 'Validates Consul configuration files and lists the keys that Serai ignores.',

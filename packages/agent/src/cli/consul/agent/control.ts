@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import { attempting } from '../../failure.ts';
 import { consulCommand } from '../api.ts';
 
+/** The `serai consul info` command. */
 export const info = consulCommand({
   usage: 'info',
   help: 'Prints diagnostic information about the agent.',
@@ -22,6 +23,7 @@ export const info = consulCommand({
   },
 });
 
+/** The `serai consul reload` command. */
 export const reload = consulCommand({
   usage: 'reload',
   help: 'Reloads the agent’s configuration, like SIGHUP.',
@@ -42,6 +44,7 @@ interface Check {
 const nodeMaintenance = '_node_maintenance';
 const serviceMaintenance = '_service_maintenance:';
 
+/** The `serai consul maint` command. */
 export const maint = consulCommand({
   usage: 'maint [options]',
   help: 'Controls maintenance mode, which excludes the node or a service from query results. Without options, lists what is in maintenance.',
@@ -77,6 +80,7 @@ export const maint = consulCommand({
   },
 });
 
+/** The `serai consul monitor` command. */
 export const monitor = consulCommand({
   usage: 'monitor [options]',
   help: 'Prints the log of the agent until it is interrupted.',
@@ -92,6 +96,7 @@ export const monitor = consulCommand({
   },
 });
 
+/** The `serai consul event` command. */
 export const event = consulCommand({
   usage: 'event -name=<name> [options] [payload]',
   help: 'Fires an event in the datacenter. Watches of type event receive it.',
@@ -130,6 +135,7 @@ function distance(a: Coordinate, b: Coordinate): number {
   return adjusted > 0 ? adjusted : plain;
 }
 
+/** The `serai consul rtt` command. */
 export const rtt = consulCommand({
   usage: 'rtt <node> [node]',
   help: 'Estimates the round-trip time between two nodes, or between a node and the agent.',

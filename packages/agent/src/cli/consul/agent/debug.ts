@@ -15,6 +15,7 @@ const captures = [...Object.keys(once), 'metrics', 'logs'];
 /** Maximum number of log bytes that the Consul-compatible `debug` command captures. The rest is omitted. */
 const maxLogBytes = 64 * 1024 * 1024;
 
+/** The `serai consul debug` command. */
 export const debug = consulCommand({
   usage: 'debug [options]',
   help: `

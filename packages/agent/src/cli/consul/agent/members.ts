@@ -43,6 +43,7 @@ const tagText = ({ Tags: tags }: Member): string =>
     .sort()
     .join(',');
 
+/** The `serai consul members` command. */
 export const members = consulCommand({
   usage: 'members [options]',
   help: 'Lists the catalog’s agents as seen by the queried agent. Exits with 2 if there are none.',
@@ -84,6 +85,7 @@ export const members = consulCommand({
   },
 });
 
+/** The `serai consul join` command. */
 export const join = consulCommand({
   usage: 'join [options] <address> …',
   help: 'Joins the agent to a cluster. The address of one member is enough.',
@@ -109,6 +111,7 @@ export const join = consulCommand({
   },
 });
 
+/** The `serai consul leave` command. */
 export const leave = consulCommand({
   usage: 'leave',
   help: 'Makes the agent leave the cluster gracefully and shut down.',
@@ -119,6 +122,7 @@ export const leave = consulCommand({
   },
 });
 
+/** The `serai consul force-leave` command. */
 export const forceLeave = consulCommand({
   usage: 'force-leave [options] <node>',
   help: 'Marks a failed node as having left the cluster.',

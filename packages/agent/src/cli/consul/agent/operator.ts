@@ -15,6 +15,7 @@ interface RaftServer {
   readonly ProtocolVersion: string;
 }
 
+/** The `serai consul operator raft list-peers` command. */
 export const listPeers = consulCommand({
   usage: 'operator raft list-peers',
   help: 'Lists the servers that hold the state.',
@@ -34,6 +35,7 @@ export const listPeers = consulCommand({
   },
 });
 
+/** The `serai consul operator raft remove-peer` command. */
 export const removePeer = consulCommand({
   usage: 'operator raft remove-peer -id=<id>|-address=<address>',
   help: 'Removes a permanently failed server from the peer set.',
@@ -55,6 +57,7 @@ export const removePeer = consulCommand({
   },
 });
 
+/** The `serai consul operator autopilot get-config` command. */
 export const getAutopilot = consulCommand({
   usage: 'operator autopilot get-config',
   help: 'Shows the Autopilot configuration.',
@@ -99,6 +102,7 @@ const changes = [
   { flag: 'remove', method: 'DELETE', doing: 'Removing gossip encryption key...' },
 ] as const;
 
+/** The `serai consul keyring` command. */
 export const keyring = consulCommand({
   usage: 'keyring -list|-install=<key>|-use=<key>|-remove=<key>',
   help: `

@@ -23,6 +23,7 @@ const maxPointer = 0x3fff;
  */
 export const maxMessageBytes = 65_535;
 
+/** Options for encoding a DNS message. */
 export interface EncodeOptions {
   readonly recursionAvailable: boolean;
   readonly truncated: boolean;

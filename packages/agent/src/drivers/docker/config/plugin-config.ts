@@ -16,6 +16,7 @@ import {
 import type { PluginConfig } from '../../driver-factory.ts';
 import { allCapabilities, capabilityName, defaultCapabilities } from './capabilities.ts';
 
+/** How error messages refer to the Docker plugin's configuration. */
 export const what = 'config of plugin docker';
 
 /**

@@ -10,6 +10,7 @@ import type { ContainerSummary } from '../engine/objects.ts';
 import type { Containers } from './containers.ts';
 import { allocIdLabel, nodeIdLabel, taskIdLabel } from './labels.ts';
 
+/** Dependencies of the cleanup of dangling Docker containers. */
 export interface SweeperDependencies {
   readonly engine: EngineClient;
   readonly containers: Containers;

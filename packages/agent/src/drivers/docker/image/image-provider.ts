@@ -20,6 +20,7 @@ import { ImageStore, type UsedImage } from './image-store.ts';
  */
 const maxAttempts = 5;
 
+/** The task and configuration for which a Docker image is needed. */
 export interface ImageRequest {
   readonly task: Pick<TaskStart, 'id' | 'owner' | 'paths'>;
   readonly config: DockerTaskConfig;

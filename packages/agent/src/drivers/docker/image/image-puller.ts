@@ -13,6 +13,7 @@ const progressIntervalMs = 120_000;
 /** Longest interval in milliseconds between checks for a stalled pull. */
 const stallCheckIntervalMs = 10_000;
 
+/** A Docker image pull, with its registry credentials and timeouts. */
 export interface PullRequest {
   readonly image: ImageReference;
   readonly login: RegistryLogin | undefined;

@@ -44,6 +44,7 @@ const StoredCheckpoint = struct('checkpoint', {
   stderr: StoredLogPosition,
 });
 
+/** The Docker container whose logs are collected, and the task they belong to. */
 export interface LogSource {
   readonly containerId: string;
   readonly tty: boolean;

@@ -7,6 +7,7 @@ const shape = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d
 const maxTimeBytes = 40;
 const space = 0x20;
 
+/** A Docker log line, split into its timestamp and text. */
 export interface StampedLine {
   readonly time: string;
   readonly text: Buffer;

@@ -4,6 +4,7 @@ import type { HandlersOf } from '../../request/call.ts';
 import { json } from '../../response/outcome.ts';
 import { found } from '../found.ts';
 
+/** HTTP handlers for checking and explaining ACL permissions. */
 export const aclExplainHandlers: HandlersOf<typeof routes.aclExplain> = {
   action: async (call) => {
     const { action = '', accessor = '' } = call.query;

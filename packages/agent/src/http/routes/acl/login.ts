@@ -4,6 +4,7 @@ import type { HandlersOf } from '../../request/call.ts';
 import { json } from '../../response/outcome.ts';
 import { tokenResponse } from './responses.ts';
 
+/** HTTP handlers for JWT and OIDC login. */
 export const loginHandlers: HandlersOf<typeof routes.login> = {
   jwt: async (call) => {
     const reply = await call.services.rpc.call(ACL_Login, { ...call.write(), ...call.body }, call);

@@ -18,6 +18,7 @@ import { listed } from '../found.ts';
 
 type SignIn = Pick<Call<typeof routes.sessions.create>, 'body' | 'services' | 'signal' | 'write'>;
 
+/** HTTP handlers for web UI sessions. */
 export const sessionHandlers: HandlersOf<typeof routes.sessions> = {
   create: async (call) => {
     const root = rootOf(call.body.Root);

@@ -16,6 +16,7 @@ const typesOf: Readonly<Record<string, readonly string[]>> = {
   nomad: ['http', 'tcp', 'script'],
 };
 
+/** Validates a service's health checks. */
 export function validateChecks(errors: ErrorList, service: Service, owner: ServiceOwner): void {
   const seen = new Set<string>();
   for (const check of service.Checks ?? []) {

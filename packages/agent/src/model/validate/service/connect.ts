@@ -8,6 +8,7 @@ import type { ServiceOwner } from './service.ts';
 type Gateway = NonNullable<ConsulConnect['Gateway']>;
 type Proxy = NonNullable<NonNullable<ConsulConnect['SidecarService']>['Proxy']>;
 
+/** Validates a service's Consul Connect block. */
 export function validateConnect(errors: ErrorList, service: Service, owner: ServiceOwner): void {
   const connect = service.Connect;
   if (!connect) return;

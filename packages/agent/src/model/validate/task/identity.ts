@@ -7,6 +7,7 @@ import { escapesAllocDir } from '../path.ts';
 
 const namePattern = /^[a-zA-Z0-9_.~-]{1,128}$/;
 
+/** Validates a task's workload identities. */
 export function validateIdentities(errors: ErrorList, task: Task): void {
   if (task.Identity) validateIdentity(errors, task.Identity);
   const seen = new Set<string>();
@@ -50,6 +51,7 @@ function validateIdentity(errors: ErrorList, identity: WorkloadIdentity): void {
   );
 }
 
+/** Validates a task's `vault` block. */
 export function validateVault(errors: ErrorList, vault: Vault): void {
   errors.addIf((vault.Policies ?? []).includes('root'), 'cannot have "root" policy in Vault block');
   errors.addIf(

@@ -55,6 +55,7 @@ function validateDevice(errors: ErrorList, device: RequestedDevice): void {
   validateAffinities(errors, device.Affinities);
 }
 
+/** Validates a task's log rotation settings against its group's ephemeral disk. */
 export function validateLogs(errors: ErrorList, logs: LogConfig | null, disk: EphemeralDisk | null): void {
   if (!logs) {
     errors.add('Missing Log Config');

@@ -16,6 +16,7 @@ export const csiAccessModes = [
 const hostAccessModes = ['single-node-single-writer', 'single-node-multi-writer'];
 export const csiAttachmentModes = ['file-system', 'block-device'];
 
+/** Validates a task group's `volume` blocks. */
 export function validateVolumes(errors: ErrorList, group: TaskGroup, job: Job): void {
   const canaries = (group.Update?.Canary ?? 0) > 0;
   for (const [name, volume] of Object.entries(group.Volumes ?? {})) {
@@ -61,6 +62,7 @@ function validateVolume(errors: ErrorList, volume: VolumeRequest): void {
   errors.addIf(!volume.ReadOnly && access.endsWith('reader-only'), `${access} volumes must be read-only`);
 }
 
+/** Validates a task's `volume_mount` blocks against its group's volumes. */
 export function validateMounts(errors: ErrorList, task: Task, group: TaskGroup): void {
   for (const [i, mount] of (task.VolumeMounts ?? []).entries()) {
     const known = group.Volumes && Object.hasOwn(group.Volumes, mount.Volume);

@@ -10,6 +10,7 @@ import { printData, schemaOf } from '../../../output/data.ts';
 import { authMethodText } from '../show.ts';
 import { authMethodFlags, readAuthMethodConfig } from './write.ts';
 
+/** The `serai acl auth-method create` command. */
 export const command: Command = {
   usage: 'acl auth-method create [options]',
   help: `

@@ -8,6 +8,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { authMethodText } from '../show.ts';
 
+/** The `serai acl auth-method info` command. */
 export const command: Command = {
   usage: 'acl auth-method info [options] <name>',
   help: 'Shows an auth method and its configuration, without the client secret.',

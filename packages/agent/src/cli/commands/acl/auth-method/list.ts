@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai acl auth-method list` command. */
 export const command: Command = {
   usage: 'acl auth-method list [options]',
   help: 'Lists the auth methods. No token is required.',

@@ -9,6 +9,7 @@ import { printData, schemaOf } from '../../../output/data.ts';
 import { authMethodText } from '../show.ts';
 import { authMethodFlags, readAuthMethodConfig } from './write.ts';
 
+/** The `serai acl auth-method update` command. */
 export const command: Command = {
   usage: 'acl auth-method update [options] <name>',
   help: `

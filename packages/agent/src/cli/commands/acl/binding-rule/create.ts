@@ -9,6 +9,7 @@ import { printData, schemaOf } from '../../../output/data.ts';
 import { bindingRuleText } from '../show.ts';
 import { bindingRuleFlags } from './flags.ts';
 
+/** The `serai acl binding-rule create` command. */
 export const command: Command = {
   usage: 'acl binding-rule create [options]',
   help: `

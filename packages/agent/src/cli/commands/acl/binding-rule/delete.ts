@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { findBindingRuleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai acl binding-rule delete` command. */
 export const command: Command = {
   usage: 'acl binding-rule delete [options] <id>',
   help: 'Deletes a binding rule. Tokens from earlier logins keep their permissions until they expire.',

@@ -9,6 +9,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { bindingRuleText } from '../show.ts';
 
+/** The `serai acl binding-rule info` command. */
 export const command: Command = {
   usage: 'acl binding-rule info [options] <id>',
   help: 'Shows a binding rule.',

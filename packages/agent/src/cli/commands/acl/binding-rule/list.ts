@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai acl binding-rule list` command. */
 export const command: Command = {
   usage: 'acl binding-rule list [options]',
   help: 'Lists the binding rules.',

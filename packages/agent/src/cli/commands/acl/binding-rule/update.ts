@@ -10,6 +10,7 @@ import { printData, schemaOf } from '../../../output/data.ts';
 import { bindingRuleText } from '../show.ts';
 import { bindingRuleFlags } from './flags.ts';
 
+/** The `serai acl binding-rule update` command. */
 export const command: Command = {
   usage: 'acl binding-rule update [options] <id>',
   help: 'Updates a binding rule. Fields without a flag are unchanged. The auth method cannot be changed.',

@@ -5,6 +5,7 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { applyPolicy, policyFlags, policyWorkload } from './write.ts';
 
+/** The `serai acl policy apply` command. */
 export const command: Command = {
   usage: 'acl policy apply [options] <name> <path>',
   help: `

@@ -6,6 +6,7 @@ import type { Command } from '../../../command.ts';
 import { connect } from '../../../connection/api.ts';
 import { applyPolicy, policyFlags, policyWorkload } from './write.ts';
 
+/** The `serai acl policy create` command. */
 export const command: Command = {
   usage: 'acl policy create [options] <path>',
   help: `

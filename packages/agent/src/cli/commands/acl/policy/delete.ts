@@ -6,6 +6,7 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai acl policy delete` command. */
 export const command: Command = {
   usage: 'acl policy delete [options] <name>',
   help: 'Deletes an ACL policy. Tokens and roles that reference it remain, but lose its permissions.',

@@ -6,6 +6,7 @@ import { UsageError } from '#base';
 import type { Command } from '../../../command.ts';
 import { auditLogFlags, findAuditLogFiles } from '../../audit/log-files.ts';
 
+/** The `serai acl policy generate` command. */
 export const command: Command = {
   usage: 'acl policy generate -token=<accessor id> [options] [file ...]',
   help: `

@@ -8,6 +8,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { policyText } from '../show.ts';
 
+/** The `serai acl policy info` command. */
 export const command: Command = {
   usage: 'acl policy info [options] <name>',
   help: 'Shows the rules of an ACL policy and the workloads that it is attached to.',

@@ -8,6 +8,7 @@ import type { Flags } from '../../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai acl policy list` command. */
 export const command: Command = {
   usage: 'acl policy list [options]',
   help: 'Lists ACL policies. A management token sees all policies; other tokens see their own.',

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { dataFlags } from '../../../output/data.ts';
 import { printPolicies } from './list.ts';
 
+/** The `serai acl policy self` command. */
 export const command: Command = {
   usage: 'acl policy self [options]',
   help: 'Lists the ACL policies of the current token and its roles. A management token has none.',

@@ -13,6 +13,7 @@ import { UsageError } from '#base';
 import type { Command, CommandContext } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 
+/** The `serai acl policy test` command. */
 export const command: Command = {
   usage: 'acl policy test <path> [<path>...]',
   help: `

@@ -5,6 +5,7 @@ import { UsageError } from '#base';
 import type { Command } from '../../../command.ts';
 import { readDocument } from '../../../common-flags.ts';
 
+/** The `serai acl policy validate` command. */
 export const command: Command = {
   usage: 'acl policy validate <path> [<path>...]',
   help: `

@@ -8,6 +8,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { roleText } from '../show.ts';
 
+/** The `serai acl role create` command. */
 export const command: Command = {
   usage: 'acl role create [options]',
   help: 'Creates an ACL role: a named set of policies for tokens and logins.',

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { findRoleId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai acl role delete` command. */
 export const command: Command = {
   usage: 'acl role delete [options] <id>',
   help: 'Deletes an ACL role. Tokens that have the role remain, but lose its permissions.',

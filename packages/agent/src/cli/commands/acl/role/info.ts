@@ -9,6 +9,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { roleText } from '../show.ts';
 
+/** The `serai acl role info` command. */
 export const command: Command = {
   usage: 'acl role info [options] <id>',
   help: 'Shows an ACL role.',

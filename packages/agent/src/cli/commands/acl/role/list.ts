@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList } from '../../../output/ui.ts';
 import { policyNames } from '../show.ts';
 
+/** The `serai acl role list` command. */
 export const command: Command = {
   usage: 'acl role list [options]',
   help: 'Lists ACL roles. A management token sees all roles; other tokens see their own.',

@@ -10,6 +10,7 @@ import type { Flags } from '../../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { roleText } from '../show.ts';
 
+/** The `serai acl role update` command. */
 export const command: Command = {
   usage: 'acl role update [options] <id>',
   help: 'Updates an ACL role. Fields without a flag are unchanged, and policies are added to the existing ones.',

@@ -6,6 +6,7 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai acl session end` command. */
 export const command: Command = {
   usage: 'acl session end [options] <session id>',
   help: 'Ends a web UI session, which signs the browser out. Its token remains valid.',

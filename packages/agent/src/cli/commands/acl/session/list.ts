@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatAge, formatUntil } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai acl session list` command. */
 export const command: Command = {
   usage: 'acl session list [options]',
   help: 'Lists the web UI sessions of the current token. A management token sees all sessions.',

@@ -9,6 +9,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { tokenText } from '../show.ts';
 import { roleLinks } from './role-links.ts';
 
+/** The `serai acl token create` command. */
 export const command: Command = {
   usage: 'acl token create [options]',
   help: `

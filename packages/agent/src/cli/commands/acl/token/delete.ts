@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { findTokenAccessorId } from '../../../connection/find-acl.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai acl token delete` command. */
 export const command: Command = {
   usage: 'acl token delete [options] <accessor id>',
   help: 'Deletes an ACL token. It stops working immediately, and streams and sessions that use it are closed.',

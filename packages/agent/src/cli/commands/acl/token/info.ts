@@ -9,6 +9,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { tokenText } from '../show.ts';
 
+/** The `serai acl token info` command. */
 export const command: Command = {
   usage: 'acl token info [options] <accessor id>',
   help: "Shows an ACL token. The secret is shown only to the token's own user.",

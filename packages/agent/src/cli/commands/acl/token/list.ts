@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai acl token list` command. */
 export const command: Command = {
   usage: 'acl token list [options]',
   help: 'Lists the ACL tokens, without their secrets.',

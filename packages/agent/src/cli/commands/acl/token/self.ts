@@ -8,6 +8,7 @@ import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { tokenText } from '../show.ts';
 
+/** The `serai acl token self` command. */
 export const command: Command = {
   usage: 'acl token self [options]',
   help: 'Shows the current ACL token: its policies, roles and expiry.',

@@ -11,6 +11,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { tokenText } from '../show.ts';
 import { roleLinks } from './role-links.ts';
 
+/** The `serai acl token update` command. */
 export const command: Command = {
   usage: 'acl token update [options] <accessor id>',
   help: `

@@ -9,6 +9,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatAge } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai job overview` command. */
 export const command: Command = {
   usage: 'job overview [options]',
   help: `

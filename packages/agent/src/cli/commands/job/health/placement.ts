@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../../connection/find.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatList, paint } from '../../../output/ui.ts';
 
+/** The `serai job placement` command. */
 export const command: Command = {
   usage: 'job placement [options] <job>',
   help: `

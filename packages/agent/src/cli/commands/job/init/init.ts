@@ -9,6 +9,7 @@ import type { Flags } from '../../../flags.ts';
 import { formatList } from '../../../output/ui.ts';
 import { chooseDriver } from './example-driver.ts';
 
+/** The `serai job init` command. */
 export const command: Command = {
   usage: 'job init [options] [filename]',
   help: `

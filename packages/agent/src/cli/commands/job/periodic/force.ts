@@ -8,6 +8,7 @@ import { findJob, jobTarget } from '../../../connection/find.ts';
 import { attempting } from '../../../failure.ts';
 import { followUnlessDetached } from '../../../monitor/follow.ts';
 
+/** The `serai job periodic force` command. */
 export const command: Command = {
   usage: 'job periodic force [options] <job>',
   help: 'Launches a periodic job immediately and monitors the evaluation. It ignores prohibit_overlap.',

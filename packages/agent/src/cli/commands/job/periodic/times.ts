@@ -10,6 +10,7 @@ import { formatList } from '../../../output/ui.ts';
 
 const daySeconds = 86_400;
 
+/** The `serai job periodic times` command. */
 export const command: Command = {
   usage: 'job periodic times [options] [job]',
   help: 'Shows the upcoming launch times of all periodic jobs, or of the given job.',

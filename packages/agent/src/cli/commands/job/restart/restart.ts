@@ -10,6 +10,7 @@ import { parseRestartOptions, restartFlags } from './options.ts';
 import { JobRestarter } from './restarter.ts';
 import { checkRestartTargets, selectAllocsToRestart } from './selection.ts';
 
+/** The `serai job restart` command. */
 export const command: Command = {
   usage: 'job restart [options] <job>',
   help: `

@@ -8,6 +8,7 @@ import { connect } from '../../../connection/api.ts';
 import { findJob, jobTarget } from '../../../connection/find.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai job tag apply` command. */
 export const command: Command = {
   usage: 'job tag apply [options] <job>',
   help: `

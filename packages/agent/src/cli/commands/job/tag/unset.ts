@@ -8,6 +8,7 @@ import { connect } from '../../../connection/api.ts';
 import { findJob, jobTarget } from '../../../connection/find.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai job tag unset` command. */
 export const command: Command = {
   usage: 'job tag unset [options] <job>',
   help: 'Removes a tag from a job version, which is then retained no longer than other versions.',

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 
+/** The `serai node intro create` command. */
 export const command: Command = {
   usage: 'node intro create [options]',
   help: `

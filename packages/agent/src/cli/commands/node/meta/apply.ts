@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { findNode } from '../../../connection/find.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai node meta apply` command. */
 export const command: Command = {
   usage: 'node meta apply [options] <key>=<value>...',
   help: `

@@ -10,6 +10,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatKeyValue, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
 
+/** The `serai node meta read` command. */
 export const command: Command = {
   usage: 'node meta read [options]',
   help: `

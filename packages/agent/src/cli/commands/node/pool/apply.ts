@@ -8,6 +8,7 @@ import { exactArgs, readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai node pool apply` command. */
 export const command: Command = {
   usage: 'node pool apply [options] <input>',
   help: `

@@ -9,6 +9,7 @@ import { formatBool } from '../../../output/format.ts';
 import { formatKeyValue, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
 
+/** The `serai node pool info` command. */
 export const command: Command = {
   usage: 'node pool info [options] <node-pool>',
   help: 'Shows a node pool: its description, metadata and scheduler configuration.',

@@ -5,6 +5,7 @@ import { exampleNodePoolFilename, exampleNodePoolHcl, exampleNodePoolJson } from
 import type { Command } from '../../../command.ts';
 import { writeExample } from '../../../example-file.ts';
 
+/** The `serai node pool init` command. */
 export const command: Command = {
   usage: 'node pool init [options] [filename]',
   help: `

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { jobTable } from '../../../sections/job.ts';
 
+/** The `serai node pool jobs` command. */
 export const command: Command = {
   usage: 'node pool jobs [options] <node-pool>',
   help: 'Lists the jobs of a node pool.',

@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { formatBool, shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai node pool nodes` command. */
 export const command: Command = {
   usage: 'node pool nodes [options] <node-pool>',
   help: 'Lists the nodes of a pool.',

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { formatUnixNano, shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai operator root keyring list` command. */
 export const command: Command = {
   usage: 'operator root keyring list [options]',
   help: 'Lists the root keys, which encrypt variables and sign workload identities. Key material is not shown.',

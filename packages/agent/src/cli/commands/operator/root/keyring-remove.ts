@@ -6,6 +6,7 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 
+/** The `serai operator root keyring remove` command. */
 export const command: Command = {
   usage: 'operator root keyring remove [options] <key ID>',
   help: `

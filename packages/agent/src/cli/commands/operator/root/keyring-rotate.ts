@@ -8,6 +8,7 @@ import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import { rootKeysText } from './keyring-list.ts';
 
+/** The `serai operator root keyring rotate` command. */
 export const command: Command = {
   usage: 'operator root keyring rotate [options]',
   help: `

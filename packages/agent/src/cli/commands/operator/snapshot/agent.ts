@@ -8,6 +8,7 @@ import { readDocument } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { keyFileFlag, snapshotKey } from '../../../snapshot-key.ts';
 
+/** The `serai operator snapshot agent` command. */
 export const command: Command = {
   usage: 'operator snapshot agent [options] [config-file]...',
   help: `

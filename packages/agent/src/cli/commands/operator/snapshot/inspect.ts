@@ -7,6 +7,7 @@ import { formatBytes, formatJson } from '../../../output/format.ts';
 import { formatKeyValue, formatList } from '../../../output/ui.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
+/** The `serai operator snapshot inspect` command. */
 export const command: Command = {
   usage: 'operator snapshot inspect [options] <file>',
   help: 'Verifies a snapshot file and summarizes its contents.',

@@ -7,6 +7,7 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
+/** The `serai operator snapshot restore` command. */
 export const command: Command = {
   usage: 'operator snapshot restore [options] <file>',
   help: 'Replaces the state of the servers with a snapshot. The file is verified before anything is changed.',

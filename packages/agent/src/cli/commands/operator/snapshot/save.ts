@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { formatTime } from '../../../output/format.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
+/** The `serai operator snapshot save` command. */
 export const command: Command = {
   usage: 'operator snapshot save [options] [file]',
   help: `

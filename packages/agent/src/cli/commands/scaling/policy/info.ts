@@ -11,6 +11,7 @@ import { formatKeyValue, formatList, type Ui } from '../../../output/ui.ts';
 import { heading } from '../../../sections/job.ts';
 import { scalingTargetText } from './target.ts';
 
+/** The `serai scaling policy info` command. */
 export const command: Command = {
   usage: 'scaling policy info [options] <policy>',
   help: 'Shows a scaling policy, by ID or ID prefix.',

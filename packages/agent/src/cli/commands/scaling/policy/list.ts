@@ -9,6 +9,7 @@ import { formatBool, shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 import { scalingTargetText } from './target.ts';
 
+/** The `serai scaling policy list` command. */
 export const command: Command = {
   usage: 'scaling policy list [options]',
   help: 'Lists the scaling policies of the namespace, which bound the counts of task groups.',

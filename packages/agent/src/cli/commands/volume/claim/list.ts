@@ -8,6 +8,7 @@ import { dataFlags, printData, schemaOf } from '../../../output/data.ts';
 import { shortId } from '../../../output/format.ts';
 import { formatList } from '../../../output/ui.ts';
 
+/** The `serai volume claim list` command. */
 export const command: Command = {
   usage: 'volume claim list [options]',
   help: 'Lists the claims that bind task groups to volumes because their volume block has sticky = true.',

@@ -9,6 +9,7 @@ import { attempting } from '../../../failure.ts';
 import { csiSecretFlag, parseKeyValuePairs, requireCsiVolume } from '../csi.ts';
 import { snapshotsText } from './list.ts';
 
+/** The `serai volume snapshot create` command. */
 export const command: Command = {
   usage: 'volume snapshot create [options] <volume> [name]',
   help: 'Creates a snapshot of a CSI volume. To restore it, set snapshot_id in a file for "volume create".',

@@ -7,6 +7,7 @@ import { connect } from '../../../connection/api.ts';
 import { attempting } from '../../../failure.ts';
 import { csiSecretFlag, csiSecretHeaders } from '../csi.ts';
 
+/** The `serai volume snapshot delete` command. */
 export const command: Command = {
   usage: 'volume snapshot delete [options] <plugin> <snapshot>',
   help: 'Deletes a snapshot of a CSI volume.',

@@ -11,6 +11,7 @@ import { csiSecretFlag, csiSecretHeaders } from '../csi.ts';
 
 const defaultPageSize = 30;
 
+/** The `serai volume snapshot list` command. */
 export const command: Command = {
   usage: 'volume snapshot list [options]',
   help: "Lists the snapshots of a CSI plugin's storage provider, including those created outside Serai.",

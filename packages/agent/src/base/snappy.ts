@@ -55,7 +55,7 @@ export function snappyDecode(block: Uint8Array, maxBytes: number): Buffer {
   let end = 0;
   const copy = (offset: number, count: number): void => {
     if (offset === 0 || offset > end || end + count > length) throw damaged();
-    // Byte by byte: a copy may reach into what it writes.
+    // Copy byte by byte, because the source may overlap the destination.
     for (let i = 0; i < count; i++, end++) out[end] = out[end - offset] ?? 0;
   };
   while (at < block.length) {

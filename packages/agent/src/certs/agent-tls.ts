@@ -64,7 +64,7 @@ export const noTls: TlsOptions = {
 
 /** The role and region that an agent's certificate is checked against. */
 export interface AgentTlsContext {
-  /** Loads the server's existing certificate at once, because reaching the state requires it. */
+  /** Loads the server's existing certificate immediately, because reaching the state requires it. */
   readonly early?: boolean;
   /** The agent is a server, so its certificate must have the server role. */
   readonly server: boolean;

@@ -25,7 +25,7 @@ export interface CheckConventions {
   };
   /** Whether a warning counts toward the success threshold instead of the failure threshold. */
   readonly warningIsSuccess: boolean;
-  /** Whether the first result sets the status at once, whatever the thresholds. */
+  /** Whether the first result sets the status immediately, regardless of the thresholds. */
   readonly firstResultCounts: boolean;
   readonly text: CheckTexts;
 }

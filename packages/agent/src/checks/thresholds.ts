@@ -18,7 +18,7 @@ export interface Streak {
   readonly failures: number;
 }
 
-/** The streak before the first probe. If the first result counts at once, both counters start at their thresholds. */
+/** The streak before the first probe. If the first result sets the status, both counters start at their thresholds. */
 export function initialStreak(thresholds: Thresholds, { firstResultCounts }: CheckConventions): Streak {
   return firstResultCounts
     ? { successes: thresholds.SuccessBeforePassing, failures: thresholds.FailuresBeforeCritical }

@@ -110,7 +110,7 @@ export interface ClientOptions {
   /** Refresh interval of Vault secrets without a lease. */
   readonly vaultDefaultLeaseMs: number;
 
-  /** Dev mode: first heartbeat at once, link-local addresses and loopback allowed. */
+  /** Dev mode: the first heartbeat is immediate, and link-local and loopback addresses are allowed. */
   readonly devMode: boolean;
   /** Kill all tasks and remove their directories when the client stops (dev mode). */
   readonly destroyAllocsOnStop: boolean;

@@ -50,7 +50,7 @@ interface EngineDependencies {
   readonly metrics: Metrics;
   /** Returns this server's certificate for its etcd peers. */
   readonly certificate: () => PeerCertificate | undefined;
-  /** A managed etcd is not a member any more: this server has to join again. */
+  /** Called when the managed etcd was removed from its cluster, so that this server must rejoin. */
   readonly onRemoved?: () => void;
   /** See `ManagedEtcdDependencies`. */
   readonly tunnelPeers?: TunnelPeers;

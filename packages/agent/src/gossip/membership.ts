@@ -62,7 +62,7 @@ export interface Membership {
   join(addresses: readonly string[]): Promise<JoinResult>;
   /** Leaves gracefully, so that other members show this one as left instead of failed. */
   leave(): Promise<void>;
-  /** A failed member counts as left from now on; with `prune` it is forgotten at once. @throws AppError `not-found` */
+  /** Marks a failed member as left; with `prune`, removes it immediately. @throws AppError `not-found` */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;
   /** Replaces this member's tags; the others see it as an update. */
   setTags(tags: Readonly<Record<string, string>>): void;

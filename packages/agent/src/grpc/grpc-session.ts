@@ -243,7 +243,7 @@ export class GrpcStream {
     this.#stream.end();
   }
 
-  /** Ends the stream with this error for whoever reads it. */
+  /** Fails the stream, so that its reader receives this error. */
   fail(error: GrpcError): void {
     this.#failure ??= error;
     this.#stream.close(http2().constants.NGHTTP2_CANCEL);

@@ -20,7 +20,7 @@ export class ProtoWriter {
     this.#at = sizeHint;
   }
 
-  /** Zero is not written: it is what a missing field means. */
+  /** Writes an integer field. Zero is omitted, since it is the default. */
   number(field: number, value: number | bigint): void {
     if (value === 0 || value === 0n) return;
     this.#varint(value);

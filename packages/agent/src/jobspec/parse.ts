@@ -45,7 +45,7 @@ export interface ParseJobInput {
 export interface ParseJobDependencies {
   /** for uuidv4() and the like */
   readonly random: Random;
-  /** what file functions may read; absent: they report that file access is off */
+  /** The files that HCL's file functions may read. If absent, they report that file access is disabled. */
   readonly files?: FileAccess;
   readonly limits?: HclLimits;
 }

@@ -30,7 +30,7 @@ export function jobSpecChanged(a: Job, b: Job): boolean {
   );
 }
 
-/** A group without what the state store wrote into its scaling policy. */
+/** Returns a group without the server-assigned ID and indexes of its scaling policy. */
 function userPart(group: TaskGroup): TaskGroup {
   const scaling = group.Scaling;
   return scaling ? { ...group, Scaling: { ...scaling, ID: '', CreateIndex: 0, ModifyIndex: 0 } } : group;

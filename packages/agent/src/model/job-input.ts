@@ -21,7 +21,7 @@ function isData(value: unknown): value is Data {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Keys by which a job of the API is told from a job file written in HCL's JSON syntax. */
+/** Keys that distinguish an API job from a job file in HCL's JSON syntax. */
 const apiKeys: ReadonlySet<string> = new Set([
   'job',
   'id',

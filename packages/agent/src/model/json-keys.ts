@@ -24,7 +24,7 @@ interface Frame {
   readonly path: string;
   readonly isObject: boolean;
   readonly seen: Set<string>;
-  /** of the value that comes next */
+  /** The schema of the next value. */
   next: Schema | undefined;
   nextPath: string;
   index: number;

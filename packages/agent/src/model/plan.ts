@@ -38,7 +38,7 @@ export interface Plan {
    * (delayed reschedules, timeouts of disconnected clients).
    */
   readonly followups: readonly Evaluation[];
-  /** what is meant to happen per task group; only when the evaluation asks for it (`job plan`) */
+  /** The intended changes per task group. Only set if the evaluation requests it (`job plan`). */
   readonly annotations: PlanAnnotations | null;
 }
 

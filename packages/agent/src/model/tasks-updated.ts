@@ -38,7 +38,7 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   return undefined;
 }
 
-/** Affinities and spreads of all levels: a change asks for another choice of nodes. */
+/** Reports a change in affinities or spreads at any level, which requires selecting nodes again. */
 function placementReason(a: Job, b: Job, groupName: string): string | undefined {
   if (!equalSets(combinedAffinities(a, groupName), combinedAffinities(b, groupName))) return 'affinities';
   if (!equalSets(combinedSpreads(a, groupName), combinedSpreads(b, groupName))) return 'spreads';
@@ -112,7 +112,7 @@ function resourcesUpdated(a: Resources | null, b: Resources | null): boolean {
   return networksUpdated(a.Networks, b.Networks);
 }
 
-/** Compares what was asked for: a dynamic port's number is a result of placement and does not count. */
+/** Compares the requested networks. Dynamic port numbers result from placement and are ignored. */
 function networksUpdated(
   a: readonly NetworkResource[] | null,
   b: readonly NetworkResource[] | null,

@@ -76,7 +76,7 @@ export class PlacementFailures {
   }
 }
 
-/** What each task asked for, when it was resources that were missing. */
+/** Adds each task's requested resources to the metric, if placement failed for lack of resources. */
 function withExhaustedResources(metric: AllocMetric, group: TaskGroup): AllocMetric {
   if (metric.NodesExhausted === 0) return metric;
   const asked = (group.Tasks ?? []).flatMap((task) =>

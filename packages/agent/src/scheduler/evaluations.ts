@@ -68,7 +68,7 @@ export function blockedEvaluation(
     /** quota that it waits for as well; '': none */
     quotaReached: string;
     failed: Readonly<Record<string, AllocMetric>> | null;
-    /** the plans could not be committed, so it is not known what is missing */
+    /** Whether the plans could not be committed, so that the missing capacity is unknown. */
     conflicts?: boolean;
     nodeId?: string;
     snapshotIndex: number;

@@ -134,7 +134,7 @@ class GenericAttempt {
     this.#builder.deployment = wanted.deployment ?? null;
   }
 
-  /** Replacements of running allocations first: they free what they take. */
+  /** Places all allocations. Replacements of running ones go first, since they free the resources that they need. */
   *#placeAll(wanted: ReconcileResult): Generator<YieldPoint, void, unknown> {
     if (wanted.place.length === 0) return;
     for (const stop of wanted.stop) this.#placing.proposal.stop(stop.alloc);

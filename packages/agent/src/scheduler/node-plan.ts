@@ -55,7 +55,7 @@ export function evaluateNodePlan(state: NodeState, plan: NodeChanges, nodeId: st
   return allocsFit(node, [...kept, ...updated], added);
 }
 
-/** Nothing is stopped or changed, and nothing that is added could collide with what is there. */
+/** Whether a plan only adds allocations to a node, with nothing that could collide with existing ones. */
 function addsAmountsOnly(state: NodeState, plan: NodeChanges, nodeId: string): boolean {
   if (!state.nodeAllocs || !state.alloc || plan.nodeUpdate.has(nodeId) || plan.nodePreemptions.has(nodeId))
     return false;

@@ -58,7 +58,7 @@ interface Stack {
   readonly ranking: Ranking;
   readonly fit: GroupFit;
   readonly hasVolumes: boolean;
-  /** undefined: the operator does not want it for this kind of job */
+  /** Undefined if preemption is disabled for this job type. */
   readonly preemptor: Preemptor | undefined;
 }
 
@@ -72,9 +72,9 @@ export class Placer {
   readonly #tieSeed: number;
   readonly fleet: Fleet;
   readonly proposal: Proposal;
-  /** undefined: no limit but the nodes' */
+  /** Undefined if no quota applies. */
   readonly quota: QuotaBudget | undefined;
-  /** what was learnt about classes while looking for nodes */
+  /** The node class eligibility found while searching for nodes. */
   readonly eligibility = new Eligibility();
   /** the same for nodes that allocations are on already: kept apart, it explains no failure */
   readonly #present = new Eligibility();
@@ -151,7 +151,7 @@ export class Placer {
     return filter.refuse(node, this.fleet.classId[row] ?? 0);
   }
 
-  /** Says why a node's volumes are not for this allocation; undefined: it needs none. */
+  /** Returns a function that gives the reason why a node's volumes don't suit an allocation. Undefined if it needs none. */
   volumeRule(
     of: Pick<PlaceRequest, 'job' | 'group' | 'name'>,
   ): ((node: Node) => string | undefined) | undefined {
@@ -197,7 +197,7 @@ export class Placer {
     return this.#picks.float();
   }
 
-  /** What differs between the nodes of a class: volumes that somebody else writes to, or that the group had before. */
+  /** Builds the volume checks that vary within a node class: other writers, and the group's sticky volumes. */
   #volumeRule({
     job,
     group,

@@ -175,7 +175,7 @@ interface BlockInput {
   readonly nowNs: number;
 }
 
-/** The evaluation that waits for what could not be placed. */
+/** Returns the blocked evaluation that waits for capacity for the failed placements, if there are any. */
 function blockedFor(input: BlockInput, deps: SchedulerDeps): Evaluation | undefined {
   const { evaluation, attempt, failed, conflict } = input;
   if (!failed && !conflict) return undefined;

@@ -131,7 +131,7 @@ export class Server {
     await this.#context.vaults.configure(vaults);
   }
 
-  /** Resolves once this server leads, or follows one that does. What was started is stopped again when it fails. */
+  /** Resolves once this server leads or follows a leader. On failure, it stops everything that it started. */
   async start(): Promise<void> {
     try {
       await this.#start();

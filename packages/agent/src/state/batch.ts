@@ -37,7 +37,7 @@ interface Member {
 /** A row as the batch leaves it. */
 interface Written extends StoredChange {
   readonly change: RowChange;
-  /** what it takes of the engine's limit */
+  /** Its size, as counted against the engine's batch limit. */
   readonly bytes: number;
 }
 

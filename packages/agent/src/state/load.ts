@@ -75,7 +75,7 @@ class Loader {
   readonly #version = (key: string): JobVersion | undefined => this.#tables.jobVersions.rows.get(key);
 
   #put<N extends TableName>(table: N, key: string, row: TableRows[N]): void {
-    // A key comes once.
+    // Each key occurs only once.
     const change = {
       key,
       before: undefined,

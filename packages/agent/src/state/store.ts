@@ -92,7 +92,7 @@ export class StateStore {
   readonly #nodeChanges = new NodeChanges();
   readonly #interner = new Interner(sharedValues);
   #current = new StateSnapshot(0, { tables: emptyTables(), tableIndexes: {} }, this.#nodeChanges);
-  /** counts restores: a query that started before one answers at once */
+  /** Counts restores. A blocking query that started before a restore returns immediately. */
   #generation = 0;
 
   constructor(options: StateStoreOptions, dependencies: { clock: Clock }) {

@@ -164,7 +164,7 @@ export class SupervisedTask {
     return cgroup === undefined ? undefined : await this.#deps.cgroups.usage(cgroup);
   }
 
-  /** Stops watching; the task goes on. Waiters stay until they are aborted. */
+  /** Stops watching the task, which keeps running. Waiters remain until they are aborted. */
   release(): void {
     this.#socket?.removeAllListeners('close');
     this.#socket?.destroy();

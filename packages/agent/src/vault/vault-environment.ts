@@ -41,7 +41,7 @@ export function vaultOf(
   return { caller: new VaultClient(server, dependencies), token: new Secret(token), address };
 }
 
-/** What `vault login` has left. */
+/** Returns the token that `vault login` saved, or ''. */
 function loggedIn({ HOME: home = '' }: Environment): string {
   if (home === '') return '';
   try {

@@ -30,7 +30,7 @@ export interface SetupStep {
   readonly what: string;
   /** '' : it is as it should be */
   readonly lacks: string;
-  /** undefined: the operator has to fix it. */
+  /** Undefined if the operator must fix it manually. */
   readonly write: (() => Promise<void>) | undefined;
   /** What the operator must know after the write. */
   readonly note?: string;
@@ -66,7 +66,7 @@ class Vault {
     await this.#caller.call({ path, body, token: this.#token });
   }
 
-  /** A step that writes what differs from the wish. */
+  /** Returns a step that writes the target if Vault's current value differs. */
   async step(
     what: string,
     target: Target,
@@ -303,7 +303,7 @@ const serverPolicy = (role: string): string =>
     .map(([path, capability]) => `path "${path}" {\n  capabilities = ["${capability}"]\n}\n`)
     .join('\n');
 
-/** Lists come back in another order or as one text; what is not told can't differ. */
+/** Compares a value from Vault with the desired one. Vault may reorder a list or return it as one string. */
 function isSame(found: unknown, wanted: unknown): boolean {
   if (found === undefined || found === null) return Array.isArray(wanted) && wanted.length === 0;
   if (Array.isArray(wanted)) {

@@ -11,7 +11,7 @@ export const AttentionItem = struct('AttentionItem', {
   Severity: str,
   /** `job`, `node`, `datacenter` (for many of its nodes), `server`, `token`, `certificate` or `authority`. */
   Object: str,
-  /** '' for what belongs to none */
+  /** '' for objects without a namespace. */
   Namespace: str,
   /** The ID of a node, token or certificate, or the name of a job. */
   ID: str,

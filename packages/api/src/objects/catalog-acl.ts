@@ -20,7 +20,7 @@ export interface ServiceIdentity extends Static<typeof ServiceIdentity> {}
 export const NodeIdentity = struct('ACLNodeIdentity', { NodeName: str, Datacenter: str });
 export interface NodeIdentity extends Static<typeof NodeIdentity> {}
 
-/** What a token and a role may hold. */
+/** The fields that grant permissions to both tokens and roles. */
 const grants = {
   Policies: opt(list(CatalogLink)),
   ServiceIdentities: opt(list(ServiceIdentity)),

@@ -39,7 +39,7 @@ const weights = struct('ServiceWeights', { Passing: int, Warning: int });
 
 /** One service instance registered on a catalog node. */
 export const CatalogService = struct('CatalogService', {
-  /** '' for what is no part of a mesh */
+  /** '' for a service that is not a mesh proxy or gateway. */
   Kind: opt(str),
   ID: str,
   Service: str,

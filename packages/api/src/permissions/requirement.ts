@@ -84,7 +84,7 @@ const phrases: Partial<Readonly<Record<Permission, string>>> = {
 export function requirementText(requirement: Requirement): string {
   if (typeof requirement !== 'string') {
     const [parts, word] = 'anyOf' in requirement ? [requirement.anyOf, 'or'] : [requirement.allOf, 'and'];
-    // What is about the namespace, too, need not say it again.
+    // Omit the namespace prefix if the previous part already has it.
     return parts
       .map(requirementText)
       .map((text, at, all) =>

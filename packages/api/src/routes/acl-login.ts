@@ -63,7 +63,7 @@ const manages: Security = {
   rate: 'write',
   audit: 'critical',
 };
-/** Who logs in has no token yet. */
+/** Security settings for login routes, whose callers have no token yet. */
 const logsIn: Security = { ...manages, callers: 'anyone', rate: 'expensive' };
 const reading = {
   methods: read,

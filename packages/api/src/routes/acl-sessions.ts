@@ -28,7 +28,7 @@ export const UISignInBody = struct('', {
   Root: str,
 });
 
-/** Who signs in has shown nothing yet. */
+/** Security settings for sign-in routes, whose callers are not authenticated yet. */
 const signsIn: Security = {
   callers: 'anyone',
   bodyLimitBytes: smallBodyBytes,

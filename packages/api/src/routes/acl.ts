@@ -68,7 +68,7 @@ export const OneTimeExchangeResponse = struct('OneTimeTokenExchangeResponse', {
   Index: uint,
 });
 
-/** Who holds a policy, a token or a role may read it too; the endpoints look at that. */
+/** Callers may read their own policies, tokens and roles. The endpoints enforce that. */
 const reads: Security = {
   callers: 'user',
   bodyLimitBytes: 0,

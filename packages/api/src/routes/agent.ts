@@ -165,7 +165,7 @@ export const agentRoutes = {
     ...reading,
     name: 'agent.tls',
     path: '/v1/agent/tls',
-    // what the configuration files say now, checked as a reload would check it
+    // `configured` reports the current configuration files, validated as for a reload.
     query: { configured: flag },
     response: json(AgentTls),
     security: readAgent,
@@ -174,7 +174,7 @@ export const agentRoutes = {
     name: 'agent.reload',
     methods: write,
     path: '/v1/agent/reload',
-    // For the time until the next reload: what a migration needs of a server, whatever its files say.
+    // Overrides that a migration needs. They take precedence over the files until the next reload.
     query: { rpc_upgrade_mode: flag, heartbeat_grace: text },
     request: noBody,
     response: emptyResponse,
@@ -208,7 +208,7 @@ export const agentRoutes = {
     ...keyring,
     name: 'agent.keyring-list',
     path: '/v1/agent/keyring/list',
-    /** `ids`, ours: what the keys are known by, instead of the keys */
+    /** Serai extension: `ids` returns key IDs instead of the keys. */
     query: { ids: flag },
     request: noBody,
   }),

@@ -41,7 +41,7 @@ import {
 
 /** Nomad looks at no method here. */
 const anyMethod: readonly HttpMethod[] = ['GET', 'PUT', 'POST'];
-/** The api client's choice comes first. */
+/** The API client uses the first method. */
 const anyWrite: readonly HttpMethod[] = ['PUT', 'POST', 'GET'];
 
 /** Body of a dynamic node metadata update. A null value removes the key. */

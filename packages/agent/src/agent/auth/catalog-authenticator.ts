@@ -38,7 +38,7 @@ export class CatalogAuthenticator implements Authenticator {
     this.#deps = dependencies;
   }
 
-  /** A secret keeps its accessor, so a cached identity is used at once: an outage does not delay known tokens. */
+  /** A secret's accessor never changes, so cached identities are used immediately and an outage does not delay them. */
   async authenticate(credentials: Credentials, route: Route): Promise<Identity> {
     const token = credentials.token || this.#deps.defaultToken();
     if (token === '') return anonymous;
@@ -55,7 +55,7 @@ export class CatalogAuthenticator implements Authenticator {
     return cached.identity;
   }
 
-  /** Resolves to undefined for a token that nobody knows. Rejects if no server responds. */
+  /** Resolves to undefined for an unknown token. Rejects if no server responds. */
   async #lookUp(credentials: Credentials, route: Route): Promise<Identity | undefined> {
     const { rpc, authenticator } = this.#deps;
     const query = { Region: this.#region, AllowStale: true, AuthToken: credentials.token };

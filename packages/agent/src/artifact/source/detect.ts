@@ -76,7 +76,7 @@ function withScheme(text: string): { readonly address: string; readonly getter?:
   return { address: text };
 }
 
-/** `github.com/who/what/folder` → `https://github.com/who/what.git//folder` */
+/** `github.com/owner/repo/dir` → `https://github.com/owner/repo.git//dir` */
 function repository(text: string): string {
   const [before = '', subdirectory = ''] = splitOnce(text, '//');
   const [host, who, what, ...deeper] = before.split('/').filter((part) => part !== '');

@@ -133,7 +133,7 @@ export class SinkQueue {
   }
 
   async #work(): Promise<void> {
-    // What is added in the same turn goes out together.
+    // Batch the entries that are added in the same tick.
     await Promise.resolve();
     while (this.#lines.length > 0 || this.#reopen) {
       const lines = this.#lines;

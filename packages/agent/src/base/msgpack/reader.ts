@@ -182,7 +182,7 @@ export class MsgpackReader {
     return this.fail(`cannot decode map: unrecognized descriptor byte: ${describeTypeByte(byte)}`);
   }
 
-  /** Length of a string or binary; the bytes come next and are there. */
+  /** Reads the length of a string or binary, and checks that its bytes are available. */
   rawHeader(wanted: string): number {
     const byte = this.peek();
     if ((byte & 0xe0) === 0xa0) return this.#count(byte & 0x1f, 1, 1);
@@ -222,7 +222,7 @@ export class MsgpackReader {
     }
   }
 
-  /** interface{}: what JSON would give, numbers as doubles. */
+  /** Decodes Go's `interface{}` into JSON-like values, with numbers as doubles. */
   any(): unknown {
     const byte = this.peek();
     if (byte <= 0x7f || byte >= 0xe0 || (byte >= 0xcc && byte <= 0xd3)) return this.int();

@@ -82,7 +82,7 @@ async function empty(directory: FileHandle, removal: Removal, depth: number): Pr
   const entries = (await opendir(`${selfPath(directory)}/`, { encoding: 'buffer' as BufferEncoding })) as Dir;
   for await (const entry of entries) {
     const name = entry.name as unknown as Name;
-    // Not asked of what is a directory anyway: most entries of an allocation are.
+    // Skip the attempt for known directories, which most entries of an allocation are.
     if (!entry.isDirectory() && (await removeLeaf(directory, name))) continue;
     if (depth + 1 >= maxOpenLevels) {
       const shelf = `.serai-${Buffer.from(removal.random.bytes(8)).toString('hex')}`;

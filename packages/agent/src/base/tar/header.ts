@@ -70,7 +70,7 @@ function block(entry: TarEntry, type: string): Buffer {
   };
   const octal = (field: Field, value: number): void => {
     const digits = field.length - 1;
-    // what does not fit is in a record
+    // A value that is too large for the field is stored in a pax record instead.
     const told = value < 8 ** digits ? Math.max(0, Math.floor(value)) : 0;
     out.write(`${told.toString(8).padStart(digits, '0')}\0`, field.at);
   };

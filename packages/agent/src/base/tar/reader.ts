@@ -164,7 +164,7 @@ class ByteReader {
     return Buffer.concat(pieces);
   }
 
-  /** The next bytes; counts down what is left of them. */
+  /** Yields the next bytes and subtracts them from `left`. */
   async *part(left: { bytes: number }): AsyncGenerator<Buffer> {
     while (left.bytes > 0) {
       if (await this.isAtEnd()) throw new AppError('invalid', 'an archive ends too early');

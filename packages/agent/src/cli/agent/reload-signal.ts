@@ -11,12 +11,12 @@ function onSignal(): void {
   else state.isPending = true;
 }
 
-/** Holds SIGHUP from now on, for the life of the process. */
+/** Holds SIGHUP from now on, for the lifetime of the process. */
 export function deferReloadSignal(): void {
   if (!process.listeners('SIGHUP').includes(onSignal)) process.on('SIGHUP', onSignal);
 }
 
-/** Calls `reload` for each SIGHUP, and at once if one was held. The returned function resumes holding. */
+/** Calls `reload` for each SIGHUP, and immediately if one was held. The returned function resumes holding. */
 export function onReloadSignal(reload: () => void): () => void {
   deferReloadSignal();
   state.reload = reload;

@@ -185,7 +185,7 @@ class ShapeReader {
     );
   }
 
-  /** `audit { type = "file" path = … }` is what people write for a sink. */
+  /** Accepts `audit { type = "file" path = … }` as shorthand for a sink block. */
   #readBareSink(body: RawBody, target: Target): boolean {
     const attributes = body.everything().attributes;
     const typeAttribute = attributes.find((each) => each.name === 'type');

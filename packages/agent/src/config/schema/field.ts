@@ -153,7 +153,7 @@ export function secret(): ValueField<Secret | null> {
 
 /** Declares a boolean configuration key. */
 export function flag(initial = false, extra: Extra<boolean> = {}): ValueField<boolean> {
-  // What is on by default could otherwise never be turned off.
+  // Otherwise a flag that defaults to true could never be turned off.
   const explicit = extra.explicit ?? initial;
   const how = { read: (attribute: Attribute) => attribute.bool(), isZero: (each: boolean) => !each };
   return value('', initial, how, { ...extra, explicit });

@@ -73,9 +73,9 @@ export const tls = {
   tls_prefer_server_cipher_suites: flag(false, {
     notice: () => 'tls.tls_prefer_server_cipher_suites has no effect since Nomad 1.9. Remove it.',
   }),
-  /** Not Nomad's: certificates come from the region's own CA. */
+  /** Serai extension: certificates are issued by the region's own CA. */
   auto: flag(false),
-  /** Not Nomad's: life of the certificates that the servers issue. */
+  /** Serai extension: lifetime of the certificates that the servers issue. */
   leaf_ttl: duration(72 * hour),
   /** Not Nomad's: path of Vault's PKI engine whose CA signs that of the region. */
   vault_pki: text(''),

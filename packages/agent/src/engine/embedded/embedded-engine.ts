@@ -273,7 +273,7 @@ export class EmbeddedEngine implements Engine {
     throw new AppError('internal', `no log in state directory "${this.#directory}"`);
   }
 
-  /** Opens the newest log for writing, without what a crash left at its end. */
+  /** Opens the newest log for writing, and discards any partial write that a crash left at its end. */
   async #goOn(file: DiskFile, log: { path: string; from: number }, scan: LogScan): Promise<LogFile> {
     const { index, end, cutBytes } = scan;
     if (cutBytes === 0) return new LogFile(file, { ...log, index, end, size: scan.size });

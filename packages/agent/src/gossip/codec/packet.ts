@@ -87,7 +87,7 @@ export function decompressMessage(body: Buffer, maxBytes: number): Buffer {
   return unpackLzw(packed ?? new Uint8Array(), maxBytes);
 }
 
-/** Complete parts of a compound; what is cut off is left out. */
+/** Yields the complete messages of a compound packet. Truncated ones are dropped. */
 function* partsOf(compound: Buffer): Generator<Buffer> {
   const count = compound[1];
   if (count === undefined || compound.length < 2 + count * 2)

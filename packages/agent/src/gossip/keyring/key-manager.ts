@@ -66,7 +66,7 @@ export class KeyManager {
     const primary = new Map<string, number>();
     const heard = new Set<string>();
     const onAnswer = (from: string, payload: Buffer): void => {
-      // The first answer may come after the second question.
+      // A member may respond to both the query and its retry.
       if (heard.has(from)) return;
       heard.add(from);
       silent.delete(from);
@@ -88,7 +88,7 @@ export class KeyManager {
     return { members, answered: heard.size, silent: [...silent], problems, notes, keys, primary };
   }
 
-  /** Resolves when nobody is silent any more, or time is up. */
+  /** Sends a query, and resolves when all members have responded or it times out. */
   #ask(
     question: Pick<QueryOptions, 'name' | 'payload' | 'nodes'>,
     { silent, onAnswer }: Pick<QueryOptions, 'onAnswer'> & { readonly silent: ReadonlySet<string> },

@@ -55,7 +55,7 @@ export class Coordinates {
     return this.#own;
   }
 
-  /** What each answer to a ping carries. */
+  /** Returns this member's encoded coordinate, which each ping ack carries. */
   payload(): Buffer {
     this.#payload ??= withType(payloadVersion, encodeMsgpack(shape, this.#own));
     return this.#payload;

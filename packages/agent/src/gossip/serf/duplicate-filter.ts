@@ -21,7 +21,7 @@ export class DuplicateFilter {
     this.#clock = clock;
   }
 
-  /** Nothing before this time is news any more. */
+  /** Treats all messages before this Lamport time as already seen. */
   ignoreBefore(time: number): void {
     if (this.#clock.isPlausible(time)) this.#oldest = Math.max(this.#oldest, time);
   }

@@ -132,7 +132,7 @@ export class MemberRegistry {
     return true;
   }
 
-  /** What the others are told in an exchange. */
+  /** Returns the status times and departed members to send in a push/pull exchange. */
   state(): { readonly times: Record<string, number>; readonly left: string[] } {
     const times: Record<string, number> = {};
     const left: string[] = [];

@@ -91,7 +91,7 @@ export class QueryHandler {
     this.#queries = new OpenQueries({ clock: this.clock, timers: deps.timers, random: deps.random });
   }
 
-  /** Asks all members, this one too. @returns a function that waits for no more answers */
+  /** Sends a query to all members, including this one. Returns a function that stops collecting responses. */
   ask(options: QueryOptions): () => void {
     const query = this.#queries.start(options, this.#deps.swim.table.self);
     this.onQuery(encodeSerf('query', query));
@@ -125,7 +125,7 @@ export class QueryHandler {
     if (isFirst) this.#seen.ignoreBefore(time);
   }
 
-  /** Names that begin with `_serf_` are questions of Serf itself; others nobody here can answer. */
+  /** Responds to Serf's internal queries, whose names begin with `_serf_`. Others are ignored. */
   #answer(query: QueryMessage): void {
     const payload = Buffer.from(query.Payload ?? []);
     if (query.Name === '_serf_conflict') {
@@ -163,7 +163,7 @@ export class QueryHandler {
   }
 }
 
-/** Cuts a list of keys to what an answer may hold. */
+/** Encodes a key response, truncating the key list to the response size limit. */
 function fitted(response: KeyResponse): Buffer {
   const whole = encodeSerf('keyResponse', response);
   const room = maxQueryBytes - 64;

@@ -36,7 +36,7 @@ export class Reconnector {
     });
   }
 
-  /** With many failed among few others each one is tried more rarely: not all at once. */
+  /** Tries to reconnect to one random failed member, so that attempts are spread out. */
   #try(): void {
     const { random, members } = this.#deps;
     const all = members();

@@ -23,7 +23,7 @@ import { type UserEvent, UserEvents } from './user-events.ts';
 
 /** Maximum number of queued Serf broadcasts of each kind. Beyond it, those sent most often are dropped. */
 const maxQueuedMessages = 4096;
-/** memberlist 1 to 5, speaking 2; Serf 2 to 5, speaking 4: what Nomad's servers say. */
+/** Minimum, maximum and current protocol versions of memberlist, then of Serf. They match Nomad's servers. */
 const versions = Buffer.from([1, 5, 2, 2, 5, 4]);
 
 export interface SerfOptions {
@@ -140,7 +140,7 @@ export class Serf {
     return this.swim.outputs();
   }
 
-  /** When `advance` must be called next; undefined: not before something comes in. */
+  /** Returns when `advance` must be called next, or undefined if no timer is pending. */
   nextMs(): number | undefined {
     return this.#timers.nextMs();
   }
@@ -288,7 +288,7 @@ export class Serf {
   #mergeState(state: Buffer): void {
     // Members of memberlist alone have none.
     if (state.length === 0) return;
-    // Only then: a server joins more than once, and what it has just asked or said is under way meanwhile.
+    // Only the first merge discards older events and queries. During a later join, recent ones may still be in flight.
     const isFirst = !this.#hasMet;
     this.#hasMet = true;
     const remote = decodeSerf('pushPull', state);

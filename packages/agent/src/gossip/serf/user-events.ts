@@ -58,7 +58,7 @@ export class UserEvents {
     }
   }
 
-  /** @param isFirst what was before is over */
+  /** Merges a peer's event clock. On the first merge, all earlier events are ignored. */
   mergeClock(time: number, isFirst: boolean): void {
     if (time > 0) this.clock.witness(time - 1);
     if (isFirst) this.#seen.ignoreBefore(time);

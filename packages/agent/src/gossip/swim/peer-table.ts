@@ -60,7 +60,7 @@ export class PeerTable {
   readonly #timing: SwimTiming;
   readonly #deps: PeerTableDependencies;
   readonly #byName = new Map<string, Peer>();
-  /** in the order of probing; new ones come in anywhere */
+  /** The peers in probe order. New ones are inserted at random positions. */
   #order: Peer[] = [];
   #leaving = false;
 
@@ -97,7 +97,7 @@ export class PeerTable {
     return [...chosen];
   }
 
-  /** Forgets who is gone for long, and shuffles. Called after each round of probes. */
+  /** Removes long-departed peers and shuffles the probe order. Called after each round of probes. */
   renew(): void {
     const { timers, random } = this.#deps;
     const oldest = timers.nowMs - this.#timing.gossipToTheDeadMs;
@@ -140,7 +140,7 @@ export class PeerTable {
       port: news.Port || this.self.address.port,
     };
     const moved = known !== undefined && !sameAddress(known.address, address);
-    // Who is gone may come back elsewhere: a machine that was replaced, a container that was started anew.
+    // Only a departed member may change its address, as when a machine is replaced or a container restarts.
     if (moved && isAliveOrSuspect(known)) {
       const addresses = { known: known.address.host, claimed: address.host };
       this.#deps.log.warn('two members have the same name', { member: name, ...addresses });
@@ -252,13 +252,13 @@ export class PeerTable {
     this.#deps.listener.gone(peer);
   }
 
-  /** Tells the others that this member is here. */
+  /** Broadcasts that this member is alive. */
   announce(): void {
     const news = { ...describe(this.self), Node: this.self.name };
     this.#deps.broadcasts.add(encodeMessage('alive', news), { about: this.self.name });
   }
 
-  /** @param onBroadcast the others were told, as far as possible */
+  /** Broadcasts that this member is leaving. `onBroadcast` is called once that message has been sent. */
   leave(onBroadcast: () => void): void {
     this.#leaving = true;
     const { name, incarnation } = this.self;

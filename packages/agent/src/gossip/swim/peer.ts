@@ -20,7 +20,7 @@ export const stateNumbers: readonly PeerState[] = ['alive', 'suspect', 'dead', '
 export interface Peer {
   readonly name: string;
   address: Address;
-  /** what it says of itself; at most 512 bytes */
+  /** The member's own metadata, at most 512 bytes. */
   meta: Buffer;
   /** least, most and current version of memberlist's protocol, then of Serf's */
   versions: Buffer;

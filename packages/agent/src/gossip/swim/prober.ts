@@ -24,9 +24,9 @@ export interface ProberDependencies {
   readonly log: Logger;
   /** Sends the messages in one packet, with news if there is room. */
   readonly send: (to: Address, ...messages: readonly Buffer[]) => void;
-  /** Asks over TCP; an answer comes back through `streamAnswered`. */
+  /** Sends a ping over TCP. The ack arrives through `streamAnswered`. */
   readonly sendStream: (peer: Peer, request: { readonly seqNo: number; readonly timeoutMs: number }) => void;
-  /** What this member tells with each answer. */
+  /** Returns the payload of this member's acks. */
   readonly ackPayload: () => Uint8Array | null;
   readonly onAnswer: (
     peer: Peer,
@@ -49,7 +49,7 @@ export class Prober {
   readonly #timing: SwimTiming;
   readonly #deps: ProberDependencies;
   readonly #probes = new Map<number, Probe>();
-  /** Called with the answer's number when it comes. */
+  /** Callbacks of indirect probes by sequence number, called when the ack arrives. */
   readonly #relays = new Map<number, () => void>();
   #seqNo = 0;
   #position = 0;
@@ -60,7 +60,7 @@ export class Prober {
     this.#deps = deps;
   }
 
-  /** There is somebody to probe. */
+  /** Starts the probe rounds, unless they are already running. */
   wake(staggerMs: number): void {
     if (this.#running) return;
     this.#running = true;

@@ -48,7 +48,7 @@ export interface SwimDelegate extends PeerListener {
   takeBroadcasts(budget: BroadcastBudget): Buffer[];
   queued(): number;
   localState(): Buffer;
-  /** what the layer above said there */
+  /** Merges the upper layer's state that a peer sent in a push/pull exchange. */
   mergeState(state: Buffer): void;
   ackPayload(): Uint8Array | null;
   answered(peer: Peer, answer: { readonly rttMs: number; readonly payload: Uint8Array | null }): void;
@@ -112,7 +112,7 @@ export class Swim {
     return this.#health.score;
   }
 
-  /** What is to be done since the last call. */
+  /** Returns and clears the outputs queued since the last call. */
   outputs(): readonly SwimOutput[] {
     this.#wake();
     const outputs = this.#outputs;
@@ -141,7 +141,7 @@ export class Swim {
     return encodeExchange({ join, nodes: this.table.states(), userState: this.#deps.delegate.localState() });
   }
 
-  /** @param body of an exchange, without type @throws PacketError, which says why this pool is not for us */
+  /** Decodes the body of a push/pull message, without its type byte. @throws PacketError */
   readExchange(body: Buffer): PushPullState {
     return decodeExchange(body);
   }
@@ -208,7 +208,7 @@ export class Swim {
     }
   }
 
-  /** Rounds run only while there is somebody else: a single server sleeps. */
+  /** Starts the periodic rounds if there are other members. A lone server stays idle. */
   #wake(): void {
     if (this.table.size <= 1) return;
     const { timing } = this.#options;

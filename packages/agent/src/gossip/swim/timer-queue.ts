@@ -39,7 +39,7 @@ export class TimerQueue {
     return this.#heap[0]?.atMs;
   }
 
-  /** Moves time, which never goes back, and runs what falls due in order. */
+  /** Advances time, never backward, and runs the due timers in order. */
   advance(nowMs: number): void {
     for (let next = this.nextMs(); next !== undefined && next <= nowMs; next = this.nextMs()) {
       const entry = this.#pop();

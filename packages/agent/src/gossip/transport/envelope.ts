@@ -22,7 +22,7 @@ const maxStreamUnpackedBytes = 16 * 1024 * 1024;
 /** Dependencies for wrapping and unwrapping gossip messages. */
 export interface EnvelopeDependencies {
   readonly random: Random;
-  /** read anew for each message: it changes while packets come in */
+  /** Returns the current keyring. Called for each message, because the keys can change. */
   readonly keyring: () => Keyring;
 }
 
@@ -38,12 +38,12 @@ export class Envelope {
     this.#deps = deps;
   }
 
-  /** What each packet gets beyond its content, in bytes. */
+  /** Bytes that encryption and the label add to each packet. */
   get overheadBytes(): number {
     return sealOverheadBytes + labelHeader(this.#label).length;
   }
 
-  /** What the one who dials writes before all else. */
+  /** The label header that the dialing side writes first. */
   get streamGreeting(): Buffer {
     return labelHeader(this.#label);
   }

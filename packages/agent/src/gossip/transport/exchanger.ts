@@ -47,7 +47,7 @@ export class Exchanger {
     }
   }
 
-  /** What the other one knows. @throws AppError `conflict` when its pool is to be joined and does not fit in */
+  /** Sends a state and returns the peer's. @throws AppError `conflict` when joining an incompatible pool */
   async #hear(to: Address, told: Buffer, join: boolean): Promise<PushPullState> {
     const reply = await this.#ask(to, told, this.#deps.timeoutMs);
     if (reply[0] === messageType.error) {
@@ -73,7 +73,7 @@ export class Exchanger {
     }
   }
 
-  /** Somebody connected. */
+  /** Handles an incoming TCP connection. */
   async serve(socket: Socket, from: Address): Promise<void> {
     const { envelope, log, onFault } = this.#deps;
     const peer = `${from.host}:${from.port}`;

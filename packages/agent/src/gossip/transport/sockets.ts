@@ -93,7 +93,7 @@ export class GossipSockets {
   #track(socket: Socket, timeoutMs: number): void {
     this.#open.add(socket);
     const timer = this.#clock.after(timeoutMs, () => socket.destroy(), { unref: true });
-    // Somebody is always there to hear of an error, so that it ends nothing but the connection.
+    // Without a listener, a socket error would crash the process.
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
       timer.cancel();

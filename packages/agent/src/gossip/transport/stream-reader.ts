@@ -18,8 +18,8 @@ export class StreamReader {
   }
 
   /**
-   * @param greeting that must come first
-   * @returns the message, opened; undefined: the other end closed without a word
+   * Reads and decrypts one message, which must be preceded by `greeting`.
+   * @returns undefined if the peer closed the connection without sending anything
    * @throws PacketError, or the socket's error
    */
   read(socket: Socket, greeting: Buffer): Promise<Buffer | undefined> {
@@ -62,13 +62,13 @@ export class StreamReader {
     });
   }
 
-  /** Of the greeting and the message; undefined: not known yet. */
+  /** Returns the total length of greeting and message, or undefined if it is not known yet. */
   #length(
     chunks: readonly Buffer[],
     { size, greeting }: { size: number; greeting: Buffer },
   ): number | undefined {
     const [first] = chunks;
-    // Whoever sends something else from the start is not waited for.
+    // Reject an invalid first chunk without waiting for a full header.
     if (first && greeting.length === 0) this.#envelope.streamLength(padded(first));
     if (size < greeting.length + streamHeaderBytes) return undefined;
     const head = Buffer.concat(chunks);

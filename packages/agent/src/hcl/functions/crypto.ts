@@ -11,7 +11,7 @@ import { ArgumentError, FunctionError, type FunctionSpec } from './spec.ts';
 
 const defaultBcryptCost = 10;
 
-/** Steps of one bcrypt round. Cost 10 (1024 rounds, some 60 ms) must not fit what the main thread may spend at once. */
+/** Steps charged per bcrypt round. Cost 10 (1024 rounds, about 60 ms) must exceed the main thread's budget. */
 const stepsPerBcryptRound = 200;
 
 /** Returns HCL's hash, decryption and UUID functions. */

@@ -240,7 +240,7 @@ function parseLabels(cursor: Cursor): Label[] {
   }
 }
 
-/** `{ a = 1 }` may hold one argument; more need lines of their own (the argument parser says so), blocks can't be in it. */
+/** Rejects nested blocks in a single-line block such as `{ a = 1 }`. The argument parser rejects a second argument. */
 function checkOneLine(cursor: Cursor, parts: BodyParts, oneLine: boolean): void {
   const block = parts.blocks[0];
   if (!oneLine || !block || cursor.dialect === 'hcl1') return;

@@ -18,7 +18,7 @@ export function skipItem(text: string, start: number): number {
     const closer = closers[character];
     if (closer !== undefined) open.push(closer);
     else if (character === '}' || character === ']' || character === ')') {
-      // A bracket that closes an outer one closes what was left open inside.
+      // Closing an outer bracket also closes any unclosed brackets inside it.
       const matching = open.lastIndexOf(character);
       if (matching >= 0) open.length = matching;
     } else if (character === '"') {

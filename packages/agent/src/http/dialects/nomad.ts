@@ -47,7 +47,7 @@ export function metaHeaders(meta: Meta | undefined): string[] {
   return headers;
 }
 
-/** A name from a user in a header: what a header can't hold is percent-encoded. */
+/** Percent-encodes the characters of a user-supplied name that are not allowed in a header. */
 function headerValue(text: string): string {
   return text.replace(/[^\x21-\x7e]/gu, (char) => encodeURIComponent(char));
 }

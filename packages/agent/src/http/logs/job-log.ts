@@ -11,7 +11,7 @@ export interface LogSource {
   readonly open: () => Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** Existing lines arrive at once. After this many milliseconds without one, further lines count as new. */
+/** Existing lines arrive in a burst. After this many milliseconds without one, further lines count as new. */
 const quietMs = 250;
 /** Maximum time in milliseconds spent collecting existing lines. */
 const longestMs = 3_000;
@@ -131,7 +131,7 @@ export class JobLog {
     }
     const before = this.#before ?? [];
     this.#before = undefined;
-    // Equal times, and none, leave the order as it came.
+    // The sort is stable, so lines with equal or missing times keep their arrival order.
     return before.sort((a, b) => (a.Time < b.Time ? -1 : a.Time > b.Time ? 1 : 0));
   }
 

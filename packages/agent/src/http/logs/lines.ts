@@ -23,7 +23,7 @@ export class LineSplitter {
     return lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
   }
 
-  /** What came after the last line feed. */
+  /** Returns the unterminated last line, if any. */
   end(): string[] {
     const rest = this.#rest + this.#decoder.decode();
     this.#rest = '';

@@ -73,7 +73,7 @@ function memoize<K, V>(make: (key: K) => V): (key: K) => V {
   };
 }
 
-/** Blank . = - / become underscores; what else the format forbids does too. */
+/** Replaces the characters that Prometheus forbids in names with underscores. */
 function nameText(name: string): string {
   return name.replace(/[^a-zA-Z0-9_:]/g, '_').replace(/^(?=\d)/, '_');
 }

@@ -20,7 +20,7 @@ interface RowText {
   readonly before: string;
   readonly after: string;
   readonly values: readonly number[];
-  /** By its text, not by its place: so a row that comes or goes changes one block. */
+  /** Depends on the row's text rather than its position, so adding or removing a row changes only one block. */
   readonly endsBlock: boolean;
 }
 
@@ -104,7 +104,7 @@ function blockOf(names: readonly Name[], rows: readonly RowText[], known: Known[
   const first = rows[0] as RowText;
   const kept = known.get(first);
   if (kept?.rows.length === rows.length && kept.rows.every((row, at) => row === rows[at])) return kept;
-  // What began with one of the others would stay as long as that row.
+  // Drop the cached blocks that start at any of these rows. They would otherwise live as long as the row.
   for (const row of rows) known.delete(row);
   const bytes = names.map(({ start }, column) =>
     unpooledBuffer(

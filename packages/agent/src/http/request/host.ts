@@ -22,8 +22,8 @@ export function checkHost(headers: IncomingHttpHeaders, names: readonly string[]
 }
 
 /**
- * A browser can't be told to leave all of these out: over plain HTTP a page may choose another User-Agent (in Firefox), and
- * a GET of its own origin has neither Origin nor Sec-Fetch-Mode. Accept-Language it can change, but not remove.
+ * Detects browsers by headers that a page can't all suppress. Over plain HTTP, Firefox lets a page set User-Agent, and a
+ * same-origin GET has neither Origin nor Sec-Fetch-Mode. A page can change Accept-Language, but not remove it.
  */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
   return (

@@ -28,7 +28,7 @@ function changes(method: string, route: Route): boolean {
   return method !== 'GET' || audit === 'write' || audit === 'critical';
 }
 
-/** `https://ui.example:8080` → `ui.example:8080`; undefined for "null" and what is no origin. */
+/** `https://ui.example:8080` → `ui.example:8080`. Returns undefined for "null" and other non-origins. */
 function hostOf(origin: string): string | undefined {
   const start = origin.indexOf('://');
   return start < 0 ? undefined : origin.slice(start + 3);

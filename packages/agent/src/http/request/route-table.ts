@@ -92,7 +92,7 @@ export class RouteTable<T extends { readonly route: Route }> {
   }
 }
 
-/** `/v1/job` of `/v1/job/web/scale`. What stands before a parameter has both parts. */
+/** Returns a path's first two segments, such as `/v1/job` of `/v1/job/web/scale`. They are never parameters. */
 function areaOf(path: string): string {
   const end = path.indexOf('/', path.indexOf('/', 1) + 1);
   return end < 0 ? path : path.slice(0, end);

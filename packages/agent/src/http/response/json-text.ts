@@ -111,7 +111,7 @@ function textOf(value: unknown, { form, indent }: JsonPosition): string {
   return indent === '' ? text : text.replaceAll('\n', `\n${indent}`);
 }
 
-/** What stands between the brackets; nothing for an object whose fields are undefined. */
+/** Returns a value's JSON without the outer brackets. It is empty if all fields are undefined. */
 function inside(value: object, place: JsonPosition): string {
   const text = textOf(value, place);
   const isPretty = place.form === 'pretty' && text.length > 2;

@@ -37,7 +37,7 @@ export const fsHandlers: HandlersOf<typeof routes.fs> = {
   readAt: (call) => {
     const { path, offset = 0, limit = 0 } = call.query;
     if (offset < 0) throw new AppError('invalid', 'offset must not be negative');
-    // Python's client asks for everything with -1.
+    // The Python client sends a limit of -1 to read the whole file.
     return readFile(call, { Path: fileName(path), Offset: offset, Limit: Math.max(0, limit) });
   },
 

@@ -344,7 +344,7 @@ async function prepare(
   const own = spec.Region === 'global' ? '' : spec.Region;
   const region = body.Region || named.region || own || call.agentRegion;
   const given = { ...spec, Namespace: namespace, Region: spec.Multiregion ? 'global' : region };
-  // Which pool a job without one gets is known to the server: its namespace says so.
+  // Leave the node pool unset. The server takes the default from the job's namespace.
   const job = await runCooperatively(canonicalizeSubmitted(given, { nodePool: '' }));
   return { job, write: { ...call.write(), Region: region, Namespace: namespace } };
 }

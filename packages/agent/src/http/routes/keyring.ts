@@ -28,7 +28,7 @@ export const keyringHandlers: HandlersOf<typeof routes.keyring> = {
       PublishTime: publishTime ?? 0,
     };
     const reply = await call.services.rpc.call(Keyring_Rotate, args, call);
-    // Nomad tells no index of a new key. Its clients ask for the list after this one, and would wait for the next change.
+    // Nomad returns no index for a new key. Its clients use it in a blocking list query, which would otherwise hang.
     const Key = reply.Key && { ...reply.Key, CreateIndex: 0, ModifyIndex: 0 };
     return json({ ...reply, Key }, { Index: reply.Index });
   },

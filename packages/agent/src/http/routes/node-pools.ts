@@ -70,7 +70,7 @@ interface PoolCall {
   readonly signal: AbortSignal;
 }
 
-/** The read of what is in the pool, which must exist. */
+/** Returns the query options for listing a node pool's contents. The pool must exist. */
 async function inPool(call: PoolCall, read: QueryOptions): Promise<QueryOptions & { readonly Name: string }> {
   const { name: Name } = call.params;
   if (read.Prefix !== '') throw new AppError('invalid', 'prefix not allowed for a node pool');

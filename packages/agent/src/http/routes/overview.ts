@@ -19,7 +19,7 @@ import { jobLogs } from './job-logs.ts';
 /** HTTP handlers for cluster overviews, such as the issues that need attention. */
 export const overviewHandlers: HandlersOf<typeof routes.overview> = {
   attention: async (call) => {
-    // Who looks after a region wants to know of all namespaces, unless one is named.
+    // Operators want the whole region, so default to all namespaces.
     const Namespace = call.named().namespace || '*';
     const reply = await call.services.rpc.call(Overview_Attention, { ...call.read(), Namespace }, call);
     return found(reply.Attention, reply, 'attention report not found');

@@ -21,7 +21,7 @@ export interface NestedBlock {
 /** Describes how a job file block maps to an API object. */
 export interface BlockSpec {
   readonly schema: Schema;
-  /** attribute name → field; the field's schema says which type is asked for */
+  /** Maps attribute names to fields. The field's schema determines the expected type. */
   readonly attributes: Readonly<Record<string, string>>;
   /** names that may be written as a block or as a map: name → field of strings */
   readonly maps: Readonly<Record<string, string>>;

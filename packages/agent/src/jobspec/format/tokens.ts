@@ -128,7 +128,7 @@ class Lexer {
     return this.#source.length;
   }
 
-  /** Text and sequences up to where `ends` says. */
+  /** Tokenizes a template's text and interpolations until `ends` matches. */
   #template(ends: (at: number) => number | undefined, escapes: boolean): void {
     let at = this.#at;
     const flush = (): void => {

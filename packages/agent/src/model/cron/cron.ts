@@ -46,7 +46,7 @@ function offsetIn(timeZone: string): OffsetAt {
     minute: 'numeric',
     second: 'numeric',
   });
-  // Formatting is slow, and the expressions of a job ask about the same moments.
+  // Cache the offsets: formatting is slow, and a job's expressions look up the same times.
   const known = new Map<number, number>();
   return (atMs) => {
     const cached = known.get(atMs);

@@ -114,7 +114,7 @@ function entryOf(entry: string, field: Field): number[] | undefined {
     );
   const top = field === weekday ? 6 : field.max;
   const first = all === undefined ? numberOf(from, field) : field.min;
-  // A number with a step goes on to the end of the field.
+  // A single number with a step ranges to the field's maximum.
   const last =
     until === undefined
       ? all === undefined && stepText === undefined

@@ -20,7 +20,7 @@ export type OffsetAt = (atMs: number) => number;
  */
 export function nextMatch(fields: CronFields, afterMs: number, offsetAt: OffsetAt): number | undefined {
   const from = (Math.floor(afterMs / secondMs) + 1) * secondMs;
-  // Where clocks go back over midnight, yesterday comes again.
+  // If clocks are set back across midnight, the previous date recurs.
   const ahead = Math.min(offsetAt(from - dayMs), offsetAt(from + 2 * dayMs));
   let day = Math.floor((from + ahead) / dayMs) * dayMs;
   while (day < endMs) {

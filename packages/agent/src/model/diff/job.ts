@@ -28,7 +28,7 @@ export function* diffInSlices(
   if (old && next && old.ID !== next.ID)
     throw new AppError('invalid', `can not diff jobs with different IDs: "${old.ID}" and "${next.ID}"`);
   const pair: Pair<Job> = { old: old ?? null, new: next ?? null };
-  // Fields of the job itself come without context: there are too many of them.
+  // Omit the job's unchanged top-level fields, since there are too many.
   const fields = structDiff(Job, pair, false).fields;
   const objects = structDiff(Job, pair, contextual).objects;
   const groups = yield* groupDiffs(pair, contextual);

@@ -75,7 +75,7 @@ function readToken(token: string): Position {
     if ((typeof value === 'string' || typeof value === 'number') && typeof key === 'string')
       return { value, key };
   } catch {
-    // told below
+    // Reported below.
   }
   throw new AppError('invalid', 'next_token does not belong to a sorted list: start again without it');
 }

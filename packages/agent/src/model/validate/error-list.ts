@@ -13,7 +13,7 @@ export class ErrorList {
     if (condition) this.messages.push(message);
   }
 
-  /** Adds what `check` finds under one heading; nothing when it finds nothing. */
+  /** Runs `check` and adds its errors, if any, under one heading. */
   nest(heading: string, check: (inner: ErrorList) => void): void {
     const inner = new ErrorList();
     check(inner);

@@ -120,7 +120,7 @@ function* validateGroups(errors: ErrorList, job: Job): SlicedWork<void> {
   });
 }
 
-/** What the UI shows beside the job; links must not be scripts. */
+/** Validates a job's `ui` block. Links must be HTTP(S) URLs, never scripts. */
 function validateUi(errors: ErrorList, job: Job): void {
   for (const link of job.UI?.Links ?? []) {
     errors.addIf(

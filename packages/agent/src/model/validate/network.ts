@@ -26,7 +26,7 @@ function portsOf(network: NetworkResource): readonly Port[] {
   return [...(network.ReservedPorts ?? []), ...(network.DynamicPorts ?? [])];
 }
 
-/** Who has taken a label or a static port so far. */
+/** The owners of the port labels and static ports seen so far. */
 interface Taken {
   readonly labels: Map<string, string>;
   readonly statics: Map<string, string>;

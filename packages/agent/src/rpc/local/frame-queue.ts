@@ -30,7 +30,7 @@ export class FrameQueue {
     this.#release();
   }
 
-  /** The reader is gone: what is in the queue is dropped. */
+  /** Drops the queued frames and ends the queue, once the reader is gone. */
   discard(): void {
     this.#frames = [];
     this.end();

@@ -44,7 +44,7 @@ export class LocalCaller implements RpcCaller {
     const { router, clock } = this.#dependencies;
     const route = router.find(method.name);
     if (!route) throw new AppError('unsupported', router.explainUnknown(method.name));
-    // Fast path: non-blocking reads finish at once, so they use the caller's signal without a deadline.
+    // Fast path: non-blocking reads finish immediately, so they use the caller's signal without a deadline.
     if (options?.signal?.aborted === false && options.timeoutMs === undefined && isPlainRead(method, args)) {
       try {
         const reply = await route.handler(args, this.#context(options.signal, options));

@@ -81,7 +81,7 @@ function channel(
   socket.write(Buffer.from([selector.multiplexV2]));
   const session = new YamuxSession(
     { role: 'client' },
-    // Nobody calls back on it.
+    // Servers never open reverse streams on a join connection.
     { transport: socket, clock, log, onStream: (stream) => stream.destroy() },
   );
   const limits = {

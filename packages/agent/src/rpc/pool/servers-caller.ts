@@ -192,7 +192,7 @@ export class ServersCaller implements RpcCaller {
     return server;
   }
 
-  /** Whether to try again: at once on the next server, after a pause, or not. */
+  /** Decides how to retry a failed call: immediately on the next server, after a backoff, or not at all. */
   #failed(
     { method, server, canFailOver, failoverAfterMs }: Attempt,
     error: AppError,

@@ -20,7 +20,7 @@ import { type IncomingStream, serveStream } from './serve-stream.ts';
 export interface RpcConnectionOptions {
   /** Time to deliver the first byte. */
   readonly handshakeTimeoutMs: number;
-  /** Handlers that may run at once for this connection. */
+  /** Maximum number of concurrent handlers on this connection. */
   readonly maxRunningCalls: number;
   readonly messages: MessageLimits;
   readonly yamux: Partial<YamuxLimits>;
@@ -33,7 +33,7 @@ export interface RpcConnectionDependencies extends Omit<ServeDependencies, 'runn
   readonly tls?: {
     /** Whether plaintext RPCs are accepted. */
     readonly plainAllowed: () => boolean;
-    /** Goes on with TLS on this transport, of which the selector byte has been read; undefined: TLS is off. */
+    /** Starts TLS on this transport, after its selector byte was read. Undefined if TLS is off. */
     readonly start: (() => void) | undefined;
     /** Starts TLS for the join channel. Undefined if this agent does not accept joins. */
     readonly join: (() => void) | undefined;
@@ -94,7 +94,7 @@ export class RpcConnection {
     transport.on('end', this.#onSilentEnd);
   }
 
-  /** Takes no new streams; what runs may end. */
+  /** Stops accepting streams, and lets running calls finish. */
   drain(): void {
     this.#session?.goAway();
   }

@@ -74,7 +74,7 @@ const reservedConnections = 20;
 const noHandshakeLimitMs = 86_400_000;
 /** A joiner's connection is closed after this long: it makes one or two calls. */
 const joinLifeMs = 30_000;
-/** What a joiner sends is small: a certificate request, some names. */
+/** Message limits for join connections, which carry only a certificate request and a few names. */
 const joinMessages: MessageLimits = { maxMessageBytes: 65_536, maxDepth: 10, maxPendingBytes: 262_144 };
 /** Maximum number of concurrent calls on one join connection. Further ones are rejected. */
 const maxJoinCalls = 4;

@@ -59,8 +59,8 @@ export class RpcTlsAcceptor {
   }
 
   /**
-   * Clients of this region and servers of any region, by name; without verify_server_hostname whoever has a
-   * certificate of the CA.
+   * Returns why a peer is rejected, if it is. This region's clients and any region's servers are accepted by certificate
+   * name. Without verify_server_hostname, any certificate from the CA is accepted.
    */
   #refusal(peer: PeerIdentity): string | undefined {
     if (!this.store.current?.rules.verifyServerHostname) return undefined;

@@ -44,7 +44,7 @@ export class ObjectReader {
     stream.resume();
   }
 
-  /** Calls once when the peer has closed its half or the stream broke; at once when that has happened. */
+  /** Calls back once when the peer half-closes or the stream fails, or immediately if that already happened. */
   whenEnded(callback: () => void): void {
     if (this.#state === 'open') this.#onEnd = callback;
     else callback();
@@ -81,7 +81,7 @@ export class ObjectReader {
     return chunk[0];
   }
 
-  /** Everything from here to the end of the stream, as it comes. */
+  /** Yields the remaining raw bytes of the stream as they arrive. */
   async *rest(): AsyncGenerator<Buffer> {
     for (;;) {
       const chunk = this.#inbox[0] ?? (await this.#arrival());
@@ -92,7 +92,7 @@ export class ObjectReader {
     }
   }
 
-  /** Nobody will read any more: what still comes is dropped. */
+  /** Discards all buffered and future data. */
   discard(): void {
     this.#discarding = true;
     this.#inbox.length = 0;

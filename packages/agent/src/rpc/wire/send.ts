@@ -7,7 +7,7 @@ import { connectionError } from '../wire-error.ts';
 
 /** Time for the other side to close after it was sent everything. */
 const lingerMs = 5_000;
-/** Time for the other side to take what is still unsent. */
+/** Time allowed for flushing unsent data to the peer. */
 const flushMs = 300_000;
 
 /**
@@ -41,7 +41,7 @@ export async function send(stream: Duplex, bytes: Buffer, gone?: AbortSignal): P
 /** Half-closes a stream, and destroys it when the peer has closed too or takes too long. */
 export function finish(stream: Duplex, clock: Clock, gone?: AbortSignal): void {
   if (stream.destroyed) return;
-  // Nobody takes what is unsent.
+  // The peer is gone, so the unsent data can't be flushed.
   if (gone?.aborted && stream.writableLength > 0) {
     stream.destroy();
     return;

@@ -25,7 +25,7 @@ export interface YamuxDependencies {
 
 /** Highest yamux stream ID. IDs have 32 bits and are never reused, so a session that runs out is replaced. */
 const maxStreamId = 2 ** 32 - 1;
-/** Time for a closing transport to take what was written. */
+/** Time allowed for a closing transport to flush its writes. */
 const closeGraceMs = 1_000;
 
 /** A yamux session, which multiplexes many streams over one connection. */
@@ -85,7 +85,7 @@ export class YamuxSession {
     transport.on('error', (error: Error) => this.#end(error.message));
   }
 
-  /** Calls once, with the reason, when the session is over; at once when it is. */
+  /** Calls back once with the reason when the session closes, or immediately if it is closed. */
   whenClosed(callback: (reason: AppError) => void): void {
     if (this.#ended) callback(this.#ended);
     else this.#onEnd.push(callback);

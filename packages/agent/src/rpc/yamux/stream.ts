@@ -32,7 +32,7 @@ export class YamuxStream extends Duplex {
   #receiveWindow: number;
   #local: Half = 'open';
   #remote: Half = 'open';
-  /** The session knows nothing of it any more: no frames may be sent for it. */
+  /** Whether the session has dropped this stream. No more frames may be sent for it. */
   #detached = false;
   #reported = 0;
   #waiting = false;
@@ -48,7 +48,7 @@ export class YamuxStream extends Duplex {
     this.on('error', () => {});
   }
 
-  /** The peer can't send on it any more. */
+  /** Whether the peer has closed its sending side. */
   get remoteClosed(): boolean {
     return this.#remote === 'closed';
   }
@@ -91,7 +91,7 @@ export class YamuxStream extends Duplex {
     this.destroy(error);
   }
 
-  /** Ends both directions at once and tells the peer. */
+  /** Aborts both directions and sends a reset to the peer. */
   reset(error: AppError): void {
     this.destroy(error);
     // Destroyed before, with its half closed in peace: then the reset still has to be said.
@@ -107,7 +107,7 @@ export class YamuxStream extends Duplex {
   }
 
   override _read(): void {
-    // Data comes when the peer sends it; window is given back in #consumed.
+    // The peer pushes data. #consumed replenishes its window.
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error) => void): void {

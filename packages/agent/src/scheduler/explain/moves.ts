@@ -14,14 +14,14 @@ export interface MoveRequest {
   readonly state: StateView;
   readonly deps: Pick<SchedulerDeps, 'random' | 'nowNs'>;
   readonly allocs: readonly Allocation[];
-  /** ids of nodes that take nothing any more */
+  /** IDs of the nodes that accept no new allocations. */
   readonly leaving: ReadonlySet<string>;
 }
 
 /** Where one allocation would be placed in a simulated drain, or why it fits nowhere. */
 export interface Move {
   readonly alloc: Allocation;
-  /** undefined: no node takes it */
+  /** The target node, or undefined if the allocation fits nowhere. */
   readonly to: Node | undefined;
   /** why none does */
   readonly room: CapacityReport | undefined;

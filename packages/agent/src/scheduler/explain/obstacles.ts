@@ -62,7 +62,7 @@ export class ObstacleFinder {
   readonly #refuseVolumes: ((node: Node) => string | undefined) | undefined;
   readonly #byClass = new Map<number, readonly Obstacle[]>();
 
-  /** Sees what the placer has placed so far. */
+  /** Takes the placer's placements so far into account. */
   constructor(
     of: PlacementTarget,
     { placer, jobAllocs }: { placer: Placer; jobAllocs: readonly Allocation[] },
@@ -121,7 +121,7 @@ export class ObstacleFinder {
     return found.map((text) => ({ kind: 'neighbour', text }));
   }
 
-  /** What an allocation takes in MHz, MiB or cores, and what the node has free. */
+  /** Returns an allocation's requested and the node's free resources, in MHz, MiB or cores. */
   amounts(row: number): readonly ResourceAmount[] {
     const { fleet, proposal } = this.#placer;
     const { cores, total } = this.#fit.ask;

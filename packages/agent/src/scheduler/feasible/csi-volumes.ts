@@ -61,7 +61,7 @@ export function csiRule(
   };
 }
 
-/** Everybody who has the volume, or gets it in this plan. */
+/** Returns all uses of a volume, both existing and in this plan. */
 function usesOf(
   state: CsiState,
   {

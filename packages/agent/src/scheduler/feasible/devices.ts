@@ -107,7 +107,7 @@ function textOf(attribute: unknown): string | undefined {
 
 const binary = ['KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
 const decimal = ['kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
-/** What a unit measures, and how much of it one is. */
+/** Maps each unit to its dimension and multiplier. */
 const units: ReadonlyMap<string, readonly [string, number]> = new Map<string, readonly [string, number]>([
   ['B', ['bytes', 1]],
   ...binary.map((unit, i) => [unit, ['bytes', 1024 ** (i + 1)]] as const),

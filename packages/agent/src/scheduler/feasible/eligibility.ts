@@ -52,7 +52,7 @@ export class Eligibility {
     return new NodeFilter(checks, results, this.#names);
   }
 
-  /** A constraint asked for something unique to a node: classes can't tell who is eligible. */
+  /** Whether a constraint uses a node-unique attribute, so that eligibility can't be decided by node class. */
   get escaped(): boolean {
     return this.#escaped;
   }
@@ -92,7 +92,7 @@ export class NodeFilter {
     this.#names = names;
   }
 
-  /** Every node of the class is known to do: nobody has to look at it. */
+  /** Whether all nodes of a class are known to be eligible, so that they need no individual check. */
   takesAll(classId: number): boolean {
     return (
       this.#unique.length === 0 &&

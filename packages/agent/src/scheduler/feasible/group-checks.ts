@@ -44,7 +44,7 @@ function driverCheck(group: TaskGroup): NodeCheck {
   };
 }
 
-/** What tasks ask of their drivers has to be allowed there; the driver looks at it again. */
+/** Returns checks that a node allows the driver privileges that tasks request. The driver checks them again. */
 function wishChecks(group: TaskGroup): readonly NodeCheck[] {
   const wishes = (group.Tasks ?? []).flatMap(privilegeRequests);
   if (wishes.length === 0) return [];

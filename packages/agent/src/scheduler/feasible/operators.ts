@@ -91,7 +91,7 @@ function compareTexts(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** Patterns are RE2: linear time, whoever wrote them. Compiled once per pattern. */
+/** Returns a regexp matcher that compiles each pattern once. RE2 runs in linear time, even for hostile patterns. */
 function regexpComparison(): (left: string, right: string) => boolean {
   const compiled = new Map<string, RE2JS | null>();
   return (left, right) => {

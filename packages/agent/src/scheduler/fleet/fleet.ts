@@ -23,7 +23,7 @@ function labelsMax(nodes: number): number {
 /** Rows are added in steps of at least this many. */
 const minCapacity = 64;
 
-/** Where rows find their allocations, when somebody asks for them. */
+/** The state from which rows lazily load their allocations. */
 interface Source {
   state: Pick<StateView, 'allocsByNode'> | undefined;
 }
@@ -137,8 +137,8 @@ export class Fleet {
   }
 
   /**
-   * Starts again: when too many names of classes are kept that no node has any more, and for the owner after the state
-   * was replaced by an older one (a restored snapshot may have the same index and other rows).
+   * Clears the cache. Used when too many unused class names have accumulated, and by the owner after a snapshot restore,
+   * since the restored state may have the same index but different rows.
    */
   forget(): void {
     this.rows.length = 0;

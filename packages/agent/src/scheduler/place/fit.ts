@@ -65,7 +65,7 @@ export class GroupFit {
     return undefined;
   }
 
-  /** undefined: what the group asks for is not free there. */
+  /** Assigns the group's requested devices on a node. Returns undefined if they are not available. */
   devicesOn(row: number): AssignedDevices | undefined {
     const { devices } = this.ask;
     if (devices.length === 0) return noDevices;
@@ -99,8 +99,8 @@ export class GroupFit {
   }
 
   /**
-   * What the allocation gets on a row where it fits. `pick` gives numbers from 0 to 1 that choose among free ports.
-   * undefined when it does not fit after all.
+   * Assigns an allocation's resources on a node, or returns undefined if it does not fit. `pick` returns numbers from 0
+   * to 1 that select among the free ports.
    */
   offer(row: number, pick: () => number): AllocatedResources | undefined {
     const node = this.#proposal.fleet.rows[row];

@@ -38,7 +38,7 @@ export class Proposal {
     this.#listeners.push(listener);
   }
 
-  /** An allocation that exists will be stopped: what it holds is free for this plan. */
+  /** Marks an existing allocation as stopping, which frees its resources for this plan. */
   stop(alloc: Allocation): void {
     const row = this.fleet.rowOf(alloc.NodeID);
     if (row === undefined) return;
@@ -87,7 +87,7 @@ export class Proposal {
     }
   }
 
-  /** What runs on the row once the plan is committed. */
+  /** Returns the allocations that a node will have once the plan is committed. */
   allocsOf(row: number): readonly Allocation[] {
     const active = this.fleet.rows[row]?.active ?? [];
     const changes = this.#changes.get(row);
@@ -114,7 +114,7 @@ export class Proposal {
     return use;
   }
 
-  /** Cores that nobody holds. */
+  /** Returns a node's unreserved cores. */
   freeCores(row: number): readonly number[] {
     const node = this.fleet.rows[row];
     if (!node) return [];

@@ -27,7 +27,7 @@ export class QuotaBudget {
     this.#use = quota.use;
   }
 
-  /** Follows the proposal from now on; undefined: the namespace is under no quota. */
+  /** Returns a budget that tracks the proposal, or undefined if the namespace has no quota. */
   static of(state: StateView, namespace: string, proposal: Proposal): QuotaBudget | undefined {
     const quota = state.quotaOf?.(namespace);
     if (!quota) return undefined;
@@ -41,7 +41,7 @@ export class QuotaBudget {
     return this.#reached ? this.#quota.spec.Name : '';
   }
 
-  /** Why one more allocation of this size is too much; undefined: it is not. */
+  /** Returns the quota dimensions that one more allocation of this size would exceed, or undefined if it fits. */
   lacks(job: Job, total: ComparableResources): readonly string[] | undefined {
     const limit = quotaLimitOf(this.#quota.spec, job.Region);
     if (!limit) return undefined;

@@ -45,7 +45,7 @@ export function chooseEvictions<E extends Evictable>(request: EvictionRequest<E>
   return left.isNothing ? withoutNeedless(chosen, request) : undefined;
 }
 
-/** What is still missing. */
+/** The resource amounts that evictions must still free. */
 class Missing {
   readonly #amounts: number[];
 
@@ -61,14 +61,14 @@ class Missing {
     for (const [i, amount] of item.gives.entries()) this.#amounts[i] = (this.#amounts[i] ?? 0) - amount;
   }
 
-  /** Gives back what `item` gave if all is there without it. */
+  /** Removes `item` from the eviction set if enough is freed without it. Returns whether it did. */
   spares(item: Evictable): boolean {
     if (this.#amounts.some((amount, i) => amount + (item.gives[i] ?? 0) > 0)) return false;
     for (const [i, amount] of item.gives.entries()) this.#amounts[i] = (this.#amounts[i] ?? 0) + amount;
     return true;
   }
 
-  /** 0: gives exactly what is missing; undefined: gives nothing of it. */
+  /** Returns how far `item` is from freeing exactly the missing amounts, or undefined if it frees none of them. */
   distanceTo(item: Evictable): number | undefined {
     let sum = 0;
     let helps = false;

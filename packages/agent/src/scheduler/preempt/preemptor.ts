@@ -16,7 +16,7 @@ export const minPriorityDelta = 10;
 /** Added to the distance for each allocation over the migrate limit (`max_parallel`) of its group. */
 const overLimitPenalty = 50;
 
-/** Choices looked at again for one placement, because their groups lost more meanwhile. */
+/** Maximum number of choices recomputed per placement because their groups had further evictions. */
 const staleChoicesMax = 16;
 
 /** Score of a preemption: half at this net priority, and how fast it falls. */
@@ -145,7 +145,7 @@ export class Preemptor implements ProposalListener {
     };
   }
 
-  /** What is ending there anyway makes room enough: nobody else has to go for that. */
+  /** Whether the allocations that are already stopping on a node free enough, so that no eviction is needed. */
   #comesFree(row: number, shortage: Shortage): boolean {
     const ending = this.#options.proposal.allocsOf(row).filter(isServerTerminal).map(shortage.givesOf);
     if (ending.length === 0) return false;

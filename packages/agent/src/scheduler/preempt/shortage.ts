@@ -30,7 +30,7 @@ export function shortageOn(
   const { fleet } = proposal;
   const node = fleet.rows[row];
   if (!node) return undefined;
-  // nobody has to go for a device
+  // Allocations are never preempted for devices.
   if (!fit.devicesOn(row)) return undefined;
   const ports = portShortage(row, node, on);
   if (!ports) return undefined;
@@ -98,7 +98,7 @@ function holdsPort(
   return holds;
 }
 
-/** Dynamic ports that come free on each network; those that are asked for by number stay taken. */
+/** Counts the dynamic ports that evicting an allocation frees on each network, except those requested as static. */
 function dynamicGives(alloc: Allocation, node: FleetRow, networks: readonly NetworkShortage[]): number[] {
   const gives = networks.map(() => 0);
   forEachPort(alloc, addressesOf(node), (address, port) => {

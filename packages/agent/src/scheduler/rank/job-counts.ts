@@ -43,7 +43,7 @@ export class JobCounts {
     return this.spreads.length + this.properties.length > 0;
   }
 
-  /** An allocation came to a node (1) or leaves it (-1). Others' allocations and ended ones do not count. */
+  /** Counts an allocation as added to (1) or removed from (-1) a node. Other jobs' and terminal ones are ignored. */
   count(alloc: Allocation, at: { row: number; node: Node | undefined }, change: 1 | -1): void {
     if (alloc.JobID !== this.#job.ID || alloc.Namespace !== this.#job.Namespace || isTerminal(alloc)) return;
     const ofGroup = alloc.TaskGroup === this.#group;

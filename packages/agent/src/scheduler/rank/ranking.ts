@@ -78,7 +78,7 @@ export class Ranking implements ProposalListener {
   readonly #metrics: MetricCounts;
   readonly #buckets: Bucket[] = [];
   readonly #bucketIds = new Map<string, number>();
-  /** what each exhausted row lacks */
+  /** The exhausted resource dimension of each row. */
   readonly #dimensions: string[];
   readonly #scores = new SharedScores();
   readonly #meta = new Map<number, NodeScoreMeta>();
@@ -352,7 +352,7 @@ export class Ranking implements ProposalListener {
         if (heap) this.#consider(best, { heap, at: 0, boost, parts });
       }
     }
-    // a child is never better than its parent, so whoever belongs to the best follows one of them
+    // A heap child never outranks its parent, so only the children of the best entries need to be considered.
     for (let i = 0; i < best.length; i++) {
       const { heap, row, boost, heapKey } = best[i] as Place;
       const at = this.#position[row] ?? 0;

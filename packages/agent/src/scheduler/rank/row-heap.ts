@@ -6,7 +6,7 @@ export interface HeapColumns {
   readonly sum: Float64Array;
   /** place of a row in its heap, -1 when it is in none */
   readonly position: Int32Array;
-  /** which of two rows with equal scores comes first: true for `a` */
+  /** Breaks a tie between rows with equal scores. Returns true if `a` comes first. */
   before(a: number, b: number): boolean;
 }
 

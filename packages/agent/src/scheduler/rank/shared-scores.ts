@@ -8,7 +8,7 @@ export interface ScoreParts {
   readonly antiAffinity: number;
   readonly affinity: number;
   readonly penalty: number;
-  /** undefined: the job asks for none */
+  /** Undefined if the job has no spread. */
   readonly spread: number | undefined;
 }
 

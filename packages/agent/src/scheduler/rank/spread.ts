@@ -31,13 +31,13 @@ export class SpreadCounter {
     else this.#used.delete(value);
   }
 
-  /** Between about -1 and 1: what a node with this value gains from one more allocation. */
+  /** Returns the spread score, from about -1 to 1, of placing one more allocation on a node with this value. */
   boost(value: string | undefined): number {
     if (value === undefined) return -1;
     return this.#wanted.size === 0 ? this.#evenBoost(value) : this.#targetBoost(value);
   }
 
-  /** What no target names is one value: its part is meant for all of them together. */
+  /** Maps all values without a spread target to one bucket, which shares the remaining percentage. */
   #counted(value: string): string {
     return this.#wanted.size === 0 || this.#wanted.has(value) ? value : otherValues;
   }

@@ -10,11 +10,11 @@ const defaultKillTimeoutNs = 5_000_000_000;
 
 /** How a group's allocations are treated while their client is disconnected. */
 export interface DisconnectRules {
-  /** how long an allocation of an unreachable client may come back, nanoseconds, perhaps Infinity; undefined: lost at once */
+  /** Nanoseconds until a disconnected allocation is lost, possibly Infinity. If undefined, it is lost immediately. */
   readonly lostAfterNs: number | undefined;
   /** the client stops the allocation itself after this long, nanoseconds */
   readonly stopAfterNs: number | undefined;
-  /** place a replacement meanwhile */
+  /** Whether to place a replacement while the client is disconnected. */
   readonly replace: boolean;
   readonly reconcile: 'best_score' | 'keep_original' | 'keep_replacement' | 'longest_running';
 }

@@ -55,7 +55,7 @@ class GroupReconciler {
   /** lost, but their client may run them for a while: replaced later */
   #lostLater: DelayedAlloc[] = [];
   #disconnecting: Allocation[] = [];
-  /** out of reach, and the group wants no replacement meanwhile */
+  /** Disconnected allocations that the group's policy does not replace. */
   #absent: Allocation[] = [];
   #canaries: Allocation[] = [];
   /** canaries that failed, until the policy has them placed again: no others are placed for them */
@@ -100,7 +100,7 @@ class GroupReconciler {
     return [...this.#untainted, ...this.#migrate, ...later, ...this.#disconnecting, ...this.#absent];
   }
 
-  /** Batch: what an older version finished is history; the new version runs again. */
+  /** Drops a batch job's finished allocations of older versions, so that the new version runs again. */
   #withoutOld(allocs: readonly Allocation[]): Allocation[] {
     if (!this.#isBatch) return [...allocs];
     const { job } = this.#from;
@@ -185,7 +185,7 @@ class GroupReconciler {
       collected.note({ ...alloc, FollowupEvalID: ids.get(alloc.ID) ?? '' });
   }
 
-  /** Clients that went out of reach: their allocations are unknown until they come back or time is up. */
+  /** Marks the allocations of disconnected clients as unknown, until they reconnect or time out. */
   #noteDisconnected(): void {
     if (this.#disconnecting.length === 0) return;
     const { collected, group, input } = this.#from;
@@ -333,7 +333,7 @@ class GroupReconciler {
     return wanted.length;
   }
 
-  /** What may be placed while the deployment stands still: replacements of what was running before. */
+  /** Whether a placement replaces an earlier allocation, which is allowed while the deployment is paused or failed. */
   #isReplacement(placement: Placement): boolean {
     const { progress } = this.#from.collected;
     if (!placement.previous) return false;
@@ -431,7 +431,7 @@ class GroupReconciler {
     }
   }
 
-  /** A job version that changes something comes under a deployment when the group asks for one. */
+  /** Starts a deployment for a changed job version, if the group has an update strategy. */
   #deploy(all: readonly Allocation[], updated: number): void {
     const { collected, group, job, input } = this.#from;
     if (this.#isBatch || this.#hasState || !hasUpdateStrategy(group) || this.#state.DesiredTotal === 0)

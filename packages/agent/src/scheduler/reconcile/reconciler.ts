@@ -24,7 +24,7 @@ export type UpdateVerdict =
 /** The job, allocations, nodes and deployment that the reconciler compares. */
 export interface ReconcileInput {
   readonly evaluation: Evaluation;
-  /** undefined: purged */
+  /** Undefined if the job was purged. */
   readonly job: Job | undefined;
   readonly allocs: readonly Allocation[];
   readonly tainted: TaintedNodes;
@@ -119,8 +119,8 @@ export class ReconcileCollector {
   }
 
   /**
-   * Evaluations that look at these allocations again when their time has come; gives each allocation the id of its
-   * evaluation. Times close together share one.
+   * Creates delayed follow-up evaluations for these allocations, and returns each allocation's evaluation ID. Allocations
+   * that are due at nearly the same time share one.
    */
   followUps(
     items: readonly { readonly alloc: Allocation; readonly atNs: number }[],
@@ -154,7 +154,7 @@ export class ReconcileCollector {
       place: this.#place,
       stop: this.#stop,
       inplace: this.#inplace,
-      // an allocation is changed once: one that came back and is one too many is only stopped
+      // Each allocation changes only once: a reconnected one that is surplus is only stopped.
       notes: this.#notes.filter((alloc) => !stopped.has(alloc.ID)),
       deployment: this.progress.result(),
       activeDeploymentId: this.progress.activeId,

@@ -71,7 +71,7 @@ export function rescheduleVerdict(
   disconnectedNs?: number,
 ): RescheduleVerdict {
   const transition = alloc.DesiredTransition;
-  // Once it was healthy the deployment has judged it: nobody would look at it again when the deployment has succeeded.
+  // Don't leave a once-healthy allocation to its deployment, which may succeed and never reschedule it.
   const ofDeployment =
     context.activeDeploymentId !== undefined &&
     alloc.DeploymentID === context.activeDeploymentId &&

@@ -18,7 +18,7 @@ export interface Placement {
   readonly group: TaskGroup;
   /** the one it replaces */
   readonly previous?: Allocation;
-  /** because the previous one failed: its node is avoided, its history goes on */
+  /** Whether it replaces a failed allocation. That one's node is penalized and its reschedule history is carried over. */
   readonly reschedule?: boolean;
   readonly canary?: boolean;
   /** stop the previous one when (and only when) a node was found, with this description */
@@ -31,7 +31,7 @@ export interface Placement {
 export interface Stop {
   readonly alloc: Allocation;
   readonly description: string;
-  /** lost: the server decides that it doesn't run any more */
+  /** Set to `lost` when the server decides that the allocation is no longer running. */
   readonly clientStatus?: string;
   readonly followupEvalId?: string;
 }
@@ -42,7 +42,7 @@ export interface ReconcileResult {
   readonly stop: readonly Stop[];
   /** rows of the new job version on the same node */
   readonly inplace: readonly Allocation[];
-  /** rows that only note something: a follow-up evaluation, a client that left or came back */
+  /** Allocations with only a metadata update: a follow-up evaluation, a disconnect or a reconnect. */
   readonly notes: readonly Allocation[];
   /** new deployment, or the current one with a changed group */
   readonly deployment: Deployment | undefined;

@@ -21,7 +21,7 @@ function serviceStanding(alloc: Allocation): Standing {
   return alloc.ClientStatus === clientStatus.failed ? 'failed' : 'kept';
 }
 
-/** A batch allocation that ran to its end stays done. One that was told to stop did not get there. */
+/** Classifies a batch allocation. A completed one is not run again, but one that the server stopped does not count. */
 function batchStanding(alloc: Allocation): Standing {
   if (isServerTerminal(alloc)) return 'gone';
   if (alloc.ClientStatus === clientStatus.complete) return 'kept';

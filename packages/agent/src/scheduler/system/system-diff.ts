@@ -42,7 +42,7 @@ export interface SystemDiffInput {
   readonly allocs: readonly Allocation[];
   /** nodes that may receive allocations */
   readonly eligible: readonly Node[];
-  /** of the job's pool and datacenters but not ready: what runs there is left alone */
+  /** Whether a node is in the job's pool and datacenters but not ready. Its allocations are left alone. */
   readonly isStandby: (nodeId: string) => boolean;
   readonly tainted: TaintedNodes;
 }
@@ -128,7 +128,7 @@ function sortRunning(from: {
   else diff.update.push({ alloc, group });
 }
 
-/** What runs or ran where, by node and name. */
+/** The running and finished allocations, by node and name. */
 class PresentAllocs {
   readonly #running = new Set<string>();
   readonly #ended = new Map<string, Allocation>();

@@ -103,7 +103,7 @@ export type Statement = SourceRange &
     | {
         readonly kind: 'assign';
         readonly target: Expression;
-        /** undefined: `=` */
+        /** The operator of a compound assignment, or undefined for a plain `=`. */
         readonly operator: ArithmeticOperator | undefined;
         readonly value: Expression;
       }

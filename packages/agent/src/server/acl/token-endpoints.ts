@@ -45,7 +45,7 @@ export function aclTokenEndpoints(context: AclContext): readonly Endpoint[] {
           admitted.map(({ row }) => row),
         ),
       );
-      // The only time that the secret of a new token is told.
+      // The response includes the secrets of new tokens.
       const Tokens = result.map((row, i) => toApiToken(row, admitted[i]?.secret));
       const Warnings = result.flatMap(({ AccessorID }) =>
         rawExecWarnings(

@@ -134,7 +134,7 @@ function objectOf(args: unknown): string {
   return typeof found === 'string' ? found : '';
 }
 
-/** What is run in a task, without its arguments. */
+/** Returns the command or action that an exec request runs, without its arguments. */
 function programOf(args: unknown): Pick<AuditedCall, 'program'> {
   const { Cmd: command, Action: action } = args as { readonly Cmd?: unknown; readonly Action?: unknown };
   const program = Array.isArray(command) ? command[0] : action;

@@ -22,7 +22,7 @@ async function copyInput(caller: RpcStream, remote: RpcStream): Promise<void> {
   try {
     for await (const frame of caller.frames()) await remote.send(frame);
   } catch {
-    // either side is gone: the other direction says why
+    // One side disconnected. The other direction reports the error.
   }
 }
 

@@ -155,7 +155,7 @@ export class ReplyCache {
       let next = level.byTable?.get(table);
       if (!next) {
         next = {};
-        // Older versions of a table never come back.
+        // Older versions of a table are never read again, so keep only the newest.
         level.byTable = new WeakMap([[table, next]]);
       }
       level = next;

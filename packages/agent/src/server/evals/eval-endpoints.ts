@@ -176,7 +176,7 @@ function known(snapshot: StateSnapshot, ids: readonly string[]): string[] {
   return [...new Set(ids)];
 }
 
-/** While one of its allocations may still run, the job's next evaluation could ask for it. */
+/** Whether an evaluation can be deleted. The job's next evaluation may need it while one of its allocations can run. */
 function isSafeToDelete(snapshot: StateSnapshot, evalId: string): boolean {
   return snapshot.allocsByEval(evalId).every((alloc) => {
     const job = snapshot.job(alloc.Namespace, alloc.JobID);

@@ -27,7 +27,7 @@ export class EventBuffer {
   #newest: EventBatch | undefined;
   #end: EventCursor = { next: undefined, batches: 0, events: 0 };
 
-  /** `size`: commits kept for new subscribers; 0: they see only what comes after them. */
+  /** `size` is the number of commits kept for new subscribers. With 0, they receive only later commits. */
   constructor(size: number) {
     this.#size = size;
   }

@@ -42,7 +42,7 @@ export class Subscription {
     return undefined;
   }
 
-  /** Calls back once: at the next commit, or at the end. At once when either has happened already. */
+  /** Calls back once on the next commit or when the subscription closes, or immediately if either has happened. */
   onReady(wake: () => void): void {
     if (this.#error || this.#cursor.next) wake();
     else this.#wake = wake;

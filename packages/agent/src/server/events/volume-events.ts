@@ -95,7 +95,7 @@ type Known = ReadonlyMap<string, string>;
 
 const none: Known = new Map();
 
-/** Ids whose plugin came, went, or is not as it was. */
+/** Returns the IDs of the plugins that were added, removed or changed. */
 function changedIds(before: Known, after: Known): readonly string[] {
   if (before.size + after.size === 0) return [];
   return [...new Set([...before.keys(), ...after.keys()])].filter((id) => before.get(id) !== after.get(id));

@@ -57,7 +57,7 @@ async function evaluate(
   return jobRegisterResponse({ ...result, index });
 }
 
-/** Failed allocations that nothing has replaced yet are replaced whatever their policy says. */
+/** Marks failed allocations without a replacement for rescheduling, regardless of their reschedule policy. */
 function forceReschedule(tx: Tx, job: Job, stamp: Stamp): void {
   const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
   const failed = tx

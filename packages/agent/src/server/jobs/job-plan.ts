@@ -78,7 +78,7 @@ async function plan(
   };
 }
 
-/** What would be evicted, as lists show allocations. */
+/** Returns the plan's annotations with summaries of the allocations that would be preempted. */
 function withPreempted(outcome: EvalOutcome): PlanAnnotations | null {
   if (!outcome.annotations) return null;
   const evicted = [...(outcome.plans.at(-1)?.nodePreemptions.values() ?? [])].flat();

@@ -149,7 +149,7 @@ function single(context: CoreContext): readonly Endpoint[] {
   ];
 }
 
-/** The version that all are compared to; undefined: each to the one before it. */
+/** Returns the version to diff all versions against, or undefined to diff each against its predecessor. */
 function base(versions: readonly Job[], args: Args<typeof Job_GetJobVersions>): Job | undefined {
   const { DiffVersion: number, DiffTagName: tag } = args;
   if (number === null && tag === '') return undefined;

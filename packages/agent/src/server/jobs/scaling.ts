@@ -193,7 +193,7 @@ function checkCount(state: StateReader, of: { job: Job; group: TaskGroup; count:
 
 type Counts = { -readonly [K in keyof TaskGroupScaleStatus]: TaskGroupScaleStatus[K] };
 
-/** Canaries don't count: they come in addition to what the group asks for. */
+/** Returns a job's scale status. Canaries are excluded, since they run in addition to the group's count. */
 function scaleStatus(state: StateReader, job: Job): JobScaleStatus {
   const events = state.scalingEvents(job.Namespace, job.ID)?.ScalingEvents;
   const groups = new Map<string, Counts>();

@@ -178,7 +178,7 @@ function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: numbe
   return isServerTerminal(alloc) || !mayBeRescheduled(alloc, job);
 }
 
-/** Its replacement takes over its history of failures: without it the delays would begin anew. */
+/** Whether a failed allocation may still be rescheduled. Collecting it would reset its replacement's backoff. */
 function mayBeRescheduled(alloc: Allocation, job: Job): boolean {
   if (alloc.ClientStatus !== 'failed' || alloc.NextAllocation !== '') return false;
   const policy = findTaskGroup(job, alloc.TaskGroup)?.ReschedulePolicy;

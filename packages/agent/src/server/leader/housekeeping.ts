@@ -55,7 +55,7 @@ export class Housekeeping {
 
   async #cancel(canceled: readonly Evaluation[]): Promise<void> {
     await this.#context.writes.write('cancel evaluations', (tx) => {
-      // Only what is still open: a later write may have ended or deleted it.
+      // Skip evaluations that a later write has finished or deleted.
       const open = canceled.filter((evaluation) => {
         const stored = tx.evaluation(evaluation.ID);
         return stored !== undefined && !isTerminalEval(stored);

@@ -356,7 +356,7 @@ export class Leader {
     }
     if (status === undefined) return;
     log.warn('node missed its heartbeat', { node_id: nodeId, status });
-    // A disconnected node is looked at again: it is down once nothing waits for it any more.
+    // Keep a timer on a disconnected node. It is marked down once no allocation awaits its reconnection.
     if (status === 'disconnected') heartbeats.reset(nodeId);
   }
 

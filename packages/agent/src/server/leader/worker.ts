@@ -82,7 +82,7 @@ export class SchedulerWorker {
       const stillBlocked = await this.#work(delivery, signal);
       if (!broker.owns(evaluation.ID, token)) return;
       broker.ack(evaluation.ID, token);
-      // Only now: capacity that came meanwhile hands it to the broker at once, which must not hold it any more.
+      // Block only after the ack: new capacity may requeue the evaluation immediately, so the broker must have released it.
       if (stillBlocked) blocked.block(stillBlocked);
       const tookMs = clock.monotonicMs() - startMs;
       metrics.sample(`nomad.nomad.worker.invoke_scheduler.${evaluation.Type}`, tookMs);
@@ -108,7 +108,7 @@ export class SchedulerWorker {
     }
   }
 
-  /** Returns the evaluation when it goes on waiting for capacity. */
+  /** Processes an evaluation, and returns it if it remains blocked on capacity. */
   async #work(delivery: EvalDelivery, signal: AbortSignal): Promise<Evaluation | undefined> {
     const { evaluation, queue } = delivery;
     this.#workload = 'WaitingForRaft';

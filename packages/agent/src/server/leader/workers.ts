@@ -99,7 +99,7 @@ export class WorkerPool {
   }
 }
 
-/** Some worker has to take what failed too often; Nomad adds it, too. */
+/** Adds the `_core` scheduler, as Nomad does, so that some worker handles evaluations that failed too often. */
 function withCore(schedulers: readonly string[]): readonly string[] {
   return [...new Set([...schedulers, '_core'])];
 }

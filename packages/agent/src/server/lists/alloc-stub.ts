@@ -9,7 +9,7 @@ export interface AllocStubFields {
   readonly taskStates: boolean;
 }
 
-/** What lists show when the caller does not say. */
+/** The optional fields that allocation lists include by default. */
 const usualFields: AllocStubFields = { resources: false, taskStates: true };
 
 /** Converts an allocation to the summary that list endpoints return. */

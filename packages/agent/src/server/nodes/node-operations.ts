@@ -108,7 +108,7 @@ function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp):
   return evals;
 }
 
-/** The deadline counts from now; without one (0), or at once (negative), there is no date. */
+/** Sets a drain's start time and absolute deadline. Unlimited (0) and forced (negative) drains get no deadline date. */
 function dated(asked: DrainStrategy, stamp: Stamp): DrainStrategy {
   const deadlineMs = stamp.nowMs + asked.Deadline / 1e6;
   const limited = asked.Deadline > 0 && deadlineMs < maxDateMs;

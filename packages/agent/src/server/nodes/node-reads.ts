@@ -30,7 +30,7 @@ export function nodeReadEndpoints(context: CoreContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.row('nodes', args.NodeID);
         const node = snapshot.node(args.NodeID);
-        // The secret is the node's own; nobody gets it back.
+        // Never return the node's secret.
         const value = { Node: node ? { ...node, SecretID: '' } : null };
         return { index: node?.ModifyIndex ?? snapshot.tableIndex('nodes'), value };
       }),
@@ -154,7 +154,7 @@ function recordFor<T>({ origin }: RpcContext, entries: ReadonlyMap<string, T>): 
   return origin === 'local' ? Object.fromEntries(entries) : (entries as unknown as Record<string, T>);
 }
 
-/** What a client should run: ids and the index at which each was last changed by a server. */
+/** Serves the IDs of the allocations that a client should run, each with the index of its last server-side change. */
 function clientAllocsEndpoint(context: CoreContext): Endpoint {
   const assigned = new ClientAllocIndex(context);
   const batcher = new AllocUpdateBatcher(context);

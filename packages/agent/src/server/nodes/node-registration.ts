@@ -69,7 +69,7 @@ async function register(
     registerNode(tx, given, stamp()),
   );
   if (!args.Forwarded) rpc.bindNode(given.ID);
-  // It is alive whatever its status is; its next heartbeat says more.
+  // Registering proves that the node is alive, whatever its status. Its next heartbeat updates the status.
   const ttlMs = context.heartbeats.reset(given.ID);
   return { ...nodeResponse(context, { index, ttlMs, evals }), NodeModifyIndex: index };
 }

@@ -20,7 +20,7 @@ export function nodeResponse(context: NodeContext, of: NodeUpdateOutcome): NodeU
     HeartbeatTTL: Math.round(of.ttlMs * 1e6),
     ...evalFields(of),
     NodeModifyIndex: 0,
-    // Nodes register and report at the leader, whoever passed it on.
+    // The leader handles all node registrations and heartbeats, including forwarded ones.
     LeaderRPCAddr: context.rpcAddress(),
     NumNodes: store.snapshot().count('nodes'),
     Servers: [

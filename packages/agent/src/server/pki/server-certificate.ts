@@ -111,7 +111,7 @@ export class ServerCertificate {
     const waitMs = now.rootId === rootId || now.crossed ? 0 : unknownRootMs;
     this.#inOrder(async () => {
       const material = this.#dependencies.tls?.current?.material;
-      // After restoring another cluster's state, nobody trusts the certificate.
+      // After another cluster's state is restored, the certificate is no longer trusted.
       if (material && !this.#isTrusted()) return this.#later(0);
       if (material) await this.#use(material.certificatePem);
       if (now.rootId !== rootId) this.#later(waitMs);

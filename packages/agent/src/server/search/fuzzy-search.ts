@@ -203,7 +203,7 @@ function* partsOf(job: Job): Generator<NamedPart> {
   }
 }
 
-/** What a task runs stands in its driver's configuration. */
+/** The driver configuration keys that name what a task runs, each with its search context. */
 const configKeys: readonly (readonly [key: string, context: string])[] = [
   ['image', 'images'],
   ['image_path', 'images'],

@@ -60,7 +60,7 @@ function withoutText({ Policy: _, ...policy }: SentinelPolicy): SentinelPolicy {
 const scopes: readonly string[] = ['submit-job'];
 const levels: readonly string[] = ['advisory', 'soft-mandatory', 'hard-mandatory'];
 
-/** @throws AppError `invalid`, with line and column for what is wrong in the text */
+/** Applies defaults to a policy and validates it. @throws AppError `invalid`, with line and column for syntax errors */
 function admitted(given: SentinelPolicy): SentinelPolicy {
   const policy = make(SentinelPolicy, {
     ...given,

@@ -66,7 +66,7 @@ export class IndexBucket {
 
   /** Iterates roughly newest first, so that running allocations come early. */
   *each<R extends { readonly ID: string }>(rowAt: RowAt<R>): Generator<R> {
-    // One that left and came back is listed twice.
+    // An entry that was removed and added again is listed twice.
     const seen = this.#length > this.size ? new Set<number>() : undefined;
     const slots = this.#slots;
     for (let at = this.#length - 1; at >= 0; at--) {

@@ -5,7 +5,7 @@ import { type Allocation, type DeploymentState, zeroTime } from '@serai/api';
 import type { Tx } from '../tx.ts';
 import { addNsToIso, isAfter, nsToIso } from './timestamp.ts';
 
-/** undefined: the client has not said yet */
+/** Returns an allocation's deployment health, or undefined if the client has not reported it yet. */
 function healthOf(alloc: Allocation | undefined): boolean | undefined {
   return alloc?.DeploymentStatus?.Healthy ?? undefined;
 }

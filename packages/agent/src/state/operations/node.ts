@@ -172,7 +172,7 @@ export function updateNodeEligibility(tx: Tx, update: NodeEligibilityUpdate): No
 /** A change that starts, updates, completes or cancels a node's drain. */
 interface NodeDrainUpdate {
   readonly nodeId: string;
-  /** null: no drain (any more) */
+  /** The drain to apply, or null to end the current one. */
   readonly drain: DrainStrategy | null;
   /** with `drain: null`: the drain is finished, not canceled */
   readonly complete?: boolean;

@@ -76,7 +76,7 @@ function stopOne(tx: Tx, writer: AllocWriter, planned: Allocation): void {
 
 function preemptOne(tx: Tx, writer: AllocWriter, planned: Allocation): void {
   const existing = tx.alloc(planned.ID);
-  // ended or stopped since the scheduler looked: it stays what it is
+  // Leave an allocation alone if it has become terminal since the scheduler's snapshot.
   if (!existing || isTerminal(existing)) return;
   const after: Allocation = {
     ...existing,

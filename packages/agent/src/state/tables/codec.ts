@@ -111,6 +111,6 @@ export function linkAlloc(alloc: Allocation, find: FindJobVersion): Allocation {
       `allocation "${alloc.ID}" refers to version ${alloc.Job?.Version} of job "${alloc.JobID}", which is not stored: restore a snapshot`,
     );
   }
-  // The row was just parsed and nobody has seen it: filling it in place saves a copy.
+  // The row was just parsed and is not shared yet, so mutating it saves a copy.
   return Object.assign(alloc, { Job: found.Job });
 }

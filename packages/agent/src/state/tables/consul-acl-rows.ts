@@ -23,7 +23,7 @@ export interface CatalogGrants {
   readonly role: CatalogRole;
   readonly 'auth-method': CatalogAuthMethod;
   readonly 'binding-rule': CatalogBindingRule;
-  /** the index at which the first token was made: whoever knows it and has the data directory may make another */
+  /** The index of the ACL bootstrap. Anyone who knows it and can write the data directory can bootstrap again. */
   readonly bootstrap: {
     readonly ResetIndex: number;
     /** True if the region's management token or the configuration requested it. Absent if anyone could have. */

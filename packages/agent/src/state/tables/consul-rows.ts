@@ -40,7 +40,7 @@ export interface KvTombstoneRow {
   readonly Tree: boolean;
   /** 0: it is there */
   readonly DeletedIndex: number;
-  /** nobody gets its lock before; Unix milliseconds */
+  /** The time before which the key's lock can't be acquired, in Unix milliseconds. */
   readonly DelayUntil: number;
   /** of the trace; Unix milliseconds */
   readonly Time: number;

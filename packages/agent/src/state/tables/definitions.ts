@@ -151,7 +151,7 @@ const tableDefinitions = {
   services: {
     key: (service: ServiceRegistration) => service.ID,
     indexes: {
-      /** what Nomad's own API lists: not those that are in the catalog alone */
+      /** Indexes the services that Nomad's API lists, which excludes those only in the Consul catalog. */
       name: (service: ServiceRegistration) =>
         service.Provider === 'consul' ? undefined : serviceKey(service.Namespace, service.ServiceName),
       namespace: (service: ServiceRegistration) =>

@@ -118,7 +118,7 @@ export class JsonByteWriter {
     this.#digits(number - high * billion, 9);
   }
 
-  /** Finding the digits of a fraction is slow, and the same scores come again and again. */
+  /** Formats a fraction through a cache, since formatting is slow and the same scores recur. */
   #fractionText(number: number): string {
     const place = (number * billion) & (rememberedFractions - 1);
     if (this.#fractions[place] !== number) {

@@ -4,7 +4,7 @@
 
 /** Characters that count: 19 to this power is still a small integer to V8. */
 const rankedChars = 7;
-/** The hexadecimal digits, and what lies below, between and above them. */
+/** One digit per hexadecimal character, plus one each for the characters below, between and above them. */
 const base = 19;
 const [below, between, above] = [0, 11, 18];
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
@@ -21,7 +21,7 @@ export function keyRank(key: string): number {
   for (let at = 0; at < length; at++) {
     const digit = digitOf(key.charCodeAt(at));
     rank += digit * (weights[at] as number);
-    // Many characters share these digits: what follows them must not decide.
+    // Many characters map to these digits, so later characters must not affect the rank.
     if (digit === below || digit === between || digit === above) break;
   }
   return rank;

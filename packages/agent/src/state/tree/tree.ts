@@ -129,7 +129,7 @@ interface Insertion<T> {
   readonly rank: number;
   readonly value: T;
   readonly edit: Edit | undefined;
-  /** left by the level below: what did not fit into its node, to be put after it */
+  /** The new sibling from a split at the level below, to be inserted after the split node. */
   split: { readonly from: string; readonly node: Node<T> } | undefined;
   added: boolean;
 }
@@ -157,7 +157,7 @@ function insertLeaf<T>(node: Leaf<T>, insertion: Insertion<T>): Node<T> {
   return newLeaf(edit, keysBetween(own, 0, cut), values.slice(0, cut));
 }
 
-/** In the middle, but keep full nodes when keys come in rising order (loading, padded indexes). */
+/** Returns where to split a node: in the middle, or at the end for ascending keys, which keeps nodes full. */
 function splitAt(isRising: boolean, size: number): number {
   return isRising ? size - 1 : size >>> 1;
 }

@@ -108,7 +108,7 @@ export class Cgroups {
     };
   }
 
-  /** Sends SIGKILL to everything in it, at once: no fork escapes. */
+  /** Sends SIGKILL to all processes in a cgroup atomically, so that no fork escapes. */
   async kill(path: string): Promise<void> {
     await writeFile(join(path, 'cgroup.kill'), '1', { flag: 'r+' }).catch(() => {});
   }

@@ -23,7 +23,7 @@ export function parseYaml(text: string): Value {
     throw new Error(`the text is longer than ${maxTemplateMatched} characters`);
   const document = parseDocument(text, {
     version: '1.1',
-    // tells 1 from 1.0
+    // Distinguishes 1 from 1.0.
     intAsBigInt: true,
     merge: true,
     prettyErrors: false,

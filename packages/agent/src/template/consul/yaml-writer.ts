@@ -86,7 +86,7 @@ const otherMeaning = [
   /^\d{4}-\d{1,2}-\d{1,2}([Tt ].*)?$/,
 ];
 
-/** What the grammar reads as a sign of its own, or blanks that it would drop. */
+/** Matches strings with YAML indicator characters, or with whitespace that a plain scalar would lose. */
 const needsQuotes = /^[#,[\]{}&*!|>'"%@`]|^[-?:](\s|$)|^(---|\.\.\.)|:(\s|$)|\s#|^\s|\s$/;
 /** Can't stand in single quotes or in a block. */
 const isSpecial = /[^\n\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufefe\uff00-\ufffd]/;
@@ -101,7 +101,7 @@ function stringText(text: string, indent: number | undefined): string {
   return needsQuotes.test(text) ? `'${text.replaceAll("'", "''")}'` : text;
 }
 
-/** Each line on its own; what begins with a blank says how far the block is indented. */
+/** Formats a literal block scalar. Text that starts with whitespace gets an explicit indentation indicator. */
 function blockText(text: string, indent: number): string {
   const start = /^[ \n]/.test(text) ? '|2' : '|';
   const end = /(^|\n)\n$/.test(text) ? '+' : text.endsWith('\n') ? '' : '-';

@@ -198,7 +198,7 @@ export class Executor {
     throw this.#fail(node.pipe, `range can't iterate over ${typeName(value)}`);
   }
 
-  /** With one variable it is the item, with two the key comes first. */
+  /** Assigns the variables of a `range` loop: the item, or the key and the item. */
   #assignInLoop(node: Branch, key: Value, item: Value): void {
     const { variables, assigns } = node.pipe;
     const values = variables.length > 1 ? [key, item] : [item];

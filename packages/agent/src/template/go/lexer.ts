@@ -88,7 +88,7 @@ export class Lexer {
     return this.#text[after] === '-' && isBlank(this.#text[after + 1]);
   }
 
-  /** Up to the closing braces; true when they trim what follows. */
+  /** Lexes an action up to its closing delimiter. Returns whether that trims the following whitespace. */
   #action(open: number): boolean {
     if (this.#text.startsWith('/*', this.#at)) return this.#comment(open);
     this.#push('open', this.#open, open);
@@ -192,7 +192,7 @@ export class Lexer {
     this.#ended();
   }
 
-  /** After a word something has to come that can't belong to it. */
+  /** Throws unless a valid terminator follows the current word. */
   #ended(): void {
     const next = this.#text[this.#at];
     if (next === undefined || isBlank(next) || '.,|:)('.includes(next)) return;

@@ -25,7 +25,7 @@ export function parseTree(text: string, options: ParseOptions): TemplateTree {
   return new Parser(text, options).tree();
 }
 
-/** What ended a list of nodes. */
+/** A parsed list of nodes, and the token that terminated it. */
 interface Ended {
   readonly nodes: readonly TemplateNode[];
   readonly by: 'end' | 'else' | 'text';

@@ -17,7 +17,7 @@ const ascii = Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)).
 
 /** Rounds of bcrypt, as a power of two. */
 const bcryptCost = 10;
-/** What a hash counts for among the steps of a template: it takes some 50 ms. */
+/** Template steps charged for one bcrypt hash, which takes about 50 ms. */
 const bcryptSteps = 200_000;
 
 /** Steps per random character, each of which takes an HMAC. */

@@ -16,7 +16,7 @@ export function parseJson(text: string): Value {
   return fromJson(value);
 }
 
-/** How numbers come out. */
+/** Converts a JSON number to a template value. */
 type NumberOf = (value: number) => Value;
 
 /** Wraps a JSON number as a Go float for templates. */

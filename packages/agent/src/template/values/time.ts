@@ -27,7 +27,7 @@ const months = [
 const days = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];
 
 interface Moment {
-  /** the clock on the wall there, as if it were in UTC */
+  /** The local wall-clock time, represented as if it were UTC. */
   readonly wall: Date;
   readonly nanoseconds: number;
   readonly offsetMinutes: number;

@@ -44,7 +44,7 @@ export function certificateRefreshMs(
   of: SecretRefreshInputs,
 ): number {
   const left = life.toMs - of.nowMs;
-  // A tenth of its life is left for what goes wrong.
+  // Reserve the last tenth of the lifetime for retries.
   if (left <= (life.toMs - life.fromMs) / 10) return 0;
   return left * (certificateFrom + (certificateTo - certificateFrom) * of.random);
 }

@@ -16,7 +16,7 @@ const startMistakes: readonly RegExp[] = [
   /unable to find user|no matching entries in passwd/i,
 ];
 
-/** Podman answers with 500 where Docker says 409. */
+/** Conflict messages. Podman returns status 500 for them where Docker returns 409. */
 const conflicts = /name .{0,1000} is already in use|container state improper/;
 
 function codeOf(status: number, message: string): ErrorCode {

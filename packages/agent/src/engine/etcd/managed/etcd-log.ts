@@ -8,7 +8,7 @@ import type { Clock, Logger, LogLevel } from '#base';
 const pollMs = 500;
 /** Size in bytes at which a managed etcd's log file is truncated, once all of it has been read. */
 const maxLogBytes = 8 * 1024 * 1024;
-/** Bytes read at once. */
+/** Bytes per read. */
 const chunkBytes = 64 * 1024;
 
 /** Tails a managed etcd's log file into the agent's log, and detects fatal conditions in it. */

@@ -26,7 +26,7 @@ export const sessionHandlers: HandlersOf<typeof routes.sessions> = {
     const { address: Address, browser: Browser } = call.caller;
     const reply = await call.services.rpc.call(ACL_CreateSession, { ...args, Address, Browser }, call);
     const { Secret: secret, Session, Index } = reply;
-    // By the clock of the server, whatever the browser's says.
+    // Compute the cookie's lifetime from server times, because the browser's clock may be wrong.
     const lastsMs = Session ? Date.parse(Session.Expires) - Date.parse(Session.Created) : 0;
     const session = { secret, seconds: Math.floor(lastsMs / 1000), root };
     return { kind: 'json', value: Session, meta: { Index }, session };

@@ -110,7 +110,7 @@ function validateServiceTask(errors: ErrorList, service: Service, owner: Service
   );
 }
 
-/** What only Consul can do. */
+/** Rejects Consul-only features in a service with the `nomad` provider. */
 function validateNative(errors: ErrorList, service: Service): void {
   errors.addIf(service.EnableTagOverride, 'Service with provider nomad cannot use enable_tag_override');
   errors.addIf(service.Connect !== null, 'Service with provider nomad cannot include Connect blocks');

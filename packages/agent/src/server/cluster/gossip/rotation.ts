@@ -47,7 +47,7 @@ export function nextRotationStep(
   }
   const old = keys.filter((key) => row.OldKeyIDs?.includes(gossipKeyId(key)));
   const next = keys.find((key) => gossipKeyId(key) === row.KeyID);
-  // Nobody got it, or others have replaced all keys since.
+  // No member received the new key, or all keys have been replaced since.
   if (next === undefined) return old.length > 0 ? { kind: 'begin' } : { kind: 'done' };
   if ((rings.keys.get(next) ?? 0) < rings.members) return { kind: 'change', operation: 'install', key: next };
   if ((rings.primary.get(next) ?? 0) < rings.members) return { kind: 'change', operation: 'use', key: next };

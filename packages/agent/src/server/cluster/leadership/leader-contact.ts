@@ -178,7 +178,7 @@ export class LeaderContact {
   async #probe(leader: KnownLeader, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#deps;
     let isAnswered = false;
-    // An answer that comes late counts, too.
+    // A late response still counts as contact.
     const answer = this.#silenceAt(leader.address, signal).then((silenceMs) => {
       this.#recordContact(clock.monotonicMs() - silenceMs);
       this.#unanswered = 0;

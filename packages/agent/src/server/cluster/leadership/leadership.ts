@@ -59,7 +59,7 @@ export class Leadership {
     await this.#first.promise;
   }
 
-  /** Follows from the start, so that the tables are current whoever leads. The store has been loaded. */
+  /** Starts following the shared state, so that the tables stay current under any leader. The store must be loaded. */
   async follow(): Promise<void> {
     const { engine, store, clock, log } = this.#deps;
     if (!engine.shared || this.#follower) return;
@@ -125,7 +125,7 @@ export class Leadership {
 
   async #catchUp(over: AbortSignal): Promise<void> {
     const { engine, store } = this.#deps;
-    // Without etcd the answer takes long, and this server may have lost its place meanwhile.
+    // If etcd is unreachable this call is slow, and this server may lose leadership while it waits.
     const index = await Promise.race([engine.committedIndex(), aborted(over)]);
     if (index !== undefined) await store.snapshotAt(index, { signal: over });
     over.throwIfAborted();
@@ -145,7 +145,7 @@ export class Leadership {
       this.#first.resolve();
       await Promise.race([fenced, aborted(over)]);
     } finally {
-      // What the duties still write is refused at once, so that both come to an end.
+      // Draining rejects the leader duties' remaining writes immediately, so that both can finish.
       await Promise.all([duties.stop(), engine.shared ? this.#drain() : undefined]);
     }
   }

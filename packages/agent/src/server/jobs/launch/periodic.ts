@@ -47,7 +47,7 @@ export class PeriodicDispatcher {
     this.#tasks = tasks;
   }
 
-  /** Jobs with a launch to come. */
+  /** The number of periodic jobs with an upcoming launch. */
   get active(): number {
     return this.#tracked.size;
   }

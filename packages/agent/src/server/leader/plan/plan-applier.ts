@@ -28,7 +28,7 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   const stamp = stampFor(context);
   const slices = splitPlan(plan, writes.maxAllocs);
   const bulk = slices.length > 1;
-  // Queued in one go: no other large plan comes between them.
+  // Queue all slices together, so that no other large plan is interleaved.
   const written = await Promise.all(
     slices.map((slice, at) =>
       writes.write('apply plan', (tx) => applyPlan(tx, slice, { stamp: stamp(), at, count: slices.length }), {
@@ -102,7 +102,7 @@ function isStale(state: StateReader, plan: Plan): boolean {
     .some((alloc) => alloc.AllocModifyIndex > plan.snapshotIndex);
 }
 
-/** Since the first slice an allocation was stopped, evicted or told to move: its update in place would take that back. */
+/** Whether an allocation that the plan updates in place has changed since, which the update would undo. */
 function updatesChanged(state: StateReader, plan: Plan, nodeId: string): boolean {
   return (plan.nodeAllocation.get(nodeId) ?? []).some(
     ({ ID, CreateIndex }) => CreateIndex > 0 && (state.alloc(ID)?.AllocModifyIndex ?? 0) > plan.snapshotIndex,
@@ -117,7 +117,7 @@ function wasBegun(state: StateReader, plan: Plan): boolean {
   );
 }
 
-/** What was accepted of all slices. */
+/** Merges the accepted parts of all slices of a plan. */
 function together(slices: readonly AppliedPlan[]): AppliedPlan {
   const [first] = slices;
   if (first && slices.length === 1) return first;
@@ -147,7 +147,7 @@ function checkPlan(state: StateReader, plan: Plan): AppliedPlan {
   return {
     ...part,
     deployment: plan.deployment && withNewestCounts(state, plan.deployment),
-    // What ended meanwhile (failed by its deadline, by a user) stays as it ended.
+    // Don't update a deployment that has since finished, such as by its deadline or a user's request.
     deploymentUpdates: plan.deploymentUpdates.filter(({ DeploymentID: id }) => isOpen(state, id)),
     refresh: part.rejectedNodes.length > 0,
   };
@@ -158,7 +158,7 @@ function isOpen(state: StateReader, deploymentId: string): boolean {
   return deployment !== undefined && !isTerminalDeployment(deployment);
 }
 
-/** A plan may add groups to a deployment; what was counted for the others since its snapshot must stay. */
+/** Merges a planned deployment with the stored one. A plan may add groups, but must not overwrite newer counts. */
 function withNewestCounts(state: StateReader, planned: Deployment): Deployment | null {
   const stored = state.deployment(planned.ID);
   if (!stored) return planned;

@@ -57,7 +57,7 @@ export class ReportQueue {
   #groupFor(report: AllocReport): ReportBatch {
     const open = this.#open;
     const most = Math.min(reportRowsMax, this.#context.writes.maxAllocs);
-    // The second report of a node must find what the first one wrote.
+    // A node's second report goes in a later write, because it must see the result of the first.
     const joins = open && open.rows + report.allocs.length <= most && !open.nodes.has(report.nodeId);
     const group = joins ? open : this.#begin();
     group.reports.push(report);
@@ -120,7 +120,7 @@ function ofItsNode(state: StateReader, { nodeId, allocs }: AllocReport): Taken[]
 function reportError(state: StateReader, nodeId: string): AppError | undefined {
   const node = state.node(nodeId);
   if (!node) return new AppError('not-found', `node ${nodeId} not found`, { status: 500 });
-  // While the scheduler takes its tasks for unreachable, each report would be undone, written anew, and reported again.
+  // While the scheduler treats the node as unreachable, each report would be reverted and resent in a loop.
   if (node.Status !== 'down' && node.Status !== 'disconnected') return undefined;
   return new AppError(
     'conflict',
@@ -152,8 +152,8 @@ function triggerOf(
   if (stored.ClientStatus === 'unknown') return status === 'unknown' ? undefined : 'reconnect';
   if (isClientTerminal(stored)) return undefined;
   if (status === 'failed') return maybeRescheduled(job, stored) ? 'alloc-failure' : undefined;
-  // It ended by itself, out of reach for too long (disconnect.stop_on_client_after), and its node is back before it
-  // was missed: nobody else would replace it.
+  // The client stopped it after a long disconnect (disconnect.stop_on_client_after), then reconnected before the
+  // servers marked the node down. Nothing else would trigger a replacement.
   if (status === 'complete' && job.Type === 'service' && !job.Stop && stored.DesiredStatus === 'run')
     return 'alloc-failure';
   // A system allocation that a user stopped starts again on its node once the old one is gone.
@@ -162,7 +162,7 @@ function triggerOf(
   return stays ? 'alloc-stop' : undefined;
 }
 
-/** Without a policy nothing would come of an evaluation, or (system jobs) the same failure again at once, for ever. */
+/** Whether a failed allocation needs an evaluation. It is useless without a policy, and would loop for system jobs. */
 function maybeRescheduled(job: Job, stored: Allocation): boolean {
   if (stored.DesiredStatus !== 'run' || isSystemLike(job.Type)) return false;
   const policy = findTaskGroup(stored.Job ?? job, stored.TaskGroup)?.ReschedulePolicy;

@@ -22,7 +22,7 @@ export interface DrainPlan {
   readonly migrate: readonly Allocation[];
   /** Nodes with nothing left to drain. */
   readonly complete: readonly DrainedNode[];
-  /** Unix milliseconds of the next deadline; undefined: only a commit can change anything */
+  /** The next deadline in Unix milliseconds, or undefined if only a commit can change anything. */
   readonly wakeAtMs: number | undefined;
 }
 
@@ -91,7 +91,7 @@ class Planner {
     else this.#services.set(key, [alloc]);
   }
 
-  /** What is stopped or moving already stays as it is. */
+  /** Marks allocations for migration, except those already stopped or migrating. */
   #move(allocs: readonly Allocation[]): void {
     for (const alloc of allocs) if (isMovable(alloc)) this.#migrate.set(alloc.ID, alloc);
   }

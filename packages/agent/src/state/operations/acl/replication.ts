@@ -106,7 +106,7 @@ function replaceSettings(
     put: (row: QuotaSpec) => upsertQuotas(tx, [row]),
     remove: (name: string) => deleteQuotas(tx, [name]),
   };
-  // Namespaces name quotas: new ones come before them, and old ones go after them.
+  // Namespaces refer to quotas, so create quotas before them and delete quotas after them.
   const known = new Set(from.quotas.map(key));
   const added = replace(tx, 'quotaSpecs', {
     ...quotas,

@@ -59,7 +59,7 @@ function merged(tx: Tx, existing: Allocation, reported: Allocation): Allocation 
   };
 }
 
-/** Whether the stored row says all that a client has reported. */
+/** Whether the stored allocation already matches everything that a client reported. */
 function says(existing: Allocation, reported: Allocation): boolean {
   return (
     existing.ClientStatus === reported.ClientStatus &&

@@ -18,7 +18,7 @@ export interface KeyRow {
   readonly note: string;
 }
 
-interface Place {
+interface KeyLocation {
   readonly key: string;
   /** The path in the compiled configuration. */
   readonly path: string;
@@ -30,14 +30,14 @@ export function configurationRows(): KeyRow[] {
   return rowsOf(agentShape, { key: '', path: '', use: findKeyUse() });
 }
 
-function rowsOf(shape: Shape, at: Place): KeyRow[] {
+function rowsOf(shape: Shape, at: KeyLocation): KeyRow[] {
   return Object.entries(shape).flatMap(([name, field]) => {
     const place = { ...at, key: `${at.key}${name}`, path: `${at.path}${compiledName(name, field)}` };
     return fieldRows(field, place);
   });
 }
 
-function fieldRows(field: AnyField, at: Place): KeyRow[] {
+function fieldRows(field: AnyField, at: KeyLocation): KeyRow[] {
   switch (field.kind) {
     case 'block':
       return rowsOf(field.shape, { ...at, key: `${at.key}.`, path: `${at.path}.` });
@@ -66,7 +66,7 @@ function fieldRows(field: AnyField, at: Place): KeyRow[] {
   }
 }
 
-function useOf({ path, use }: Place): KeyRow['use'] {
+function useOf({ path, use }: KeyLocation): KeyRow['use'] {
   return use.used.has(path) ? 'yes' : 'no';
 }
 

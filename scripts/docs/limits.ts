@@ -51,14 +51,14 @@ export function limitsIn(file: string, text: string): Limit[] {
   return found;
 }
 
-interface Place {
+interface SourceLocation {
   readonly lines: readonly string[];
   readonly at: number;
   readonly text: string;
 }
 
 /** Returns an object's numeric members as `name.member`, described by the comments of the object's interface. */
-function membersOf(of: Omit<Limit, 'value'>, place: Place): Limit[] {
+function membersOf(of: Omit<Limit, 'value'>, place: SourceLocation): Limit[] {
   let source = '';
   for (let at = place.at; at < place.lines.length; at++) {
     source += `${place.lines[at]}\n`;
@@ -78,7 +78,7 @@ function membersOf(of: Omit<Limit, 'value'>, place: Place): Limit[] {
   return found;
 }
 
-function memberComment(member: string, { lines }: Place): string {
+function memberComment(member: string, { lines }: SourceLocation): string {
   const at = lines.findIndex((line) => new RegExp(`^\\s+readonly ${member}\\??: number;`).test(line));
   return at < 0 ? '' : commentAbove(lines, at);
 }

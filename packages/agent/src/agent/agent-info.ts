@@ -50,7 +50,7 @@ export function agentInfo(parts: AgentInfoSources): AgentInfo {
       parts.remoteServers?.servers.replace(addresses);
     },
     metrics: () => {
-      runtime.tell(metrics);
+      runtime.publishTo(metrics);
       const read = parts.server?.gauges({ children: options.telemetry.childJobs });
       const withRead = (known: MetricsSnapshot): MetricsSnapshot => ({
         ...withNomadNames(known),
@@ -87,9 +87,9 @@ function knownServers(parts: AgentInfoSources): readonly string[] {
 function serverHealth(server: Server | undefined): { ok: boolean; message?: string } {
   const knows = server && (server.context.isLeader() || server.context.servers.contact.known !== undefined);
   if (!knows) return { ok: false, message: 'No cluster leader' };
-  const { troubles } = server.context.selfCheck;
-  const message = troubles.map(({ Text }) => Text).join('; ') || 'ok';
-  return { ok: !troubles.some(({ Stops }) => Stops), message };
+  const { conditions } = server.context.selfCheck;
+  const message = conditions.map(({ Text }) => Text).join('; ') || 'ok';
+  return { ok: !conditions.some(({ Stops }) => Stops), message };
 }
 
 /** A client is healthy if it has reached a server within its heartbeat TTL. */

@@ -125,8 +125,8 @@ export class ArtifactDownloader {
     const { exitCode } = await session.wait();
     if (last?.kind === 'failed') throw new AppError(last.code, last.message);
     if (last?.kind === 'done' && exitCode === 0) return;
-    const said = errorOutput.trim().split('\n').at(-1) ?? '';
-    const why = said === '' ? `its process exited with code ${exitCode}` : said;
+    const lastLine = errorOutput.trim().split('\n').at(-1) ?? '';
+    const why = lastLine === '' ? `its process exited with code ${exitCode}` : lastLine;
     if (last !== undefined || !this.#options.isolated)
       throw new AppError('unavailable', `the download was interrupted: ${why}`);
     throw new AppError(

@@ -314,13 +314,13 @@ test('while the log can not be written calls are refused with the reason, but no
     written.push(text);
   });
   const log = await files.start({ sinks: [{ sink, enforced: true }] });
-  assert.equal(log.trouble, undefined);
+  assert.equal(log.failureMessage, undefined);
   isFull = true;
   await assert.rejects(async () => log.begin(call).ready, {
     status: 503,
     message: /so this call was refused: no space left on device/,
   });
-  assert.match(log.trouble ?? '', /can't be written: no space left on device$/);
+  assert.match(log.failureMessage ?? '', /can't be written: no space left on device$/);
   const rescue = log.begin({ ...call, weight: 'rescue', operation: 'operator.transfer-leadership' });
   assert.equal(rescue.ready, undefined);
   rescue.end({ status: 200 });

@@ -98,8 +98,8 @@ export class AuditLog implements Auditor, Startable {
   }
 
   /** The reason why calls are currently rejected, or undefined if all enforced sinks work. */
-  get trouble(): string | undefined {
-    return this.#queues.find((queue) => queue.enforced && queue.failed)?.trouble;
+  get failureMessage(): string | undefined {
+    return this.#queues.find((queue) => queue.enforced && queue.failed)?.failureMessage;
   }
 
   /** Reopens the log files, for external log rotation. */

@@ -209,9 +209,9 @@ export class Gossip implements Membership, Startable {
     const others = this.members().some(
       ({ name, status }) => status === 'alive' && name !== this.#options.name,
     );
-    const say = async (words: (onBroadcast: () => void) => void): Promise<void> => {
-      const told = this.#told(words);
-      if (others) await told;
+    const say = async (sendMessage: (onBroadcast: () => void) => void): Promise<void> => {
+      const broadcastSent = this.#broadcastSent(sendMessage);
+      if (others) await broadcastSent;
     };
     await say((onBroadcast) => serf.announceLeave(onBroadcast));
     await say((onBroadcast) => serf.swim.table.leave(onBroadcast));
@@ -221,9 +221,11 @@ export class Gossip implements Membership, Startable {
   async forceLeave(name: string, { prune = false }: { readonly prune?: boolean } = {}): Promise<void> {
     const member = this.members().find((each) => each.name === name);
     if (!member) throw new AppError('not-found', `No node found with name ${JSON.stringify(name)}`);
-    const told = this.#told((onBroadcast) => this.#serf.forceLeave(name, { prune, onBroadcast }));
+    const broadcastSent = this.#broadcastSent((onBroadcast) =>
+      this.#serf.forceLeave(name, { prune, onBroadcast }),
+    );
     const others = this.members().some((each) => each.status === 'alive' && each.name !== this.#options.name);
-    if (others) await told;
+    if (others) await broadcastSent;
   }
 
   setTags(tags: Tags): void {
@@ -258,10 +260,10 @@ export class Gossip implements Membership, Startable {
   }
 
   /** Queues a broadcast and resolves when it has been sent often enough, or after a timeout. */
-  #told(words: (onBroadcast: () => void) => void): Promise<void> {
+  #broadcastSent(sendMessage: (onBroadcast: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#deps.clock.after(broadcastTimeoutMs, resolve, { unref: true });
-      words(() => {
+      sendMessage(() => {
         timer.cancel();
         resolve();
       });

@@ -119,9 +119,9 @@ function bootstrapGroup(
 ): readonly { readonly name: string; readonly peerUrl: string }[] | undefined {
   const group = servers
     .flatMap(({ tags }) => {
-      const { id = '', expect: told = '' } = tags;
+      const { id = '', expect: peerExpect = '' } = tags;
       const peerUrl = tags[etcdBootstrapTags.peer] ?? '';
-      return id !== '' && peerUrl !== '' && Number(told) === expect ? [{ name: id, peerUrl }] : [];
+      return id !== '' && peerUrl !== '' && Number(peerExpect) === expect ? [{ name: id, peerUrl }] : [];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .slice(0, expect);

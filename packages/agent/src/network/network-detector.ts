@@ -71,9 +71,9 @@ export class NetworkDetector {
  * Parses the version that a CNI plugin prints without arguments, such as `CNI bridge plugin v1.1.1`. Falls back to the
  * newest protocol version, since some distributions omit it. Returns '' if the binary is not a plugin.
  */
-export function pluginVersion(said: string): string {
-  const own = /plugin (v?\d+\.\d+\.\d+\S*)/.exec(said)?.[1];
-  const protocols = /versions supported: ([\d., ]+)/.exec(said)?.[1] ?? '';
+export function pluginVersion(versionOutput: string): string {
+  const own = /plugin (v?\d+\.\d+\.\d+\S*)/.exec(versionOutput)?.[1];
+  const protocols = /versions supported: ([\d., ]+)/.exec(versionOutput)?.[1] ?? '';
   return own ?? protocols.split(',').at(-1)?.trim() ?? '';
 }
 

@@ -4,7 +4,7 @@
 import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import type { Trouble } from '@serai/api';
+import type { HealthCondition } from '@serai/api';
 import { type Clock, type Logger, TaskSet } from '#base';
 
 /** Interval between disk checks, in milliseconds. */
@@ -36,9 +36,9 @@ export interface HostSample {
 }
 
 /** Derives a server's health conditions from a sample of its host. */
-export function hostHealthConditions(machine: HostSample): readonly Trouble[] {
+export function hostHealthConditions(machine: HostSample): readonly HealthCondition[] {
   const { audit, directory, diskBytes = Infinity, holdsEtcd, memoryBytes, heapPart } = machine;
-  const found: Trouble[] = [];
+  const found: HealthCondition[] = [];
   if (audit !== undefined) found.push({ Stops: true, Text: audit });
   if (diskBytes < fullBytes) found.push({ Stops: true, Text: `the disk of ${directory} is full` });
   else if (holdsEtcd && diskBytes < lowBytes)
@@ -89,7 +89,7 @@ export class HostHealthMonitor {
   }
 
   /** The current health conditions. */
-  get list(): readonly Trouble[] {
+  get list(): readonly HealthCondition[] {
     const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
     return hostHealthConditions({
       ...this.#of,

@@ -19,7 +19,7 @@ export class RuntimeMetrics {
   }
 
   /** Sets the gauges to their current values. */
-  tell(metrics: Metrics): void {
+  publishTo(metrics: Metrics): void {
     const memory = process.memoryUsage();
     metrics.gauge('nomad.runtime.rss_bytes', memory.rss);
     metrics.gauge('nomad.runtime.heap_bytes', memory.heapUsed);

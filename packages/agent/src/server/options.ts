@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The settings and services that the agent passes to a server.
 
-import type { AgentFacts, AgentTlsStatus, Trouble } from '@serai/api';
+import type { AgentFacts, AgentTlsStatus, HealthCondition } from '@serai/api';
 import type { Auditor, LoggedCall } from '#audit';
 import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from '#engine';
@@ -75,7 +75,7 @@ export interface ServerDependencies {
   /** The agent's logs and profiles. */
   readonly diagnostics?: AgentDiagnostics;
   /** Returns the health conditions of the host. */
-  readonly machineTroubles?: () => readonly Trouble[];
+  readonly hostConditions?: () => readonly HealthCondition[];
   /** Connects to a Vault cluster. Defaults to HTTP. */
   readonly connectVault?: VaultClustersDependencies['connect'];
   /** The audit log for calls from other machines. */

@@ -214,15 +214,15 @@ export function registerJoin(router: Router, context: ServerContext): void {
 
 /** Throws if the peer's certificate or node secret doesn't allow the call. */
 function checkPeer(context: ServerContext, call: IncomingCall): void {
-  const refusal = peerError(context, call);
-  if (!refusal) return;
+  const denial = peerError(context, call);
+  if (!denial) return;
   context.log.warn('rpc call refused', {
     method: call.method.name,
     remote: call.rpc.remoteAddress,
-    reason: refusal.message,
+    reason: denial.message,
   });
-  auditDeniedCall(context.auditor, call, refusal);
-  throw refusal;
+  auditDeniedCall(context.auditor, call, denial);
+  throw denial;
 }
 
 function peerError(context: ServerContext, { method, args, rpc }: IncomingCall): AppError | undefined {

@@ -216,7 +216,7 @@ export class Server {
     const shared = { engine, store, nodes, calls, clock, random, log, metrics, isLeader };
     const { gossip } = this.#deps;
     const { peers = gossip ? gossipPeers(gossip.membership) : noPeers } = this.#deps;
-    const { machineTroubles: machine = () => [] } = this.#deps;
+    const { hostConditions: machine = () => [] } = this.#deps;
     const tools = { clock, random, metrics };
     const keyring = new Keyring(options.keyring, { ...tools, store, writes, log: log.child('keyring') });
     const { catalogAcl = catalogAclDefaults(options) } = options;

@@ -49,7 +49,7 @@ export class ClientHarness {
   client: Client;
   readonly #options: Partial<ClientOptions>;
   readonly #networkHost: NetworkHost | undefined;
-  #life = 0;
+  #runCount = 0;
 
   private constructor(dir: string, options: Partial<ClientOptions>, networkHost?: NetworkHost) {
     this.dir = dir;
@@ -133,7 +133,7 @@ export class ClientHarness {
       {
         rpc: this.server.rpc,
         clock: this.clock,
-        random: seededRandom(++this.#life),
+        random: seededRandom(++this.#runCount),
         log: nullLogger,
         metrics: this.metrics,
         drivers: new FakeDrivers(this.driver),

@@ -2,7 +2,7 @@
 // A multi-server region for tests.
 
 import type { TestContext } from 'node:test';
-import { make, type ReplyOf, type RequestOf, type RpcMethod, type Trouble } from '@serai/api';
+import { type HealthCondition, make, type ReplyOf, type RequestOf, type RpcMethod } from '@serai/api';
 import { must, systemClock, systemRandom } from '#base';
 import type { RpcCaller } from '#rpc';
 import type { Peer, Peers, Server, ServerOptions } from '#server';
@@ -36,7 +36,7 @@ export class ServerGroup implements AsyncDisposable {
   readonly servers: GroupServer[] = [];
   readonly region: string;
   /** Injected health conditions, by server name. */
-  readonly troubles = new Map<string, readonly Trouble[]>();
+  readonly conditions = new Map<string, readonly HealthCondition[]>();
   /** Servers of other regions. */
   readonly foreign: Peer[] = [];
   readonly #listeners = new Set<() => void>();
@@ -66,7 +66,7 @@ export class ServerGroup implements AsyncDisposable {
       dependencies: {
         engine,
         peers: this.#peersOf(id),
-        machineTroubles: () => this.troubles.get(name) ?? [],
+        hostConditions: () => this.conditions.get(name) ?? [],
       },
     });
     const rpc = server.localCaller({ reverse: noClient });

@@ -42,14 +42,14 @@ export class SharedEngines {
   stand(engine: SharedEngineConnection): void {
     if (this.#candidates.includes(engine)) return;
     this.#candidates.push(engine);
-    this.#tell();
+    this.#notify();
   }
 
   withdraw(engine: SharedEngineConnection): void {
     const at = this.#candidates.indexOf(engine);
     if (at < 0) return;
     this.#candidates.splice(at, 1);
-    this.#tell();
+    this.#notify();
   }
 
   /** Makes `to` the leader, or by default the longest-waiting candidate. */
@@ -58,11 +58,11 @@ export class SharedEngines {
     const [next] = at < 0 ? [] : this.#candidates.splice(at, 1);
     if (!next) return false;
     this.#candidates.unshift(next);
-    this.#tell();
+    this.#notify();
     return true;
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const candidate of this.#candidates) candidate.wake();
   }
 }

@@ -304,11 +304,11 @@ class Passage {
   }
 
   /** Settles the call once, and only if the caller is still alive. */
-  #end(tell: () => void): void {
+  #end(notify: () => void): void {
     if (this.#done) return;
     this.#done = true;
     this.#endDeadline();
-    if (this.#from.clock.alive) tell();
+    if (this.#from.clock.alive) notify();
   }
 }
 

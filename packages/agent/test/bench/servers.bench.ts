@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { eventually, patienceMs, runProgram } from '../e2e/stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from '../e2e/stage/program.ts';
 import { Stage, type TestAgent } from '../e2e/stage/stage.ts';
 import { gossipKey } from '../e2e/stage/two-servers.ts';
 
@@ -145,7 +145,7 @@ try {
   const servers = await three(stage);
   const [first] = servers;
   if (!first) throw new Error('no server');
-  await eventually('one may fail', patienceMs, async () => {
+  await eventually('one may fail', waitTimeoutMs, async () => {
     const answer = await fetch(`${first.env['NOMAD_ADDR']}/v1/operator/autopilot/health`);
     return ((await answer.json()) as { FailureTolerance: number }).FailureTolerance === 1 || undefined;
   });

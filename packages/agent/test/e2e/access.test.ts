@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs, type Result, root } from './stage/program.ts';
+import { eventually, type Result, root, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';
 
 const examples = join(root, 'examples');
@@ -86,7 +86,7 @@ test('the guides lead to a cluster in which everybody may do what is meant, and 
   assert.match((await agent.serai('job status')).stderr, /Permission denied/);
   assert.equal((await as(admin, 'job', 'stop', '-purge', 'hello')).code, 0);
 
-  await eventually('the audit log has it all', patienceMs, () => {
+  await eventually('the audit log has it all', waitTimeoutMs, () => {
     const text = readFileSync(log, 'utf8');
     return (
       ['token.create', 'job.register', 'permission denied'].every((each) => text.includes(each)) || undefined

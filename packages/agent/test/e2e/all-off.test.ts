@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { TestCa } from '#testing';
 import { TestEtcd, withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { processesOf } from './stage/processes.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { type AgentSetup, Stage, type TestAgent } from './stage/stage.ts';
 import { type Files, filesOf, gossipKey, hcl, secondServer, serai } from './stage/two-servers.ts';
 
@@ -19,7 +19,7 @@ async function off({ running }: TestAgent, { directory }: Files): Promise<void> 
   const { pid } = JSON.parse(readFileSync(join(directory, 'etcd/process.json'), 'utf8')) as { pid: number };
   await running.stop('SIGKILL');
   process.kill(-pid, 'SIGKILL');
-  await eventually('its etcd is gone', patienceMs, () => processesOf(directory).length === 0 || undefined);
+  await eventually('its etcd is gone', waitTimeoutMs, () => processesOf(directory).length === 0 || undefined);
 }
 
 /** All that was valid for days is of the past. */
@@ -100,7 +100,7 @@ test('a joined server on an etcd of others comes back alone, with a certificate 
   const second = await stage.agent(setup);
   await eventually(
     'both gossip',
-    patienceMs,
+    waitTimeoutMs,
     async () =>
       /^s1\.global .* alive .*\ns2\.global .* alive /m.test(await serai(second, two, 'server members')) ||
       undefined,
@@ -108,6 +108,6 @@ test('a joined server on an etcd of others comes back alone, with a certificate 
   await serai(second, two, 'namespace apply -description=kept proof');
   await Promise.all([first, second].map(({ running }) => running.stop('SIGKILL')));
   await expire(two);
-  const alone = await stage.agent({ ...setup, startMs: patienceMs });
+  const alone = await stage.agent({ ...setup, startMs: waitTimeoutMs });
   assert.match(await serai(alone, two, 'namespace list'), /proof/);
 });

@@ -12,7 +12,7 @@ import { type Route, routes } from '@serai/api';
 import { WebSocket } from 'ws';
 import { type LoggedCall, readCall } from '#audit';
 import { consulApi, nomadApi } from '#http';
-import { eventually, patienceMs, type Result, runProgram } from './stage/program.ts';
+import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { type AllocFacts, Stage } from './stage/stage.ts';
 
 interface Response {
@@ -83,7 +83,7 @@ class Cluster {
 
   /** The newest line of each matching call, once there are `count` of them. */
   audited(count: number, matches: (call: LoggedCall) => boolean): Promise<LoggedCall[]> {
-    return eventually(`${count} audit records`, patienceMs, () => {
+    return eventually(`${count} audit records`, waitTimeoutMs, () => {
       const lines = readFileSync(join(this.data, 'audit', 'audit.log'), 'utf8').split('\n');
       const calls = new Map(lines.flatMap((line) => readCall(line) ?? []).map((call) => [call.id, call]));
       const found = [...calls.values()].filter(matches);
@@ -348,7 +348,7 @@ async function reservedService(cluster: Cluster): Promise<void> {
   assert.deepEqual([rejected.code, /"consul" is reserved/.test(rejected.stderr)], [1, true]);
   const warned = await run('nomad');
   assert.match(warned.stdout + warned.stderr, /will not appear in the catalog/);
-  await eventually('the other service', patienceMs, async () => (await instances('web'))[0]);
+  await eventually('the other service', waitTimeoutMs, async () => (await instances('web'))[0]);
   assert.deepEqual(
     (await instances('consul')).map(({ ServiceID }) => ServiceID),
     ['consul'],
@@ -356,7 +356,7 @@ async function reservedService(cluster: Cluster): Promise<void> {
 }
 
 async function execSessions(cluster: Cluster): Promise<void> {
-  const [alloc] = await eventually('a running task', patienceMs, async () => {
+  const [alloc] = await eventually('a running task', waitTimeoutMs, async () => {
     const allocs = JSON.parse(
       (await cluster.http('browser', 'GET /v1/allocations', cluster.root)).text,
     ) as AllocFacts[];
@@ -389,7 +389,7 @@ async function execSessions(cluster: Cluster): Promise<void> {
   };
   await session(reader);
   const closed = session(admin);
-  const running = await eventually('a running session', patienceMs, async () =>
+  const running = await eventually('a running session', waitTimeoutMs, async () =>
     (await recent()).find(({ Status }) => Status === 0),
   );
   assert.equal(running.Object, `${alloc?.ID} (job web: /bin/sleep)`);

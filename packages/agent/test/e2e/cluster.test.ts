@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { processesOf } from './stage/processes.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { jobs, Stage } from './stage/stage.ts';
 
 const rawExec = 'plugin "raw_exec" {\n  config {\n    enabled = true\n  }\n}';
@@ -39,7 +39,7 @@ test('a job with two allocations runs on two clients', async (t) => {
   assert.match(await server.ok('job status pair'), /running/);
 
   await server.ok('job stop -detach pair');
-  await eventually('the allocation of the client that is left has ended', patienceMs, async () => {
+  await eventually('the allocation of the client that is left has ended', waitTimeoutMs, async () => {
     const now = await server.allocs('pair');
     return now.filter((alloc) => alloc.ClientStatus === 'complete').length >= 1 ? true : undefined;
   });

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { DockerDaemon } from '../integration/docker/docker-box.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const daemon = await DockerDaemon.start();
@@ -87,7 +87,7 @@ test('a stack of five services runs, and they find each other', async (t) => {
   const volume = spec.replaceAll('\\n', '\n').replace('%s', name);
   await agent.ok(`volume create ${stage.file('data.hcl', volume)}`);
   await agent.ok(`job run -detach ${file}`);
-  await eventually('the answer of all of them', patienceMs, async () =>
+  await eventually('the answer of all of them', waitTimeoutMs, async () =>
     (await answerOf(18_080)) === 'hello\ns3cretwarm\n' ? true : undefined,
   );
   const { ID } = await agent.alloc('five', 'running');

@@ -8,7 +8,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeF
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { eventually, patienceMs, type Result, root, runProgram } from './stage/program.ts';
+import { eventually, type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const noDocker = 'client {\n options = { "driver.denylist" = "docker" }\n}\n';
@@ -57,7 +57,7 @@ class Cluster {
     const log = (): string => readFileSync(join(this.data, 'log/serai.log'), 'utf8');
     const before = log().length;
     process.kill(Number.parseInt(readFileSync(join(this.data, 'serai.pid'), 'utf8'), 10), 'SIGHUP');
-    return await eventually('the reload', patienceMs, () => {
+    return await eventually('the reload', waitTimeoutMs, () => {
       const added = log().slice(before);
       return /configuration (not )?reloaded/.test(added) ? added : undefined;
     });
@@ -97,13 +97,13 @@ const job = (name: string, marker: string): string => `job "${name}" {
 async function reloadsDrivers(cluster: Cluster): Promise<void> {
   const marker = (name: string): string => join(cluster.stage.directory, `${name}.ran`);
   const ran = (name: string): Promise<true> =>
-    eventually(`${name} runs`, patienceMs, () => existsSync(marker(name)) || undefined);
+    eventually(`${name} runs`, waitTimeoutMs, () => existsSync(marker(name)) || undefined);
   for (const name of ['old', 'new']) cluster.stage.file(`${name}.hcl`, job(name, marker(name)));
   await cluster.ok('job run -detach old.hcl');
   await ran('old');
   assert.match(await cluster.ok('node status -self'), /^Driver Status +=.*raw_exec/m);
   assert.match(await cluster.ok('up -raw-exec=false'), /^raw_exec += off$/m);
-  await eventually('the servers know', patienceMs, async () => {
+  await eventually('the servers know', waitTimeoutMs, async () => {
     const status = await cluster.ok('node status -self');
     return /^Driver Status +=.*raw_exec/m.test(status) ? undefined : true;
   });

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs, runProgram } from './stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 test('context create opens a server with tls.auto to the commands of one user', async (t) => {
@@ -18,7 +18,7 @@ test('context create opens a server with tls.auto to the commands of one user', 
       env: { HOME: join(stage.directory, user), ...env },
     });
 
-  const created = await eventually('the server leads', patienceMs, async () => {
+  const created = await eventually('the server leads', waitTimeoutMs, async () => {
     const result = await as('operator', 'context create -config=server.hcl');
     return result.code === 0 ? result : undefined;
   });

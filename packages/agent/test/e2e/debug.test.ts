@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const rawExec = 'plugin "raw_exec" {\n  config {\n    enabled = true\n  }\n}';
@@ -96,7 +96,7 @@ test('logs, profiles and a bundle of a server and a client; no secret is in it',
     [client, '-server-id=server.global'],
   ] as const) {
     const following = asked.follow(`monitor -log-level=TRACE ${of}`);
-    await eventually(`a line of ${of}`, patienceMs, async () => {
+    await eventually(`a line of ${of}`, waitTimeoutMs, async () => {
       // Something has to happen there: each agent notes what it could not answer.
       for (const { address } of [server, client]) await fetch(`http://${address}:4646/v1/job/none`);
       return /\[(TRACE|DEBUG|INFO)\]/.test(following.stdout) ? true : undefined;

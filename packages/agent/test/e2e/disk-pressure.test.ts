@@ -13,7 +13,7 @@ import { after, before, describe, test } from 'node:test';
 import type { AllocListStub } from '@serai/api';
 import { noContainers } from '../conformance/drivers/shell-tasks.ts';
 import { endProcessesOf } from './stage/processes.ts';
-import { eventually, patienceMs, runProgram } from './stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 /** Takes all free space at once. */
 const fill = (file: string): string =>
@@ -71,13 +71,13 @@ describe('disk pressure', { skip: noContainers }, () => {
         }
       }`,
     );
-    await eventually('the job is accepted', patienceMs, () =>
+    await eventually('the job is accepted', waitTimeoutMs, () =>
       serai(['job', 'run', '-detach', file], namespace),
     );
   }
 
   function alloc(name: string, namespace: string, status: string): Promise<AllocListStub> {
-    return eventually(`${name} is ${status}`, patienceMs, async () => {
+    return eventually(`${name} is ${status}`, waitTimeoutMs, async () => {
       const allocs = JSON.parse(await serai(['job', 'allocs', '-json', name], namespace)) as AllocListStub[];
       return allocs.find(({ ClientStatus }) => ClientStatus === status);
     });
@@ -87,7 +87,7 @@ describe('disk pressure', { skip: noContainers }, () => {
     const { ID, TaskStates } = await alloc(name, 'dev', 'failed');
     const event = TaskStates?.['t']?.Events?.find(({ Type }) => Type === 'Disk Resources Exceeded');
     assert.match(event?.DisplayMessage ?? '', /used \d+ MB, more than its ephemeral_disk size of 10 MB/);
-    await eventually('its files are deleted', patienceMs, () => !existsSync(allocPath(ID)) || undefined);
+    await eventually('its files are deleted', waitTimeoutMs, () => !existsSync(allocPath(ID)) || undefined);
   }
 
   before(async () => {
@@ -130,7 +130,7 @@ describe('disk pressure', { skip: noContainers }, () => {
 
   test('the files that a batch job leaves on a full disk are deleted', async () => {
     await run('batch', 'dev', `${fill('/alloc/big')}; true`, 'batch');
-    const { ID } = await eventually('the node records the eviction', patienceMs, async () => {
+    const { ID } = await eventually('the node records the eviction', waitTimeoutMs, async () => {
       const [own] = JSON.parse(await serai(['job', 'allocs', '-json', 'batch'], 'dev')) as AllocListStub[];
       return own && (await serai(['node', 'status', '-json', own.NodeID])).includes(own.ID) ? own : undefined;
     });

@@ -8,7 +8,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, test } from 'node:test';
 import { DockerDaemon } from '../integration/docker/docker-box.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const daemon = await DockerDaemon.start();
@@ -84,7 +84,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   const { ID: id } = await agent.alloc('web', 'running');
   const port = Number(/127\.0\.0\.1:(\d+) -> 8080/.exec(await agent.ok(`alloc status ${id}`))?.[1]);
   const answers = (): Promise<true> =>
-    eventually('the container answers', patienceMs, async () =>
+    eventually('the container answers', waitTimeoutMs, async () =>
       (await answerOf(port)) === 'hello\n' ? true : undefined,
     );
   await answers();
@@ -102,7 +102,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   await answers();
   agent = await stage.agent(setup);
   await agent.ready();
-  const lines = await eventually('its output goes on', patienceMs, async () => {
+  const lines = await eventually('its output goes on', waitTimeoutMs, async () => {
     const printed = (await agent.ok(`alloc logs ${id}`)).split('\n').slice(0, -1);
     return printed.length > 200 ? printed : undefined;
   });
@@ -119,7 +119,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   const { ID: apartId } = await agent.alloc('apart', 'running');
   const apartPort = Number(/127\.0\.0\.1:(\d+) -> 8080/.exec(await agent.ok(`alloc status ${apartId}`))?.[1]);
   const bothAnswer = (): Promise<true> =>
-    eventually('both answer', patienceMs, async () =>
+    eventually('both answer', waitTimeoutMs, async () =>
       (await answerOf(port)) === 'hello\n' && (await answerOf(apartPort)) === 'hello\n' ? true : undefined,
     );
   await bothAnswer();
@@ -141,7 +141,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   await agent.ok('job stop web');
   await agent.alloc('web', 'complete');
   await agent.alloc('apart', 'complete');
-  await eventually('no container is left', patienceMs, async () =>
+  await eventually('no container is left', waitTimeoutMs, async () =>
     daemon.docker('ps', '-aq') === '' && readdirSync('/run/netns').length === 0 ? true : undefined,
   );
   assert.deepEqual(leases(), []);

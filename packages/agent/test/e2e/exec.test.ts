@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processesOf } from './stage/processes.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const rawExec = 'plugin "raw_exec" {\n  config {\n    enabled = true\n  }\n}';
@@ -52,8 +52,8 @@ test('a command runs in a task of another node, and dies with whoever looks at i
   const looking = stage.start(['alloc', 'exec', '-i=false', '-job', 'web', 'sh', '-c', script], server.env);
   await looking.until(/ready/);
   const sleeping = (): boolean => processesOf(sleep).length > 0;
-  await eventually('the command runs', patienceMs, async () => sleeping() || undefined);
+  await eventually('the command runs', waitTimeoutMs, async () => sleeping() || undefined);
   await looking.stop('SIGKILL');
-  await eventually('the command is gone', patienceMs, async () => !sleeping() || undefined);
+  await eventually('the command is gone', waitTimeoutMs, async () => !sleeping() || undefined);
   await server.ok('job stop web');
 });

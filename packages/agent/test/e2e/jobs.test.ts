@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs, root } from './stage/program.ts';
+import { eventually, root, waitTimeoutMs } from './stage/program.ts';
 import { jobs, Stage } from './stage/stage.ts';
 
 const example = (name: string): string => join(root, 'examples/jobs', `${name}.nomad.hcl`);
@@ -42,7 +42,7 @@ test('a service, a batch and a system job run, are shown and end', async (t) => 
   assert.match(await agent.ok('job status report'), /^Status +=.dead$/m);
 
   assert.match(await agent.ok('job stop web'), /finished with status "complete"/);
-  await eventually('the tasks of web have ended', patienceMs, async () =>
+  await eventually('the tasks of web have ended', waitTimeoutMs, async () =>
     (await agent.allocs('web')).every((one) => one.ClientStatus === 'complete') ? true : undefined,
   );
   await agent.ok('stop -purge -detach report');
@@ -71,14 +71,14 @@ test('a task is followed, told something, restarted and stopped', async (t) => {
 
   const stopped = await agent.ok(`alloc stop ${id}`);
   assert.match(stopped, /Allocation "[0-9a-f]{8}" created/);
-  const replaced = await eventually('another allocation runs', patienceMs, async () =>
+  const replaced = await eventually('another allocation runs', waitTimeoutMs, async () =>
     (await agent.allocs('trap')).find((one) => one.ID !== id && one.ClientStatus === 'running'),
   );
-  await eventually('it listens', patienceMs, async () =>
+  await eventually('it listens', waitTimeoutMs, async () =>
     /started/.test(await agent.ok(`alloc logs ${replaced.ID}`)) ? true : undefined,
   );
   await agent.ok('job stop -detach trap');
-  await eventually('it has ended', patienceMs, async () =>
+  await eventually('it has ended', waitTimeoutMs, async () =>
     (await agent.allocs('trap')).every((one) => one.ClientStatus === 'complete') ? true : undefined,
   );
   assert.match(await agent.ok(`alloc logs ${replaced.ID}`), /bye\n$/);
@@ -114,9 +114,9 @@ test('the state is saved, checked and restored', async (t) => {
   await agent.ok('node meta apply since=snapshot');
   const hasMeta = async () =>
     /^since += snapshot$/m.test(await agent.ok('node status -self -verbose')) || undefined;
-  await eventually('the node record has the new metadata', patienceMs, hasMeta);
+  await eventually('the node record has the new metadata', waitTimeoutMs, hasMeta);
   assert.match(await agent.ok('operator snapshot restore state.snap'), /Snapshot Restored/);
-  await eventually('the node has registered again', patienceMs, hasMeta);
+  await eventually('the node has registered again', waitTimeoutMs, hasMeta);
   assert.match(await agent.ok('job status'), /^trap +service/m);
   const again = await agent.serai('operator snapshot restore agent.hcl');
   assert.equal(again.code, 1);

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutEtcd } from '../fixtures/engine/test-etcd.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';
 import { filesOf, gossipKey, hcl, secondServer, serai } from './stage/two-servers.ts';
 
@@ -22,14 +22,14 @@ test('a server that leaves or is removed is not waited for, and joins again when
   const ask = (line: string): Promise<string> => serai(first, one, line);
   const setup = await secondServer(stage, first, { top: 'leave_on_terminate = true' });
   const start = async (): Promise<TestAgent> => {
-    const second = await stage.agent({ ...setup, startMs: patienceMs });
-    await eventually('both are healthy', patienceMs, async () => {
+    const second = await stage.agent({ ...setup, startMs: waitTimeoutMs });
+    await eventually('both are healthy', waitTimeoutMs, async () => {
       return /^s2\.global /m.test(await ask('operator autopilot health')) || undefined;
     });
     return second;
   };
 
-  await (await start()).running.stop('SIGTERM', patienceMs);
+  await (await start()).running.stop('SIGTERM', waitTimeoutMs);
   assert.match(await ask('server members'), /^s2\.global .* left /m);
   assert.doesNotMatch(await ask('operator raft list-peers'), /s2\.global/);
   await ask('namespace apply alone');

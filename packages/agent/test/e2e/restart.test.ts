@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs, root } from './stage/program.ts';
+import { eventually, root, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const service = join(root, 'examples/jobs/service.nomad.hcl');
@@ -18,7 +18,7 @@ test('a job is restarted in place, replaced, stopped and started again', async (
   const restarted = await agent.ok('job restart -on-error=fail -batch-size=100% web');
   assert.match(restarted, /Restarting 2 allocations/);
   assert.match(restarted, /All allocations restarted successfully!/);
-  await eventually('every task was restarted once', patienceMs, async () => {
+  await eventually('every task was restarted once', waitTimeoutMs, async () => {
     const tasks = (await agent.allocs('web')).flatMap(({ TaskStates }) => Object.values(TaskStates ?? {}));
     return tasks.every((task) => task.Restarts === 1 && task.State === 'running') ? true : undefined;
   });

@@ -7,7 +7,7 @@ import { rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs, root } from './stage/program.ts';
+import { eventually, root, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 const example = join(root, 'examples/jobs/checks.nomad.hcl');
@@ -47,7 +47,7 @@ test('a service is found, checked, restarted when its check fails, and gone when
   // The deployment has not waited for the one of the port.
   const list = ['alloc', 'checks', '-t', '{{range .}}{{.Check}} {{.Mode}} {{.Status}};{{end}}', alloc.ID];
   const wanted = 'page healthiness success,port readiness success,stock healthiness success';
-  await eventually('all checks pass', patienceMs, async () => {
+  await eventually('all checks pass', waitTimeoutMs, async () => {
     const found = (await agent.ok(list)).trim().split(';').filter(Boolean).sort();
     return found.join() === wanted ? true : undefined;
   });
@@ -59,7 +59,7 @@ test('a service is found, checked, restarted when its check fails, and gone when
   const [stock] = globSync(`**/${alloc.ID}/server/local/stock`, { cwd: stage.directory });
   assert.ok(stock);
   await rm(join(stage.directory, stock));
-  await eventually('check_restart has restarted the task', patienceMs, async () => {
+  await eventually('check_restart has restarted the task', waitTimeoutMs, async () => {
     const [now] = await agent.allocs('shop');
     return (now?.TaskStates?.['server']?.Restarts ?? 0) > 0 ? true : undefined;
   });
@@ -67,7 +67,7 @@ test('a service is found, checked, restarted when its check fails, and gone when
   assert.match(restarted, /Restart Signaled +healthcheck: check "stock" unhealthy/);
 
   await agent.ok('job stop -detach shop');
-  await eventually('the service is gone', patienceMs, async () =>
+  await eventually('the service is gone', waitTimeoutMs, async () =>
     (await agent.ok('service list')).includes('No service registrations found') ? true : undefined,
   );
 });
@@ -86,7 +86,7 @@ test('a killed agent finds its services registered as they were, and checks them
   await agent.ok(`job run -detach ${example}`);
   const { ID: id } = await agent.alloc('shop', 'running');
   const found = (): Promise<Registration[]> => agent.json('service info -json shop');
-  const before = await eventually('the service is registered', patienceMs, async () => {
+  const before = await eventually('the service is registered', waitTimeoutMs, async () => {
     const list = await found();
     return list.length === 1 ? list : undefined;
   });
@@ -94,7 +94,7 @@ test('a killed agent finds its services registered as they were, and checks them
   await agent.running.stop('SIGKILL');
   agent = await stage.agent(setup);
   await agent.ready();
-  await eventually('its checks pass again', patienceMs, async () => {
+  await eventually('its checks pass again', waitTimeoutMs, async () => {
     const { stdout } = await agent.serai(`alloc checks ${id}`);
     return [...stdout.matchAll(/^Status +=.success$/gm)].length === 3 ? true : undefined;
   });

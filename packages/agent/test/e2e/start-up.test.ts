@@ -3,7 +3,7 @@
 // nothing about a machine that is busy: `npm run bench -- up` measures.
 
 import { test } from 'node:test';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 test('an agent answers soon, and its node is ready', async (t) => {
@@ -12,13 +12,13 @@ test('an agent answers soon, and its node is ready', async (t) => {
   const start = performance.now();
   const starting = stage.agent({ address });
   const ask = async (path: string): Promise<Response> => fetch(`http://${address}:4646${path}`);
-  await eventually('the API answers', patienceMs, async () => {
+  await eventually('the API answers', waitTimeoutMs, async () => {
     const response = await ask('/v1/agent/health');
     await response.arrayBuffer();
     return true;
   });
   const answeredMs = performance.now() - start;
-  await eventually('the node is ready', patienceMs, async () => {
+  await eventually('the node is ready', waitTimeoutMs, async () => {
     const nodes = (await (await ask('/v1/nodes')).json()) as { Status: string }[];
     return nodes[0]?.Status === 'ready' ? true : undefined;
   });

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { processesOf, processIdentity } from './stage/processes.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { jobs, Stage, type TestAgent } from './stage/stage.ts';
 
 const tasks = ['first', 'second'];
@@ -53,7 +53,7 @@ test('tasks outlive their agent and are found again', async (t) => {
   await agent.ready();
   await agent.ok(`job run ${jobs}counter.nomad.hcl`);
   const { ID: id } = await agent.alloc('counter', 'running');
-  const before = await eventually('both have written down their pid', patienceMs, async () => {
+  const before = await eventually('both have written down their pid', waitTimeoutMs, async () => {
     const found = await identities(agent, id);
     return found.every((identity) => identity !== '') ? found : undefined;
   });
@@ -64,7 +64,7 @@ test('tasks outlive their agent and are found again', async (t) => {
     await sleep(300);
     agent = await stage.agent(setup);
     await agent.ready();
-    const status = await eventually('the allocation is shown running', patienceMs, async () => {
+    const status = await eventually('the allocation is shown running', waitTimeoutMs, async () => {
       const text = await agent.ok(`alloc status ${id}`);
       return /^Client Status +=.running$/m.test(text) ? text : undefined;
     });
@@ -74,7 +74,7 @@ test('tasks outlive their agent and are found again', async (t) => {
   }
 
   for (const task of tasks) {
-    const lines = await eventually(`${task} has printed a hundred lines`, patienceMs, async () => {
+    const lines = await eventually(`${task} has printed a hundred lines`, waitTimeoutMs, async () => {
       const printed = (await agent.ok(`alloc logs ${id} ${task}`)).split('\n').slice(0, -1);
       return printed.length > 100 ? printed : undefined;
     });
@@ -98,7 +98,7 @@ test('commands and checks in a task have its token, also when another agent has 
   const { ID: id } = await agent.alloc('token', 'running');
   const holds = async (): Promise<void> => {
     await agent.ok(['alloc', 'exec', '-i=false', id, 'sh', '-c', sameToken]);
-    await eventually('the check passes', patienceMs, async () =>
+    await eventually('the check passes', waitTimeoutMs, async () =>
       (await agent.ok(`alloc checks ${id}`)).includes('success') ? true : undefined,
     );
   };
@@ -109,7 +109,7 @@ test('commands and checks in a task have its token, also when another agent has 
   const looking = stage.start(command, agent.env);
   await looking.until(/ready/);
   await agent.running.stop('SIGKILL');
-  await eventually('the command is gone with the agent that looked at it', patienceMs, async () =>
+  await eventually('the command is gone with the agent that looked at it', waitTimeoutMs, async () =>
     processesOf(sleep).length === 0 ? true : undefined,
   );
   agent = await stage.agent(setup);

@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { memoryHog } from '../fixtures/template/evaluator.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf } from './stage/processes.ts';
-import { eventually, patienceMs, runProgram } from './stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 const task = (name: string, data: string, command = '/bin/true'): string => `
   group "${name}" {
@@ -76,7 +76,7 @@ test("a tenant's templates affect only its own tasks and leak no secrets", { ski
   }
 
   const allocs = (name: string, ...expected: readonly RegExp[]): Promise<string> =>
-    eventually(`allocations of ${name}: ${expected.join(' ')}`, patienceMs, async () => {
+    eventually(`allocations of ${name}: ${expected.join(' ')}`, waitTimeoutMs, async () => {
       const text = await ok(`job allocs -namespace=${name} -json app`);
       return expected.every((each) => each.test(text)) ? text : undefined;
     });

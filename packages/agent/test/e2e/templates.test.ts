@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { processesOf } from './stage/processes.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 
 /** Notes each start with what it was started with, and each signal with what the file has then. */
@@ -93,7 +93,7 @@ test('templates follow variables, also over the death of the agent', async (t) =
   // The task's own identity reads it, which may read the variables of its job alone.
   const waits =
     /Missing: nomad.var.block\(shared\/db@default.global\) \(Permission denied: .* acl policy apply/;
-  await eventually('the status of the job says what its task waits for', patienceMs, async () =>
+  await eventually('the status of the job says what its task waits for', waitTimeoutMs, async () =>
     waits.test((await ok('job status app')).replaceAll('`', '')) ? true : undefined,
   );
   const [{ ID: id } = { ID: '' }] = JSON.parse(await ok('job allocs -json app')) as { readonly ID: string }[];
@@ -101,7 +101,7 @@ test('templates follow variables, also over the death of the agent', async (t) =
 
   const seen = async (...lines: readonly string[]): Promise<void> => {
     const expected = lines.map((line) => `${line}\n`).join('');
-    await eventually(JSON.stringify(expected), patienceMs, async () =>
+    await eventually(JSON.stringify(expected), waitTimeoutMs, async () =>
       (await ok(`alloc fs ${id} t/local/seen`)) === expected ? true : undefined,
     );
   };

@@ -20,7 +20,7 @@ import { after, before, describe, test } from 'node:test';
 import { noContainers } from '../conformance/drivers/shell-tasks.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf } from './stage/processes.ts';
-import { eventually, patienceMs, type Result, runProgram } from './stage/program.ts';
+import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 describe('tenants on one node', { skip: noContainers }, () => {
   const tokens = new Map<string, string>();
@@ -72,13 +72,13 @@ describe('tenants on one node', { skip: noContainers }, () => {
 
   /** Waits for the script of the job's task, and returns its output and its allocation directory. */
   async function outcome(name: string, namespace: string): Promise<{ output: string; allocDir: string }> {
-    const id = await eventually('the job is placed', patienceMs, async () => {
+    const id = await eventually('the job is placed', waitTimeoutMs, async () => {
       const allocs = JSON.parse(await ok(['job', 'allocs', '-json', name], namespace)) as { ID: string }[];
       return allocs[0]?.ID;
     });
     const allocDir = join(data, 'alloc', id);
     const file = join(allocDir, 't/local/out');
-    await eventually('the script has run', patienceMs, () => existsSync(file) || undefined);
+    await eventually('the script has run', waitTimeoutMs, () => existsSync(file) || undefined);
     return { output: readFileSync(file, 'utf8'), allocDir };
   }
 
@@ -133,7 +133,7 @@ describe('tenants on one node', { skip: noContainers }, () => {
     await up();
     await eventually(
       'it is closed',
-      patienceMs,
+      waitTimeoutMs,
       () => (statSync(allocDir).mode & 0o777) === 0o700 || undefined,
     );
     const [alloc] = JSON.parse(await ok(['job', 'allocs', '-json', 'web'], 'prod'));
@@ -168,7 +168,7 @@ describe('tenants on one node', { skip: noContainers }, () => {
       await ok(job(name, parts), 'dev');
       await eventually(
         'the task is denied',
-        patienceMs,
+        waitTimeoutMs,
         async () => message.exec(await ok(['job', 'allocs', '-json', name], 'dev')) ?? undefined,
       );
     }

@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TestCa } from '#testing';
 import { HttpsUser } from './stage/https-user.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';
 
 const ca = await TestCa.create();
@@ -125,7 +125,7 @@ test('bad files: no start, and no change of an agent that runs', async (t) => {
     });
   }
   // The interval in which it happened may not be the one that is told now.
-  await eventually('failures are counted', patienceMs, async () =>
+  await eventually('failures are counted', waitTimeoutMs, async () =>
     (await who.get('/v1/metrics')).text.includes('nomad.agent.reload_failed') ? true : undefined,
   );
 

@@ -23,7 +23,7 @@ import { processIdentity as running } from '../../src/bootstrap/process/process-
 import { withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf, leftBehind, processesOf, processIdentity } from './stage/processes.ts';
-import { eventually, patienceMs, type Result, runProgram } from './stage/program.ts';
+import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 /** A machine's user who has never heard of Serai. */
 class Newcomer {
@@ -86,7 +86,7 @@ function tasks(data: string): number[] {
 }
 
 async function runningTask(data: string): Promise<number> {
-  return eventually('the task runs', patienceMs, () => tasks(data)[0]);
+  return eventually('the task runs', waitTimeoutMs, () => tasks(data)[0]);
 }
 
 async function runJob(user: Newcomer): Promise<number> {
@@ -200,7 +200,7 @@ test('whoever changes the root CA does not hold up the end of that, and commands
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place, '-no-client']);
   await user.ok('ca rotate');
-  await eventually('the old root is dropped', patienceMs, async () => {
+  await eventually('the old root is dropped', waitTimeoutMs, async () => {
     const { code, stderr } = await user.serai(['ca', 'rotate', '-finish']);
     assert.doesNotMatch(stderr, /cli\//);
     return code === 0 ? true : undefined;
@@ -314,7 +314,7 @@ test('another machine’s agent joins with a token, once', async (t) => {
 
   await joiner.ok(`down -data-dir=${joiner.data}`);
   await joiner.ok(`up -data-dir=${joiner.data}`);
-  await eventually('two is ready again', patienceMs, async () =>
+  await eventually('two is ready again', waitTimeoutMs, async () =>
     /two .*ready$/m.test((await user.ok('node status')).stdout) ? true : undefined,
   );
 });

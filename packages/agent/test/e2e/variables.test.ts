@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { peerProgram } from './stage/peers.ts';
-import { eventually, patienceMs, root } from './stage/program.ts';
+import { eventually, root, waitTimeoutMs } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';
 import { VaultProgram } from './stage/vault-program.ts';
 
@@ -34,11 +34,11 @@ test('variables survive a rotation, and a task has identities that nobody else s
   const input = readFileSync(example, 'utf8').replace('NOMAD_JOB_NAME"', 'NOMAD_JOB_NAME; exec sleep 600"');
   const submitted = await agent.serai(['job', 'run', '-detach', '-'], { input });
   assert.equal(submitted.code, 0, submitted.stderr);
-  const alloc = await eventually('the task runs', patienceMs, async () => {
+  const alloc = await eventually('the task runs', waitTimeoutMs, async () => {
     const [first] = await agent.allocs('teller');
     return first?.ClientStatus === 'running' ? first : undefined;
   });
-  await eventually('the task has said who it is', patienceMs, async () =>
+  await eventually('the task has said who it is', waitTimeoutMs, async () =>
     /I am teller/.test(await agent.ok(`alloc logs ${alloc.ID} read`)),
   );
   let token = '';
@@ -52,7 +52,7 @@ test('variables survive a rotation, and a task has identities that nobody else s
     assert.ok(!shown.includes(token.slice(-40)), 'no answer holds it');
   }
   await agent.ok('job stop -detach teller');
-  await eventually('no secret is left', patienceMs, () =>
+  await eventually('no secret is left', waitTimeoutMs, () =>
     Promise.resolve(globSync(`**/${alloc.ID}/read/secrets/*`, { cwd: stage.directory }).length === 0),
   );
   const keys = JSON.parse(await agent.ok('operator api /.well-known/jwks.json')) as { keys: object[] };
@@ -111,7 +111,7 @@ test('a task reaches the API by its socket, with its identity and not without', 
   for (const wrong of ['', 'x', `${token.slice(0, -6)}AAAAAA`])
     assert.equal((await ask(directory, path, wrong)).status, 403, wrong);
   await agent.ok('job stop -detach wait-identity');
-  await eventually('the socket is gone', patienceMs, async () =>
+  await eventually('the socket is gone', waitTimeoutMs, async () =>
     globSync('api.sock', { cwd: directory }).length === 0 ? true : undefined,
   );
 });

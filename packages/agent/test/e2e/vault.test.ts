@@ -11,7 +11,7 @@ import { Secret } from '#base';
 import { lookUpSelf } from '#vault';
 import { peerProgram } from './stage/peers.ts';
 import { processesOf } from './stage/processes.ts';
-import { eventually, patienceMs, runProgram } from './stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { type AllocFacts, Stage, type TestAgent } from './stage/stage.ts';
 import { VaultProgram } from './stage/vault-program.ts';
 
@@ -117,7 +117,7 @@ test('the webapp job of the guide gets its password, and hears of the next one',
   const { ID: id } = await server.alloc('webapp', 'running');
   const seen = async (...lines: readonly string[]): Promise<void> => {
     const expected = lines.map((line) => `start db.example.com ${line}\n`).join('');
-    await eventually(JSON.stringify(expected), patienceMs, async () =>
+    await eventually(JSON.stringify(expected), waitTimeoutMs, async () =>
       (await server.ok(`alloc fs ${id} web/local/seen`)) === expected ? true : undefined,
     );
   };
@@ -201,7 +201,7 @@ test(
         `-namespace=${namespace}`,
         stage.file('web.nomad.hcl', tokenHolder),
       ]);
-      const [alloc] = await eventually('a running task', patienceMs, async () => {
+      const [alloc] = await eventually('a running task', waitTimeoutMs, async () => {
         const allocs = await server.json<AllocFacts[]>(`job allocs -json -namespace=${namespace} web`);
         return allocs[0]?.ClientStatus === 'running' ? allocs : undefined;
       });
@@ -235,7 +235,7 @@ test(
     ]);
     assert.match(wildcard.stderr, /can't be used with Vault/);
     for (const namespace of namespaces) await server.ok(`job stop -detach -namespace=${namespace} web`);
-    await eventually('stopped tasks', patienceMs, () =>
+    await eventually('stopped tasks', waitTimeoutMs, () =>
       processesOf(join(stage.directory, 'client', 'alloc')).length === 0 ? true : undefined,
     );
   },
@@ -347,7 +347,7 @@ test(
       '-detach',
       stage.file('late.nomad.hcl', byPolicy.replace('"shop"', '"late"')),
     ]);
-    await eventually('a task that says what it waits for', patienceMs, async () =>
+    await eventually('a task that says what it waits for', waitTimeoutMs, async () =>
       /Waiting for Vault: .*sealed/i.test(await agent.ok('job status late')) ? true : undefined,
     );
     assert.equal((await agent.alloc('shop', 'running')).ID, id);
@@ -355,7 +355,7 @@ test(
     await agent.alloc('late', 'running');
 
     await agent.ok('job stop -detach shop');
-    await eventually('a revoked token', patienceMs, async () =>
+    await eventually('a revoked token', waitTimeoutMs, async () =>
       lookUpSelf(vault.client(), own).then(
         () => undefined,
         () => true,

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { DockerDaemon } from '../integration/docker/docker-box.ts';
 import { peerProgram } from './stage/peers.ts';
-import { eventually, patienceMs } from './stage/program.ts';
+import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';
 import { VaultProgram } from './stage/vault-program.ts';
 
@@ -111,7 +111,7 @@ plugin "docker" {
   assert.equal(containers().length, 3);
 
   await agent.ok('job stop webapp');
-  await eventually('no container is left', patienceMs, async () =>
+  await eventually('no container is left', waitTimeoutMs, async () =>
     daemon.docker('ps', '-aq') === '' ? true : undefined,
   );
 });
@@ -123,7 +123,7 @@ async function eachHas(agent: TestAgent, ...passwords: readonly string[]): Promi
   const expected = passwords
     .map((password) => `start db.example.com webapp ${password}, from the node\n`)
     .join('');
-  return eventually(JSON.stringify(expected), patienceMs, async () => {
+  return eventually(JSON.stringify(expected), waitTimeoutMs, async () => {
     const running = (await agent.allocs('webapp')).filter(({ ClientStatus }) => ClientStatus === 'running');
     const told = await Promise.all(running.map(({ ID }) => agent.ok(`alloc logs ${ID}`)));
     return told.length === 3 && told.every((text) => text === expected)

@@ -31,13 +31,18 @@ export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open,
   reply: struct('NodeConnQueryResponse', { Connected: bool, Established: time, ...queryMeta }),
 });
 /** A health condition that impairs a server now (`Stops`) or soon will. Nomad's servers don't report it. */
-export interface Trouble extends Static<typeof Trouble> {}
+export interface HealthCondition extends Static<typeof HealthCondition> {}
 /** A health condition that a server reports about itself. */
-export const Trouble = struct('Trouble', { Stops: bool, Text: str });
+export const HealthCondition = struct('Trouble', { Stops: bool, Text: str });
 /** RPC with which servers read each other's replication status. */
 export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, callers: ['server'] }), {
   request: GenericRequest,
-  reply: struct('RaftStats', { LastContact: str, LastTerm: uint, LastIndex: uint, Troubles: list(Trouble) }),
+  reply: struct('RaftStats', {
+    LastContact: str,
+    LastTerm: uint,
+    LastIndex: uint,
+    Troubles: list(HealthCondition),
+  }),
 });
 /** Returns the server's build and protocol versions. Only the 1.1 line has this method. */
 export const Status_Version = method('Status.Version', here(open), {

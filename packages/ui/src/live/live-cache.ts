@@ -54,7 +54,7 @@ export class LiveCache {
         const read = [...this.#kept.values()].filter(({ listeners }) => listeners.size > 0);
         return read.length > 0 && read.every(({ reader }) => !reader.state.first);
       },
-      onEvents: (events) => this.#each((reader) => reader.hear(events)),
+      onEvents: (events) => this.#each((reader) => reader.handleEvents(events)),
       onGap: () => this.#each((reader) => void reader.retry()),
       onState: (state) => this.#become(state),
     });

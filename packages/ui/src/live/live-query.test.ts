@@ -57,11 +57,11 @@ function stage(answers: readonly (number | Error)[]): {
 test('it is read again for its own events only, and gathers them', async () => {
   const { reader, reads, pass } = stage([1, 2]);
   await reader.retry();
-  reader.hear([eventOf('other', 11)]);
-  reader.hear([eventOf('web', 10)]);
+  reader.handleEvents([eventOf('other', 11)]);
+  reader.handleEvents([eventOf('web', 10)]);
   await pass(minIntervalMs);
   assert.equal(reads(), 1, 'events of others and those that the answer had');
-  for (let i = 0; i < 50; i++) reader.hear([eventOf('web', 11 + i)]);
+  for (let i = 0; i < 50; i++) reader.handleEvents([eventOf('web', 11 + i)]);
   await pass(batchMs);
   assert.equal(reads(), 2);
   assert.equal(reader.state.value, 2);
@@ -71,7 +71,7 @@ test('a storm of changes is read once a second', async () => {
   const { reader, reads, pass } = stage([1]);
   await reader.retry();
   for (let i = 0; i < 40; i++) {
-    reader.hear([eventOf('web', 11 + i)]);
+    reader.handleEvents([eventOf('web', 11 + i)]);
     await pass(100);
   }
   assert.equal(reads(), 5);
@@ -98,7 +98,7 @@ test('nothing is read while the page is hidden, and all at once when it is back'
   const { reader, reads, pass } = stage([1]);
   await reader.retry();
   reader.pause();
-  reader.hear([eventOf('web', 12)]);
+  reader.handleEvents([eventOf('web', 12)]);
   await pass(60_000);
   assert.equal(reads(), 1);
   reader.resume();

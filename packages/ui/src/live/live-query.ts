@@ -63,7 +63,7 @@ export class LiveQuery<T> {
     return this.#index;
   }
 
-  hear(events: readonly LiveEvent[]): void {
+  handleEvents(events: readonly LiveEvent[]): void {
     const { filter } = this.#parts;
     if (filter && events.some((event) => event.index > this.#index && matchesFilter(filter, event)))
       this.#plan(batchMs);

@@ -62,7 +62,7 @@ export class EventFeed {
     const name = `serai.live.${this.#parts.sessionKey()}`;
     const channel = new BroadcastChannel(name);
     this.#channel = channel;
-    channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);
+    channel.onmessage = ({ data }: MessageEvent<Message>) => this.#receive(data);
     this.#parts.onState('connecting');
     this.#own = undefined;
     channel.postMessage({ isNew: true } satisfies Message);
@@ -83,7 +83,7 @@ export class EventFeed {
     this.#channel?.close();
   }
 
-  #hear(message: Message): void {
+  #receive(message: Message): void {
     if ('events' in message) this.#parts.onEvents(message.events);
     else if ('isNew' in message) {
       if (this.#own) this.#channel?.postMessage({ state: this.#own } satisfies Message);
@@ -94,9 +94,9 @@ export class EventFeed {
   }
 
   /** Delivers a message to this tab and all others. */
-  #tell(message: Message): void {
+  #broadcast(message: Message): void {
     if ('state' in message) this.#own = message.state;
-    this.#hear(message);
+    this.#receive(message);
     this.#channel?.postMessage(message);
   }
 
@@ -117,7 +117,7 @@ export class EventFeed {
         if (isRefused) return await this.#poll(signal);
       }
       gap = true;
-      this.#tell({ state: 'connecting' });
+      this.#broadcast({ state: 'connecting' });
       await sleep(reopenMs, signal);
     }
   }
@@ -137,17 +137,17 @@ export class EventFeed {
     let isOpen = false;
     for await (const text of response.textChunks()) {
       const events = splitter.push(text).flatMap(parseEvents);
-      if (!isOpen) this.#tell({ state: 'open', gap });
+      if (!isOpen) this.#broadcast({ state: 'open', gap });
       isOpen = true;
-      if (events.length > 0) this.#tell({ events });
+      if (events.length > 0) this.#broadcast({ events });
     }
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
-    this.#tell({ state: 'polling' });
+    this.#broadcast({ state: 'polling' });
     while (!signal.aborted) {
       await sleep(pollMs, signal);
-      if (!signal.aborted) this.#tell({ state: 'polling', gap: true });
+      if (!signal.aborted) this.#broadcast({ state: 'polling', gap: true });
     }
   }
 }

@@ -300,7 +300,7 @@ async function startServer(
       onRemoved: () => restart('removed'),
       signal,
       auditor,
-      auditError: () => auditLog?.trouble,
+      auditError: () => auditLog?.failureMessage,
     },
   );
 }

@@ -120,7 +120,7 @@ class ServerStart {
       );
       await lifecycle.start('machine', machine);
       const server = new Server(options, {
-        machineTroubles: () => machine.list,
+        hostConditions: () => machine.list,
         ...{ engine, clock, random, log, metrics, diagnostics, auditor, tlsStatus, agentFacts, recentCalls },
         tls: tls.store,
         checkState: this.#deps.checkState,

@@ -115,7 +115,7 @@ function gitError(source: ArtifactSource, errorOutput: string): AppError {
       'unavailable',
       `${host} rejected the SSH key: provide one that can read ${address} as options { sshkey = … }`,
     );
-  const said = errorOutput
+  const gitMessage = errorOutput
     .trim()
     .split('\n')
     .map((line) => redactedSource(line))
@@ -123,7 +123,7 @@ function gitError(source: ArtifactSource, errorOutput: string): AppError {
     .slice(0, maxErrorOutputLength);
   return new AppError(
     'unavailable',
-    `git failed to clone ${address}: ${said === '' ? 'no error output' : said}`,
+    `git failed to clone ${address}: ${gitMessage === '' ? 'no error output' : gitMessage}`,
   );
 }
 

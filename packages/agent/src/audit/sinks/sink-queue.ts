@@ -67,7 +67,7 @@ export class SinkQueue {
   }
 
   /** A description of the current write failure, or undefined if the last write succeeded. */
-  get trouble(): string | undefined {
+  get failureMessage(): string | undefined {
     return this.#reason === undefined
       ? undefined
       : `the audit log (${this.#name}) can't be written: ${this.#reason}`;

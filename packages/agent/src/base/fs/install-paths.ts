@@ -31,11 +31,11 @@ export interface InstallPaths {
  * @param module path of a module of `base`, as source or in the bundle
  */
 export function installPathsOf(module: string): InstallPaths {
-  const folder = dirname(module);
+  const moduleDir = dirname(module);
   const isSource = module.endsWith('.ts');
   const root = isSource
-    ? join(folder, '../../../../..')
-    : dirname(basename(folder) === 'chunks' ? dirname(folder) : folder);
+    ? join(moduleDir, '../../../../..')
+    : dirname(basename(moduleDir) === 'chunks' ? dirname(moduleDir) : moduleDir);
   const sources = join(root, 'packages/agent/src');
   const dist = join(root, 'dist');
   return {

@@ -71,8 +71,8 @@ function block(entry: TarEntry, type: string): Buffer {
   const octal = (field: Field, value: number): void => {
     const digits = field.length - 1;
     // A value that is too large for the field is stored in a pax record instead.
-    const told = value < 8 ** digits ? Math.max(0, Math.floor(value)) : 0;
-    out.write(`${told.toString(8).padStart(digits, '0')}\0`, field.at);
+    const stored = value < 8 ** digits ? Math.max(0, Math.floor(value)) : 0;
+    out.write(`${stored.toString(8).padStart(digits, '0')}\0`, field.at);
   };
   text(fields.name, entry.path);
   octal(fields.mode, entry.mode);

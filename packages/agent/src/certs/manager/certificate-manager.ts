@@ -55,7 +55,7 @@ const maxSleepMs = 30_000;
 /** Timeout in milliseconds for a certificate renewal request. After it, the attempt fails. */
 const renewTimeoutMs = 30_000;
 /** The lifetime in milliseconds that scales the backoff while there is no certificate. */
-const noLifeMs = 600_000;
+const fallbackLifetimeMs = 600_000;
 
 const nothing: StoredCredentials = {
   key: undefined,
@@ -137,8 +137,8 @@ export class CertificateManager {
     if (bundle.ActiveRootID === this.#activeRootId) return;
     this.#activeRootId = bundle.ActiveRootID;
     const { clock, random } = this.#dependencies;
-    const life = this.#held.certificate?.lifetime;
-    this.#moveAtMs = clock.nowMs() + (life ? random.float() * rootRotationSpreadMs(life) : 0);
+    const validity = this.#held.certificate?.lifetime;
+    this.#moveAtMs = clock.nowMs() + (validity ? random.float() * rootRotationSpreadMs(validity) : 0);
     this.#wake();
   }
 
@@ -260,13 +260,16 @@ export class CertificateManager {
   #failed(step: CertificateStep, error: AppError): void {
     const { clock, random, log, metrics } = this.#dependencies;
     const nowMs = clock.nowMs();
-    const life = this.#held.certificate?.lifetime ?? { issuedMs: nowMs, notAfterMs: nowMs + noLifeMs };
-    const retryMs = renewalBackoffMs(this.#attempt, life, random);
+    const validity = this.#held.certificate?.lifetime ?? {
+      issuedMs: nowMs,
+      notAfterMs: nowMs + fallbackLifetimeMs,
+    };
+    const retryMs = renewalBackoffMs(this.#attempt, validity, random);
     this.#attempt += 1;
     this.#retryAtMs = nowMs + retryMs;
     this.#lastError = error.message;
     metrics.incr('nomad.agent.tls.renew_failed');
-    const urgency = step.kind === 'renew' ? renewalUrgency(life, nowMs) : 'warn';
+    const urgency = step.kind === 'renew' ? renewalUrgency(validity, nowMs) : 'warn';
     log[urgency]('no new certificate', {
       by: step.kind,
       ...('why' in step ? { why: step.why } : {}),

@@ -10,7 +10,7 @@ export interface ClientStatus {
   readonly description: string;
 }
 
-const said = {
+const statuses = {
   failed: { status: 'failed', description: 'Failed tasks' },
   running: { status: 'running', description: 'Tasks are running' },
   pending: { status: 'pending', description: 'No tasks have started' },
@@ -32,12 +32,12 @@ export function clientStatusOf(
     if (state.State === 'running') running = true;
     else if (state.State === 'pending' && phase === 'poststop') waitingForStop = true;
     else if (state.State === 'pending') pending = true;
-    else if (state.Failed) return said.failed;
+    else if (state.Failed) return statuses.failed;
     else dead = true;
   }
-  if (running) return said.running;
-  if (pending) return said.pending;
+  if (running) return statuses.running;
+  if (pending) return statuses.pending;
   // Only poststop tasks remain, and they are about to start, so the allocation is not finished.
-  if (waitingForStop) return dead ? said.running : said.pending;
-  return said.complete;
+  if (waitingForStop) return dead ? statuses.running : statuses.pending;
+  return statuses.complete;
 }

@@ -70,13 +70,16 @@ export class Mounter {
     });
     session.stdin.end();
     session.stdout.resume();
-    let said = '';
+    let errorOutput = '';
     session.stderr.on('data', (chunk: Buffer) => {
-      if (said.length < 1_000) said += chunk.toString('utf8');
+      if (errorOutput.length < 1_000) errorOutput += chunk.toString('utf8');
     });
     session.stderr.resume();
     const { exitCode } = await session.wait();
     if (exitCode !== 0)
-      throw new AppError('unavailable', `${name} ${args.join(' ')} failed: ${said.trim() || exitCode}`);
+      throw new AppError(
+        'unavailable',
+        `${name} ${args.join(' ')} failed: ${errorOutput.trim() || exitCode}`,
+      );
   }
 }

@@ -28,9 +28,9 @@ const nsPerMs = 1e6;
  * Returns the delay in milliseconds until a task's workload identities must be renewed, or undefined if none expires.
  */
 function renewAfterMs(identities: readonly WorkloadIdentity[], random: number): number | undefined {
-  const lives = identities.flatMap(({ TTL }) => (TTL ? [TTL / nsPerMs] : []));
-  if (lives.length === 0) return undefined;
-  return Math.max(leastPauseMs, Math.min(...lives) * (renewAt + random * renewSpread));
+  const ttlsMs = identities.flatMap(({ TTL }) => (TTL ? [TTL / nsPerMs] : []));
+  if (ttlsMs.length === 0) return undefined;
+  return Math.max(leastPauseMs, Math.min(...ttlsMs) * (renewAt + random * renewSpread));
 }
 
 /** Keeps renewing a task's workload identities until its process exits. */

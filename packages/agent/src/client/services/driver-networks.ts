@@ -6,7 +6,7 @@ import type { Clock, Logger, TaskSet } from '#base';
 import type { DriverNetwork } from '#drivers';
 
 /** Delay in milliseconds before a failed lookup is retried. */
-const askAgainMs = 2_000;
+const retryDelayMs = 2_000;
 
 export interface DriverNetworksDependencies {
   /** Returns a running task's network, or a string that says why it has none. */
@@ -58,7 +58,7 @@ export class DriverNetworks {
       } catch (error) {
         log.debug('failed to look up the address of a task', { task, error });
       }
-      await clock.sleep(askAgainMs, signal);
+      await clock.sleep(retryDelayMs, signal);
     }
   }
 }

@@ -181,7 +181,7 @@ export class RegistrationSync {
       return true;
     } catch (error) {
       const failure = AppError.from(error);
-      if (signal.aborted || !isRefusal(failure)) throw error;
+      if (signal.aborted || !isRejection(failure)) throw error;
       if (services.length === 1)
         this.#deps.log.error('the servers rejected a service', {
           service: services[0]?.ID,
@@ -203,7 +203,7 @@ export class RegistrationSync {
       // The servers remove the services of finished allocations themselves.
       if (hasReason(failure, 'service-not-found') && !signal.aborted) return;
       // The servers do not know this node's secret until it has registered again, so that refusal is retried.
-      if (signal.aborted || !isRefusal(failure) || hasReason(failure, 'token-not-found')) throw error;
+      if (signal.aborted || !isRejection(failure) || hasReason(failure, 'token-not-found')) throw error;
       this.#deps.log.error('the servers rejected the removal of a service', {
         service: ID,
         error: failure.message,
@@ -226,6 +226,6 @@ function firstCall<T extends { readonly text: string }>(news: readonly T[]): rea
 }
 
 /** Whether an error is permanent, so that a retry would fail too. */
-function isRefusal(error: AppError): boolean {
+function isRejection(error: AppError): boolean {
   return error.code === 'invalid' || error.code === 'denied' || error.code === 'conflict';
 }

@@ -97,7 +97,7 @@ export class AllocWatcher {
   /** Runs one query. Returns false if listed allocations could not be fetched; the next query then starts from index 0. */
   async #round(signal: AbortSignal): Promise<boolean> {
     const { nodeId, secretId, region } = this.#options;
-    const askedMs = this.#deps.clock.monotonicMs();
+    const requestedMs = this.#deps.clock.monotonicMs();
     const reply = await this.#deps.rpc.call(
       Node_GetClientAllocs,
       make(Node_GetClientAllocs.request, {
@@ -114,7 +114,7 @@ export class AllocWatcher {
     );
     const rewound = reply.Index < this.#index;
     // An early response without changes means that a snapshot of the same state was restored.
-    const early = this.#deps.clock.monotonicMs() - askedMs < shortestWaitMs;
+    const early = this.#deps.clock.monotonicMs() - requestedMs < shortestWaitMs;
     const unchanged = reply.Index === this.#index && this.#index > 0;
     if (reply.Restored || rewound || (unchanged && early)) this.#deps.onRewound();
     if (reply.Index > 0 && reply.Index === this.#index) return true;

@@ -78,11 +78,11 @@ const nvidiaFields = ['index', 'uuid', 'name', 'memory.total', 'pci.bus_id', 'dr
 
 /** Returns the NVIDIA GPUs that `nvidia-smi` lists. */
 export async function detectNvidiaGpus(machine: DeviceHost): Promise<Device[]> {
-  const said = await machine.nvidiaSmi([
+  const smiOutput = await machine.nvidiaSmi([
     `--query-gpu=${nvidiaFields.join()}`,
     '--format=csv,noheader,nounits',
   ]);
-  const lines = (said ?? '').split('\n').map((line) => line.split(',').map((value) => value.trim()));
+  const lines = (smiOutput ?? '').split('\n').map((line) => line.split(',').map((value) => value.trim()));
   return await Promise.all(
     lines
       .filter((values) => values.length === nvidiaFields.length && values[1]?.startsWith('GPU-'))

@@ -46,9 +46,9 @@ export async function emulatorVersion(path: string): Promise<string> {
  * guests, as in some nested virtual machines.
  */
 export async function probeKvm(emulator: string, clock: Clock): Promise<boolean> {
-  const tells = ['-chardev', 'stdio,id=tell', '-device', 'isa-debugcon,iobase=0x402,chardev=tell'];
+  const debugConsole = ['-chardev', 'stdio,id=tell', '-device', 'isa-debugcon,iobase=0x402,chardev=tell'];
   const machine = ['-machine', 'pc', '-accel', 'kvm', '-m', '32', '-display', 'none', '-nodefaults'];
-  const child = spawn(emulator, [...machine, ...tells], { stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn(emulator, [...machine, ...debugConsole], { stdio: ['ignore', 'pipe', 'ignore'] });
   const ended = new Promise<void>((resolve) =>
     child.on('close', () => resolve()).on('error', () => resolve()),
   );

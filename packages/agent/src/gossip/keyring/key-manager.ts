@@ -64,11 +64,11 @@ export class KeyManager {
     const notes = new Map<string, string>();
     const keys = new Map<string, number>();
     const primary = new Map<string, number>();
-    const heard = new Set<string>();
+    const responded = new Set<string>();
     const onAnswer = (from: string, payload: Buffer): void => {
       // A member may respond to both the query and its retry.
-      if (heard.has(from)) return;
-      heard.add(from);
+      if (responded.has(from)) return;
+      responded.add(from);
       silent.delete(from);
       const response = readResponse(payload);
       if (!response.Result) problems.set(from, response.Message || 'failed');
@@ -85,7 +85,7 @@ export class KeyManager {
     // Queries are single packets that can be lost. Repeating one is safe, because key operations are idempotent.
     if (silent.size > 0 && silent.size <= maxRetriedMembers)
       await this.#ask({ ...question, nodes: [...silent] }, { silent, onAnswer });
-    return { members, answered: heard.size, silent: [...silent], problems, notes, keys, primary };
+    return { members, answered: responded.size, silent: [...silent], problems, notes, keys, primary };
   }
 
   /** Sends a query, and resolves when all members have responded or it times out. */

@@ -146,8 +146,8 @@ export class PeerTable {
       this.#deps.log.warn('two members have the same name', { member: name, ...addresses });
       return;
     }
-    const isAnew = moved && known.state === 'left';
-    if (known && !isAnew && news.Incarnation <= known.incarnation) return;
+    const hasRejoined = moved && known.state === 'left';
+    if (known && !hasRejoined && news.Incarnation <= known.incarnation) return;
     const peer = known ?? this.#insert(name, address);
     if (!peer) return;
     this.#welcome(peer, { address, meta, news });

@@ -106,7 +106,7 @@ export class Prober {
     };
     this.#probes.set(seqNo, probe);
     probe.alarms.push(
-      timers.after(this.#timing.probeTimeoutMs, () => this.#askOthers(seqNo, intervalMs)),
+      timers.after(this.#timing.probeTimeoutMs, () => this.#probeIndirectly(seqNo, intervalMs)),
       timers.after(intervalMs, () => this.#failed(seqNo)),
     );
     const ping = encodeMessage('ping', { SeqNo: seqNo, Node: peer.name, ...this.#source() });
@@ -117,7 +117,7 @@ export class Prober {
     }
   }
 
-  #askOthers(seqNo: number, intervalMs: number): void {
+  #probeIndirectly(seqNo: number, intervalMs: number): void {
     const probe = this.#probes.get(seqNo);
     if (!probe) return;
     const { peer } = probe;

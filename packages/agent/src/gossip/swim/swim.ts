@@ -229,9 +229,9 @@ export class Swim {
     this.#gossiping = false;
     const { timing } = this.#options;
     const oldest = this.#timers.nowMs - timing.gossipToTheDeadMs;
-    const hears = (peer: Peer): boolean =>
+    const receivesGossip = (peer: Peer): boolean =>
       isAliveOrSuspect(peer) || (peer.state === 'dead' && peer.changedMs >= oldest);
-    for (const peer of this.table.pick(timing.gossipNodes, hears)) this.send(peer.address);
+    for (const peer of this.table.pick(timing.gossipNodes, receivesGossip)) this.send(peer.address);
   }
 
   #exchange(): void {

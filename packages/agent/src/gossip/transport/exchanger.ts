@@ -39,8 +39,9 @@ export class Exchanger {
   async exchange(to: Address, { join }: { readonly join: boolean }): Promise<void> {
     try {
       // The peer merges what it receives before it responds, so send an empty list first to check that it is admissible.
-      if (join) await this.#hear(to, encodeExchange({ join: false, nodes: [], userState: nothing }), join);
-      const exchange = await this.#hear(to, this.#deps.serf().swim.localState(join), join);
+      if (join)
+        await this.#pushPull(to, encodeExchange({ join: false, nodes: [], userState: nothing }), join);
+      const exchange = await this.#pushPull(to, this.#deps.serf().swim.localState(join), join);
       this.#deps.serf().swim.merge({ ...exchange, join });
     } catch (error) {
       throw new AppError('unavailable', AppError.from(error).message, { cause: error });
@@ -48,8 +49,8 @@ export class Exchanger {
   }
 
   /** Sends a state and returns the peer's. @throws AppError `conflict` when joining an incompatible pool */
-  async #hear(to: Address, told: Buffer, join: boolean): Promise<PushPullState> {
-    const reply = await this.#ask(to, told, this.#deps.timeoutMs);
+  async #pushPull(to: Address, outgoing: Buffer, join: boolean): Promise<PushPullState> {
+    const reply = await this.#ask(to, outgoing, this.#deps.timeoutMs);
     if (reply[0] === messageType.error) {
       const { body } = decodeMessage(reply);
       throw new AppError('unavailable', `remote error: ${'Error' in body ? body.Error : 'unknown'}`);

@@ -59,7 +59,7 @@ export class Attribute {
     if (value === undefined || value === null) return value;
     try {
       const converted = convert(value, type, this.scope.budget.charge);
-      if (holdsText(type)) this.#tellChangedNumbers(this.expression);
+      if (holdsText(type)) this.#reportChangedNumbers(this.expression);
       return converted;
     } catch (error) {
       if (!(error instanceof ConversionError)) throw error;
@@ -110,7 +110,7 @@ export class Attribute {
   }
 
   /** Warns when a literal such as 007 or 1.10 loses digits in the conversion to a string. */
-  #tellChangedNumbers(expression: Expression): void {
+  #reportChangedNumbers(expression: Expression): void {
     if (expression.kind === 'literal' && expression.written !== undefined) {
       this.scope.diagnostics.warning(
         'Number as text',
@@ -118,8 +118,9 @@ export class Attribute {
         expression.range,
       );
     } else if (expression.kind === 'object')
-      for (const { value } of expression.items) this.#tellChangedNumbers(value);
-    else if (expression.kind === 'tuple') for (const item of expression.items) this.#tellChangedNumbers(item);
+      for (const { value } of expression.items) this.#reportChangedNumbers(value);
+    else if (expression.kind === 'tuple')
+      for (const item of expression.items) this.#reportChangedNumbers(item);
   }
 
   #wrongType(message: string): void {

@@ -54,9 +54,9 @@ export class JobLog {
     let atMs: number | undefined;
     const take = async (texts: readonly string[]): Promise<void> => {
       for (const Text of texts) {
-        const said = timeIn(Text);
-        atMs = said ?? atMs;
-        const shownMs = this.#before ? atMs : (said ?? this.#clock.nowMs());
+        const loggedMs = timeIn(Text);
+        atMs = loggedMs ?? atMs;
+        const shownMs = this.#before ? atMs : (loggedMs ?? this.#clock.nowMs());
         const Time = shownMs === undefined ? '' : new Date(shownMs).toISOString();
         await this.#put({ ...of, Time, Text, Error: '' });
       }

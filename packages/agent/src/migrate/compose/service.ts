@@ -188,7 +188,7 @@ function environmentOf(service: YamlMapping, conversion: ServiceContext): Record
 }
 
 /** The restart policy of a task whose dependencies start at the same time and may be slow. */
-const patientRestart = [
+const dependencyRestart = [
   ...attribute('attempts', 20),
   ...attribute('interval', '10m'),
   ...attribute('delay', '5s'),
@@ -196,7 +196,7 @@ const patientRestart = [
 ];
 
 function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
-  if (lifecycle === 'first' && service['depends_on']) return [block('restart', [], patientRestart)];
+  if (lifecycle === 'first' && service['depends_on']) return [block('restart', [], dependencyRestart)];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
   const how = scalarString(service['restart']) ?? scalarString(policy['condition']) ?? '';
   const [kind = '', count = scalarString(policy['max_attempts'])] = how.split(':');

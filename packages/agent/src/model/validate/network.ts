@@ -79,9 +79,9 @@ function validatePorts(
   const { owner, taken } = where;
   for (const port of portsOf(network)) {
     if (port.Label === '') errors.add('Port label cannot be empty');
-    const holder = taken.labels.get(port.Label);
-    if (holder === undefined) taken.labels.set(port.Label, owner);
-    else errors.add(`Port label ${port.Label} already in use by ${holder}`);
+    const usedBy = taken.labels.get(port.Label);
+    if (usedBy === undefined) taken.labels.set(port.Label, owner);
+    else errors.add(`Port label ${port.Label} already in use by ${usedBy}`);
     errors.addIf(
       port.To > maxPort || port.To < -1,
       `Port ${port.Label} cannot be mapped to ${port.To}; must be -1 or 0 to ${maxPort}`,
@@ -94,8 +94,8 @@ function validatePorts(
     }
     if (port.Value === 0 || port.IgnoreCollision) continue;
     const key = `${port.HostNetwork}\n${port.Value}`;
-    const holder = taken.statics.get(key);
-    if (holder === undefined) taken.statics.set(key, `${owner}:${port.Label}`);
-    else errors.add(`Static port ${port.Value} already reserved by ${holder}`);
+    const usedBy = taken.statics.get(key);
+    if (usedBy === undefined) taken.statics.set(key, `${owner}:${port.Label}`);
+    else errors.add(`Static port ${port.Value} already reserved by ${usedBy}`);
   }
 }

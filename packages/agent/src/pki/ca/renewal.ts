@@ -40,8 +40,8 @@ export type ExpiryLevel = (typeof expiryLevels)[number];
  * lifetime remains.
  */
 export function expiryLevel({ issuedMs, notAfterMs }: Lifetime, nowMs: number): ExpiryLevel | undefined {
-  const life = notAfterMs - issuedMs;
-  const left = life <= 0 ? 0 : (100 * (notAfterMs - nowMs)) / life;
+  const totalMs = notAfterMs - issuedMs;
+  const left = totalMs <= 0 ? 0 : (100 * (notAfterMs - nowMs)) / totalMs;
   let reached: ExpiryLevel | undefined;
   for (const level of expiryLevels) if (left <= level) reached = level;
   return reached;

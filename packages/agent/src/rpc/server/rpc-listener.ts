@@ -73,7 +73,7 @@ const reservedConnections = 20;
 /** Stands for "no limit" of the handshake: a day. */
 const noHandshakeLimitMs = 86_400_000;
 /** A joiner's connection is closed after this long: it makes one or two calls. */
-const joinLifeMs = 30_000;
+const joinTimeoutMs = 30_000;
 /** Message limits for join connections, which carry only a certificate request and a few names. */
 const joinMessages: MessageLimits = { maxMessageBytes: 65_536, maxDepth: 10, maxPendingBytes: 262_144 };
 /** Maximum number of concurrent calls on one join connection. Further ones are rejected. */
@@ -223,7 +223,7 @@ export class RpcListener {
           binding: () => channelBinding(socket),
         });
         this.#track(socket, connection, { from, peer: undefined, generation });
-        const timer = clock.after(joinLifeMs, () => connection.destroy(), { unref: true });
+        const timer = clock.after(joinTimeoutMs, () => connection.destroy(), { unref: true });
         socket.once('close', () => timer.cancel());
       } catch (error) {
         this.#refused(from, AppError.from(error).message);

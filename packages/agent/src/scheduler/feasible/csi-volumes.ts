@@ -71,8 +71,8 @@ function usesOf(
   }: { readonly user: VolumeUser; readonly csiRequest: CsiRequest; readonly plan: CsiPlan },
 ): readonly CsiClaimMode[] {
   const claims = (state.csiClaims?.(user.job.Namespace, csiRequest.volumeId) ?? []).filter(({ AllocID }) => {
-    const holder = state.alloc?.(AllocID);
-    return holder && !isTerminal(holder) && !plan.isGone(holder);
+    const claimant = state.alloc?.(AllocID);
+    return claimant && !isTerminal(claimant) && !plan.isGone(claimant);
   });
   const known = new Set(claims.map(({ AllocID }) => AllocID));
   const planned = plan.placed

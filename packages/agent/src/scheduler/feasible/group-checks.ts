@@ -22,7 +22,7 @@ export function groupChecks(job: Job, group: TaskGroup): GroupChecks {
     job: constraintChecks(job.Constraints ?? [], context),
     group: [
       driverCheck(group),
-      ...wishChecks(group),
+      ...privilegeChecks(group),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
       ...deviceChecks(group),
@@ -45,14 +45,14 @@ function driverCheck(group: TaskGroup): NodeCheck {
 }
 
 /** Returns checks that a node allows the driver privileges that tasks request. The driver checks them again. */
-function wishChecks(group: TaskGroup): readonly NodeCheck[] {
-  const wishes = (group.Tasks ?? []).flatMap(privilegeRequests);
-  if (wishes.length === 0) return [];
+function privilegeChecks(group: TaskGroup): readonly NodeCheck[] {
+  const requests = (group.Tasks ?? []).flatMap(privilegeRequests);
+  if (requests.length === 0) return [];
   return [
     {
       unique: false,
       refuse: (node) => {
-        const denied = deniedPrivilegeRequest(wishes, node);
+        const denied = deniedPrivilegeRequest(requests, node);
         return denied && `driver ${denied.driver}: ${denied.description} is not allowed`;
       },
     },

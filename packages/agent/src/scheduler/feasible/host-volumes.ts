@@ -105,9 +105,9 @@ export function stickyVolumeError(
   for (const [name, request] of hostRequests(group, allocName)) {
     if (!request.Sticky) continue;
     const free = (state.volumeClaims?.(job.Namespace, job.ID) ?? []).filter((claim) => {
-      const holder = state.alloc?.(claim.AllocID);
+      const claimant = state.alloc?.(claim.AllocID);
       const isOurs = claim.TaskGroupName === group.Name && claim.VolumeName === name;
-      return isOurs && (!holder || isTerminal(holder) || isGone(holder));
+      return isOurs && (!claimant || isTerminal(claimant) || isGone(claimant));
     });
     if (free.length <= placed.length) continue;
     const id = node.HostVolumes?.[name]?.ID;

@@ -50,7 +50,7 @@ export class Proposal {
       this.#count(row, alloc, -1);
       if (hasPorts(alloc)) this.#ports.delete(row);
     }
-    this.#tell(row, alloc, -1);
+    this.#notifyListeners(row, alloc, -1);
   }
 
   /** Undoes a `stop`. */
@@ -61,7 +61,7 @@ export class Proposal {
       this.#count(row, alloc, 1);
       if (hasPorts(alloc)) this.#ports.delete(row);
     }
-    this.#tell(row, alloc, 1);
+    this.#notifyListeners(row, alloc, 1);
   }
 
   place(row: number, alloc: Allocation): void {
@@ -72,7 +72,7 @@ export class Proposal {
     const use = this.#ports.get(row);
     const node = this.fleet.rows[row];
     if (use && node) forEachPort(alloc, addressesOf(node), (address, port) => use.take(address, port));
-    this.#tell(row, alloc, 1);
+    this.#notifyListeners(row, alloc, 1);
   }
 
   isStopped(alloc: Allocation): boolean {
@@ -142,7 +142,7 @@ export class Proposal {
     this.diskUsed[row] = (this.diskUsed[row] ?? 0) + sign * total.diskMb;
   }
 
-  #tell(row: number, alloc: Allocation, change: 1 | -1): void {
+  #notifyListeners(row: number, alloc: Allocation, change: 1 | -1): void {
     for (const listener of this.#listeners) listener.changed(row, alloc, change);
   }
 }

@@ -57,7 +57,7 @@ interface Bucket {
   readonly heaps: (RowHeap | undefined)[];
 }
 
-interface Place {
+interface RankedRow {
   readonly row: number;
   readonly score: number;
   readonly boost: number;
@@ -341,8 +341,8 @@ export class Ranking implements ProposalListener {
   }
 
   /** The best rows in order, at most `scoredNodesMax`. */
-  #top(): Place[] {
-    const best: Place[] = [];
+  #top(): RankedRow[] {
+    const best: RankedRow[] = [];
     for (const bucket of this.#buckets) {
       if (this.#counts.properties.length > 0 && this.#counts.propertyRefusal(bucket.values) !== undefined)
         continue;
@@ -354,7 +354,7 @@ export class Ranking implements ProposalListener {
     }
     // A heap child never outranks its parent, so only the children of the best entries need to be considered.
     for (let i = 0; i < best.length; i++) {
-      const { heap, row, boost, heapKey } = best[i] as Place;
+      const { heap, row, boost, heapKey } = best[i] as RankedRow;
       const at = this.#position[row] ?? 0;
       this.#consider(best, { heap, at: 2 * at + 1, boost, parts: heapKey });
       this.#consider(best, { heap, at: 2 * at + 2, boost, parts: heapKey });
@@ -362,24 +362,24 @@ export class Ranking implements ProposalListener {
     return best;
   }
 
-  #consider(best: Place[], from: { heap: RowHeap; at: number; boost: number; parts: number }): void {
+  #consider(best: RankedRow[], from: { heap: RowHeap; at: number; boost: number; parts: number }): void {
     const row = from.heap.rows[from.at];
     if (row === undefined) return;
     const score = ((this.#sum[row] ?? 0) + from.boost) / (from.parts + (from.boost === 0 ? 0 : 1));
     let at = best.length;
     while (at > 0) {
-      const other = best[at - 1] as Place;
+      const other = best[at - 1] as RankedRow;
       if (other.score > score || (other.score === score && this.#isFirst(other.row, row))) break;
       at--;
     }
     if (at >= scoredNodesMax) return;
     const place = { row, score, boost: from.boost, heap: from.heap, heapKey: from.parts };
     if (best.length < scoredNodesMax) best.push(place);
-    for (let i = best.length - 1; i > at; i--) best[i] = best[i - 1] as Place;
+    for (let i = best.length - 1; i > at; i--) best[i] = best[i - 1] as RankedRow;
     best[at] = place;
   }
 
-  #chosen(top: readonly Place[], preferred: number | undefined): number | undefined {
+  #chosen(top: readonly RankedRow[], preferred: number | undefined): number | undefined {
     if (preferred !== undefined && this.#standing[preferred] === ranked && !this.#isRefused(preferred))
       return preferred;
     return top[0]?.row;
@@ -409,7 +409,7 @@ export class Ranking implements ProposalListener {
     return best?.row;
   }
 
-  #scoreMeta(place: Place): NodeScoreMeta {
+  #scoreMeta(place: RankedRow): NodeScoreMeta {
     const cached = place.boost === 0 ? this.#meta.get(place.row) : undefined;
     if (cached) return cached;
     const { row } = place;

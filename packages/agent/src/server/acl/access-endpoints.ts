@@ -48,8 +48,8 @@ export function accessEndpoints(context: AclContext): readonly Endpoint[] {
       };
     }),
     endpoint(ACL_GetRefusal, async (args, { signal }) => {
-      const refusal = context.denials.find(args.RequestID);
-      const Refusal = refusal ? toApiDenial(refusal) : await findDenialOnOtherServers(context, args, signal);
+      const denial = context.denials.find(args.RequestID);
+      const Refusal = denial ? toApiDenial(denial) : await findDenialOnOtherServers(context, args, signal);
       return { Refusal, ...queryMetaAt(context.store.index) };
     }),
   ];

@@ -56,8 +56,8 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
 export function rawExecExposures(state: StateReader, nowMs: number): RawExecExposure[] {
   const reaching = reachingNamespaces(state);
   if (reaching.length === 0) return [];
-  const rights = new AclCache();
-  const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => rights.of(state, policies));
+  const aclCache = new AclCache();
+  const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => aclCache.of(state, policies));
   return reaching.flatMap((reach) => {
     const names = [...holders].flatMap(([acl, all]) =>
       maySubmit(acl, reach.namespace) ? all.map(([name]) => name) : [],

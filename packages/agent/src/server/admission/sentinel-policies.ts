@@ -74,8 +74,8 @@ function failureOf(row: SentinelPolicy, input: PolicyInput): string | undefined 
     if (policy.run(input).passed) return undefined;
     const { message, position, output, rules } = policy.explain(input);
     const place = position ? `${row.Name}:${position.line}:${position.column}: ` : '';
-    const said = output === '' ? [] : ['', 'Print messages:', output.trimEnd()];
-    return ['', `${place}${message}`, ...said, '', ...formatTrace(policy, rules)].join('\n');
+    const printedLines = output === '' ? [] : ['', 'Print messages:', output.trimEnd()];
+    return ['', `${place}${message}`, ...printedLines, '', ...formatTrace(policy, rules)].join('\n');
   } catch (error) {
     return AppError.from(error).message;
   }

@@ -36,13 +36,13 @@ export class DenialLog {
   add(refused: Omit<Denial, 'id' | 'at'>): Denial {
     const { clock, random } = this.#deps;
     const id = Buffer.from(random.bytes(idBytes)).toString('hex');
-    const refusal = { id, at: clock.nowIso(), ...refused };
-    this.#entries.set(id, refusal);
+    const denial = { id, at: clock.nowIso(), ...refused };
+    this.#entries.set(id, denial);
     if (this.#entries.size > maxDenials) {
       const oldest = this.#entries.keys().next().value;
       if (oldest !== undefined) this.#entries.delete(oldest);
     }
-    return refusal;
+    return denial;
   }
 
   find(id: string): Denial | undefined {

@@ -251,7 +251,7 @@ export class AccessGuard {
     } = this.#call;
     const { kind, id, name, acl } = this.caller;
     const decision = acl.explain(action);
-    const refusal = this.#deps.denials.add({
+    const denial = this.#deps.denials.add({
       method,
       caller: { kind, id, name },
       remoteAddress: rpc.remoteAddress,
@@ -260,13 +260,13 @@ export class AccessGuard {
     });
     // The listener logs the denial itself. This adds the missing permission.
     this.#deps.log.debug('not allowed', {
-      request_id: refusal.id,
+      request_id: denial.id,
       method,
       accessor_id: id,
       needed: decision.needed,
       remote: rpc.remoteAddress,
     });
-    return permissionDenied(refusal.id);
+    return permissionDenied(denial.id);
   }
 }
 

@@ -12,42 +12,42 @@ const anonymousPolicy = 'anonymous';
 
 /** Creates the caller lookup backed by the ACL tables. */
 export function storedCallerLookup(): CallerLookup {
-  const rights = new AclCache();
+  const aclCache = new AclCache();
   return {
     tables: ({ tables }) => [tables.aclTokens, tables.aclRoles, tables.aclPolicies, tables.aclSessions],
-    anonymous: (state) => anonymousCaller(rights.of(state, [anonymousPolicy])),
+    anonymous: (state) => anonymousCaller(aclCache.of(state, [anonymousPolicy])),
     token: (state, hash) => {
       const [row] = state.byIndex('aclTokens', 'secret', hash);
-      if (row) return callerOf(state, row, rights);
+      if (row) return callerOf(state, row, aclCache);
       // A web UI session acts as its token until either expires.
       const session = state.get('aclSessions', hash);
       const behind = session && state.get('aclTokens', session.AccessorID);
       if (!behind) return undefined;
-      const caller = callerOf(state, behind, rights);
+      const caller = callerOf(state, behind, aclCache);
       const endsMs = Date.parse(session.Expires) || 0;
       return { ...caller, expiresMs: Math.min(endsMs, caller.expiresMs ?? endsMs) };
     },
     accessor: (state, id) => {
       const row = state.get('aclTokens', id);
-      return row && callerOf(state, row, rights);
+      return row && callerOf(state, row, aclCache);
     },
     workload: (state, { allocId, claims, expiresMs }) => ({
       kind: 'workload',
       id: allocId,
       name: `${claims.namespace}/${claims.jobId}/${claims.group}/${claims.task}`,
-      acl: rights.ofWorkload(state, claims),
+      acl: aclCache.ofWorkload(state, claims),
       namespace: claims.namespace,
       expiresMs,
     }),
   };
 }
 
-function callerOf(state: StateReader, token: AclTokenRow, rights: AclCache): Caller {
+function callerOf(state: StateReader, token: AclTokenRow, aclCache: AclCache): Caller {
   const { AccessorID: id, Name: name, ExpirationTime: expires } = token;
   const roles = rolesOf(state, token);
   const ofRoles = roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name));
   const policies = [...new Set([...(token.Policies ?? []), ...ofRoles])];
-  const acl = token.Type === 'management' ? managementAcl : rights.of(state, policies);
+  const acl = token.Type === 'management' ? managementAcl : aclCache.of(state, policies);
   // An unparsable date counts as expired.
   const expiresMs = expires === null ? undefined : Date.parse(expires) || 0;
   const shown = { policies, roles: roles.map(({ Name }) => Name), global: token.Global };

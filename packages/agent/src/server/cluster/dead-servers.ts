@@ -55,8 +55,8 @@ async function removeThoseThatLeft(
     clock.nowMs() - Date.parse(servers.stableSince(id)) >= leaveGraceMs;
   const left = servers.left.filter(isOver);
   if (left.length === 0) return;
-  const holders = await stateMembers.list();
-  const peer = left.find(({ id }) => holders.some(({ name }) => name === id));
+  const storageMembers = await stateMembers.list();
+  const peer = left.find(({ id }) => storageMembers.some(({ name }) => name === id));
   if (!peer) return;
   log.info('removing a server that left', { server: peer.name });
   await stateMembers.remove(peer.id);

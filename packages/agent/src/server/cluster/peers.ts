@@ -36,16 +36,17 @@ const serverRole = 'nomad';
 
 /** Returns the servers among the members of a gossip pool. */
 export function gossipPeers(membership: Membership): Peers {
-  /** names in the order in which they were heard of */
-  const heard = new Set<string>();
+  /** Member names, in the order in which they were first seen. */
+  const seenNames = new Set<string>();
   return {
     others: () => {
       const { name, tags } = membership.self();
       const others = membership.members().filter((member) => member.name !== name);
-      for (const known of heard) if (!others.some((member) => member.name === known)) heard.delete(known);
-      for (const member of others) heard.add(member.name);
+      for (const known of seenNames)
+        if (!others.some((member) => member.name === known)) seenNames.delete(known);
+      for (const member of others) seenNames.add(member.name);
       const peers = others.flatMap((member) => peerOf(member) ?? []);
-      return withoutFormerNames(peers, { ownId: tags['id'] ?? '', heard: [...heard] });
+      return withoutFormerNames(peers, { ownId: tags['id'] ?? '', seenNames: [...seenNames] });
     },
     onChange: (listener) => membership.onChange(() => listener()),
     forget: (name) => membership.forceLeave(name, { prune: true }),
@@ -58,10 +59,10 @@ export function gossipPeers(membership: Membership): Peers {
  */
 function withoutFormerNames(
   peers: readonly Peer[],
-  { ownId, heard }: { readonly ownId: string; readonly heard: readonly string[] },
+  { ownId, seenNames }: { readonly ownId: string; readonly seenNames: readonly string[] },
 ): readonly Peer[] {
   const rank = ({ name, status }: Peer): number =>
-    (status === 'alive' ? heard.length : 0) + heard.indexOf(name);
+    (status === 'alive' ? seenNames.length : 0) + seenNames.indexOf(name);
   const newest = new Map<string, Peer>();
   for (const peer of peers) {
     const known = newest.get(peer.id);

@@ -27,7 +27,7 @@ export async function raftStats(context: Context): Promise<ReplyOf<typeof Status
     LastContact: silence === undefined ? 'never' : formatDuration(Math.round(silence) * millisecond),
     LastTerm: lastLeader(context.store.snapshot())?.Term ?? 1,
     LastIndex: context.store.index,
-    Troubles: [...context.selfCheck.troubles],
+    Troubles: [...context.selfCheck.conditions],
   };
 }
 

@@ -31,8 +31,8 @@ export async function serverHealth(
       const behind = context.store.index - (stats?.LastIndex ?? 0);
       // Allow for the interval between a follower's contacts with the leader.
       const contactNs = Math.max(config.LastContactThreshold, minContactNs);
-      const troubles = stats?.Troubles ?? [];
-      const works = !troubles.some(({ Stops }) => Stops);
+      const conditions = stats?.Troubles ?? [];
+      const works = !conditions.some(({ Stops }) => Stops);
       const healthy =
         works && stats !== undefined && lastContact <= contactNs && behind <= config.MaxTrailingLogs;
       return {
@@ -48,7 +48,7 @@ export async function serverHealth(
         Healthy: entry.peer === undefined ? works && context.isLeader() : healthy,
         Voter: true,
         StableSince: context.servers.stableSince(entry.id),
-        Troubles: troubles.map(({ Text }) => Text),
+        Troubles: conditions.map(({ Text }) => Text),
       };
     }),
   );

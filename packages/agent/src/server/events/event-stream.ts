@@ -88,12 +88,12 @@ class EventStream {
   /** Delivers events until the subscription or the stream throws. */
   async #deliver(subscription: Subscription): Promise<never> {
     await this.#send(heartbeatFrame);
-    let signOfLifeMs = this.#clock.monotonicMs() + eventHeartbeatMs;
+    let nextHeartbeatMs = this.#clock.monotonicMs() + eventHeartbeatMs;
     for (;;) {
-      const leftMs = signOfLifeMs - this.#clock.monotonicMs();
+      const leftMs = nextHeartbeatMs - this.#clock.monotonicMs();
       if (leftMs <= 0) {
         await this.#send(heartbeatFrame);
-        signOfLifeMs = this.#clock.monotonicMs() + eventHeartbeatMs;
+        nextHeartbeatMs = this.#clock.monotonicMs() + eventHeartbeatMs;
         continue;
       }
       const delivery = subscription.take();

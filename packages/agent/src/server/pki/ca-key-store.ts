@@ -44,10 +44,10 @@ export class CaKeyStore {
 
   /** Builds the row of an active CA. `key` is undefined if the cluster doesn't have it. */
   row(
-    authority: { readonly certificatePem: string; readonly key: KeyObject | undefined },
+    caEntry: { readonly certificatePem: string; readonly key: KeyObject | undefined },
     parts: CaRowMetadata,
   ): NewCaRow {
-    const { certificatePem, key } = authority;
+    const { certificatePem, key } = caEntry;
     const [certificate] = readCertificates(certificatePem, 'the CA certificate');
     const own = caId(certificatePem);
     // A root that signs leaves itself is there twice.

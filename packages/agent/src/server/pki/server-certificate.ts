@@ -155,8 +155,8 @@ export class ServerCertificate {
       metrics.incr('nomad.pki.renew_failed');
       log.error('failed to renew the server certificate', { error });
       const nowMs = clock.nowMs();
-      const life = { issuedMs: nowMs, notAfterMs: nowMs + this.#options.leafLifetimeMs };
-      this.#later(renewalBackoffMs(this.#failures, life, random));
+      const validity = { issuedMs: nowMs, notAfterMs: nowMs + this.#options.leafLifetimeMs };
+      this.#later(renewalBackoffMs(this.#failures, validity, random));
       this.#failures += 1;
     }
   }

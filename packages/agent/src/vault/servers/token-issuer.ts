@@ -142,9 +142,9 @@ export class VaultTokenIssuer {
       } catch (error) {
         signal.throwIfAborted();
         const reason = AppError.from(error).message;
-        const told = this.#contact.kind === 'failed' && this.#contact.reason === reason;
+        const alreadyLogged = this.#contact.kind === 'failed' && this.#contact.reason === reason;
         this.#contact = { kind: 'failed', reason };
-        if (!told) log.error('failed to validate Vault token; retrying', { reason });
+        if (!alreadyLogged) log.error('failed to validate Vault token; retrying', { reason });
       }
       await clock.sleep(vaultContactMs * (1 + random.float() / 10), signal);
     }

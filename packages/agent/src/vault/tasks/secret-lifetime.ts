@@ -40,11 +40,11 @@ export function secretRefreshMs({ data, leaseSeconds }: VaultResponse, of: Secre
 
 /** Returns the time in milliseconds until a certificate from Vault is replaced, or 0 for now. */
 export function certificateRefreshMs(
-  life: { readonly fromMs: number; readonly toMs: number },
+  validity: { readonly fromMs: number; readonly toMs: number },
   of: SecretRefreshInputs,
 ): number {
-  const left = life.toMs - of.nowMs;
+  const left = validity.toMs - of.nowMs;
   // Reserve the last tenth of the lifetime for retries.
-  if (left <= (life.toMs - life.fromMs) / 10) return 0;
+  if (left <= (validity.toMs - validity.fromMs) / 10) return 0;
   return left * (certificateFrom + (certificateTo - certificateFrom) * of.random);
 }

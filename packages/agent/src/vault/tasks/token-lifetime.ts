@@ -32,8 +32,8 @@ const overdueSpreadMs = 10_000;
 const retryBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 300_000, jitter: [0.5, 1.5] };
 
 /** Decides whether and when to renew or replace a Vault token. @param random jitter, 0 ≤ x < 1 */
-export function nextLeaseStep(life: VaultLease, nowMs: number, random: number): LeaseStep {
-  const { leaseMs, firstLeaseMs, renewable, sinceMs } = life;
+export function nextLeaseStep(tokenLease: VaultLease, nowMs: number, random: number): LeaseStep {
+  const { leaseMs, firstLeaseMs, renewable, sinceMs } = tokenLease;
   if (leaseMs === 0) return { kind: 'none' };
   const renews = renewable && leaseMs > firstLeaseMs * renewFrom;
   const [from, to] = renews ? [renewFrom, renewTo] : [replaceFrom, replaceTo];

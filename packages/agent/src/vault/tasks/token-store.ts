@@ -31,8 +31,8 @@ export interface VaultTokenStore {
 
 /** Stores each task's Vault token in `vault-token.json`. */
 export const fileTokenStore: VaultTokenStore = {
-  store: (stateDir, { token, ...life }) =>
-    writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...life, token: token.reveal() })),
+  store: (stateDir, { token, ...tokenLease }) =>
+    writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...tokenLease, token: token.reveal() })),
   load: loadToken,
 };
 

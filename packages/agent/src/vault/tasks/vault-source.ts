@@ -160,8 +160,8 @@ export class VaultSource implements TemplateSource {
       const answer = known?.answer ?? (await this.#call({ path: of.path, body: of.data, signal }));
       const certificate = certificateOf(answer, of.path);
       const { validFromDate, validToDate } = new X509Certificate(certificate.Cert);
-      const life = { fromMs: validFromDate.getTime(), toMs: validToDate.getTime() };
-      const waitMs = certificateRefreshMs(life, this.#wait(false));
+      const validity = { fromMs: validFromDate.getTime(), toMs: validToDate.getTime() };
+      const waitMs = certificateRefreshMs(validity, this.#wait(false));
       if (known && waitMs === 0) {
         await leases.forget(key);
         continue;
@@ -177,20 +177,20 @@ export class VaultSource implements TemplateSource {
   async #keepLease(answer: VaultResponse, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
     const firstLeaseMs = answer.leaseSeconds * 1_000;
-    let life = { leaseMs: firstLeaseMs, firstLeaseMs, renewable: true, sinceMs: clock.nowMs() };
+    let validity = { leaseMs: firstLeaseMs, firstLeaseMs, renewable: true, sinceMs: clock.nowMs() };
     for (;;) {
-      const step = nextLeaseStep(life, clock.nowMs(), random.float());
+      const step = nextLeaseStep(validity, clock.nowMs(), random.float());
       if (step.kind === 'none') return;
       await clock.sleep(step.afterMs, signal);
       if (step.kind === 'replace') return;
       try {
         const { leaseSeconds, renewable } = await this.#renew(answer, signal);
-        life = { ...life, leaseMs: leaseSeconds * 1_000, renewable, sinceMs: clock.nowMs() };
+        validity = { ...validity, leaseMs: leaseSeconds * 1_000, renewable, sinceMs: clock.nowMs() };
       } catch (error) {
         signal.throwIfAborted();
         if (isVaultRejection(error)) return;
         // Retry while the lease lasts. After that, the secret is read again.
-        if (clock.nowMs() > life.sinceMs + life.leaseMs) return;
+        if (clock.nowMs() > validity.sinceMs + validity.leaseMs) return;
       }
     }
   }

@@ -24,7 +24,7 @@ export interface CsiPluginAddress {
 /** Timeout in milliseconds for connecting to a CSI plugin. After it, the attempt fails. */
 const connectTimeoutMs = 5_000;
 /** Timeout in milliseconds for a CSI plugin to respond to a request about itself. After it, the call fails. */
-const askTimeoutMs = 10_000;
+const queryTimeoutMs = 10_000;
 /**
  * Timeout in milliseconds for all attempts at one CSI volume operation, since storage can be slow. After it, the
  * operation fails.
@@ -80,9 +80,9 @@ export class CsiPluginClient {
     signal?: AbortSignal,
   ): Promise<MessageValue<A>> {
     try {
-      return await this.#once(method, {} as Partial<MessageValue<Q>>, { timeoutMs: askTimeoutMs, signal });
+      return await this.#once(method, {} as Partial<MessageValue<Q>>, { timeoutMs: queryTimeoutMs, signal });
     } catch (error) {
-      throw this.#told(method, error, {});
+      throw this.#toPluginError(method, error, {});
     }
   }
 
@@ -101,7 +101,7 @@ export class CsiPluginClient {
         const delayMs = backoffMs(retryBackoff, attempt);
         const mayHelp = error instanceof GrpcError && retryableStatuses.includes(error.grpc);
         if (!mayHelp || signal?.aborted || this.#clock.monotonicMs() + delayMs >= endMs)
-          throw this.#told(method, error, request);
+          throw this.#toPluginError(method, error, request);
         await this.#clock.sleep(delayMs, signal);
       }
     }
@@ -141,7 +141,7 @@ export class CsiPluginClient {
     return await this.#session;
   }
 
-  #told({ name }: CsiMethod, error: unknown, request: object): AppError {
+  #toPluginError({ name }: CsiMethod, error: unknown, request: object): AppError {
     const { message, code } = AppError.from(error);
     const said = sanitizePluginMessage(withoutSecrets(message, request));
     const because = error instanceof GrpcError ? (codes[error.grpc] ?? 'internal') : code;

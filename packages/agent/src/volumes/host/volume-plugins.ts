@@ -188,7 +188,7 @@ export class HostVolumePlugins {
     });
     try {
       session.stdin.end();
-      const [output, complaint, { exitCode }] = await Promise.all([
+      const [output, errorOutput, { exitCode }] = await Promise.all([
         textOf(session.stdout),
         textOf(session.stderr),
         session.wait(),
@@ -196,10 +196,10 @@ export class HostVolumePlugins {
       if (isLate)
         throw new AppError('timeout', `volume plugin ${name} took longer than ${timeoutMs / 1000} s`);
       if (exitCode === 0) return output;
-      const said = complaint.trim().split('\n').slice(-3).join('; ');
+      const lastLines = errorOutput.trim().split('\n').slice(-3).join('; ');
       throw new AppError(
         'unavailable',
-        `volume plugin ${name} exited with code ${exitCode}${said === '' ? '' : `: ${said}`}`,
+        `volume plugin ${name} exited with code ${exitCode}${lastLines === '' ? '' : `: ${lastLines}`}`,
       );
     } finally {
       timer.cancel();

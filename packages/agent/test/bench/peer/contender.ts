@@ -18,7 +18,7 @@ export interface Certificates {
 }
 
 /** Longest wait for anything of an agent, in milliseconds. */
-const patienceMs = 120_000;
+const waitTimeoutMs = 120_000;
 /** Both refuse more than 100 connections of one address. */
 const maxSockets = 50;
 /** Between two questions whether something holds, in milliseconds. */
@@ -69,9 +69,9 @@ export class Contender {
   }
 
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const deadlineMs = performance.now() + patienceMs;
+    const deadlineMs = performance.now() + waitTimeoutMs;
     while (!(await holds().catch(() => false))) {
-      if (performance.now() > deadlineMs) throw new Error(`${what}: not after ${patienceMs / 1_000} s`);
+      if (performance.now() > deadlineMs) throw new Error(`${what}: not after ${waitTimeoutMs / 1_000} s`);
       await sleep(pollMs);
     }
   }

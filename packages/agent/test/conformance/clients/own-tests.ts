@@ -92,7 +92,7 @@ const network = [
   'exec "$0" "$@"',
 ].join(' && ');
 
-interface Place {
+interface RunContext {
   readonly directory: string;
   readonly signal: AbortSignal | undefined;
 }
@@ -101,7 +101,7 @@ interface Place {
 async function said(
   program: string,
   args: readonly string[],
-  { directory, signal, limitMs }: Place & { readonly limitMs: number },
+  { directory, signal, limitMs }: RunContext & { readonly limitMs: number },
 ): Promise<string> {
   signal?.throwIfAborted();
   const isRoot = process.getuid?.() === 0;
@@ -120,7 +120,7 @@ async function said(
 async function outcomes(
   program: string,
   names: readonly string[],
-  place: Place & { readonly limitMs: number },
+  place: RunContext & { readonly limitMs: number },
 ): Promise<ReadonlyMap<string, string>> {
   const args = ['-test.v', '-test.parallel', '2', '-test.run', `^(${names.join('|')})$`];
   const lines = (await said(program, args, place)).matchAll(/^--- (PASS|FAIL|SKIP): (\w+)/gm);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, patienceMs } from '../../e2e/stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 import { Stage, type TestAgent } from '../../e2e/stage/stage.ts';
 import { noContainers } from '../drivers/shell-tasks.ts';
 
@@ -118,7 +118,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
     const run = (name: string, text: string): Promise<string> =>
       server.ok(['job', 'run', '-detach', stage.file(`${name}.nomad.hcl`, text)]);
     const healthy = (count: number): Promise<unknown> =>
-      eventually(`${count} healthy plugins`, patienceMs, async () => {
+      eventually(`${count} healthy plugins`, waitTimeoutMs, async () => {
         const [known] = await server.json<{ NodesHealthy: number }[]>('plugin status -json');
         return known?.NodesHealthy === count ? true : undefined;
       });
@@ -138,7 +138,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
     await run('web', userJob('web', `echo first >> /data/seen; ${waits}`));
     const { ID: id, NodeID: nodeId } = await server.alloc('web', 'running');
     const seen = async (of: string, text: string): Promise<void> => {
-      await eventually(text, patienceMs, async () => {
+      await eventually(text, waitTimeoutMs, async () => {
         const { stdout } = await server.serai([
           'alloc',
           'exec',
@@ -154,7 +154,7 @@ export function csiSuite(plugin: PluginUnderTest): void {
     await seen(id, 'first\n');
     const mounts = mountsBelow(stage.directory);
     await run('other', userJob('other', waits));
-    await eventually('the second writer waits', patienceMs, async () =>
+    await eventually('the second writer waits', waitTimeoutMs, async () =>
       /exhausted its available writer claims/.test(await server.ok('job status other')) ? true : undefined,
     );
     await server.ok('job stop -purge -detach other');
@@ -171,13 +171,13 @@ export function csiSuite(plugin: PluginUnderTest): void {
       const b = await stage.agent(setup('b'));
       await healthy(2);
       await a.running.stop('SIGKILL');
-      const moved = await eventually('the job is elsewhere', patienceMs, async () =>
+      const moved = await eventually('the job is elsewhere', waitTimeoutMs, async () =>
         (await server.allocs('web')).find((each) => each.ID !== id && each.ClientStatus === 'running'),
       );
       await seen(moved.ID, 'first\nfirst\n');
       // Back again, the lost node lets go of what it had.
       a = await stage.agent(first);
-      await eventually('one node has it mounted', patienceMs, async () =>
+      await eventually('one node has it mounted', waitTimeoutMs, async () =>
         mountsBelow(join(stage.directory, 'a')).length === 0 ? true : undefined,
       );
       return b;
@@ -187,14 +187,14 @@ export function csiSuite(plugin: PluginUnderTest): void {
       const b = await stage.agent(setup('b'));
       await healthy(2);
       await a.running.stop('SIGKILL');
-      await eventually('the job waits', patienceMs, async () =>
+      await eventually('the job waits', waitTimeoutMs, async () =>
         /^g +1 +0 +0 /m.test(await server.ok('job status web')) ? true : undefined,
       );
       const elsewhere = (await server.allocs('web')).filter(({ NodeID }) => NodeID !== nodeId);
       assert.deepEqual(elsewhere, [], 'nothing of it is on the other node');
       a = await stage.agent(first);
       // The one of before may still tell that it runs.
-      const back = await eventually('the job is back', patienceMs, async () =>
+      const back = await eventually('the job is back', waitTimeoutMs, async () =>
         (await server.allocs('web')).find((each) => each.ID !== id && each.ClientStatus === 'running'),
       );
       assert.equal(back.NodeID, nodeId);
@@ -213,14 +213,14 @@ export function csiSuite(plugin: PluginUnderTest): void {
     const others = [await (plugin.reachesAll ? move() : wait())];
     await snapshots(server);
     await server.ok('job stop -purge -detach web');
-    await eventually('nothing is mounted', patienceMs, async () =>
+    await eventually('nothing is mounted', waitTimeoutMs, async () =>
       mountsBelow(stage.directory).length === 0 ? true : undefined,
     );
-    await eventually('it can be deleted', patienceMs, async () =>
+    await eventually('it can be deleted', waitTimeoutMs, async () =>
       (await server.serai('volume delete db')).code === 0 ? true : undefined,
     );
     await server.ok('job stop -purge -detach plugin');
-    await eventually('no plugin is left', patienceMs, async () =>
+    await eventually('no plugin is left', waitTimeoutMs, async () =>
       (await server.ok('plugin status')).includes('No CSI plugins') ? true : undefined,
     );
     for (const { running } of [server, a, ...others])

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 
@@ -20,7 +20,7 @@ scenario(
     const pids = truth.pids();
     await cluster.client(1).killAgent();
     await cluster.client(1).start();
-    await eventually('a heartbeat was heard', patienceMs, async () =>
+    await eventually('a heartbeat was heard', waitTimeoutMs, async () =>
       cluster.client(1).output.includes('node registration complete') ? true : undefined,
     );
     await truth.settled({ web2: 6 });

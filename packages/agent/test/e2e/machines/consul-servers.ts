@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
-import { eventually, patienceMs, type Running, runProgram } from '../stage/program.ts';
+import { eventually, type Running, runProgram, waitTimeoutMs } from '../stage/program.ts';
 import { Stage } from '../stage/stage.ts';
 
 class Consuls {
@@ -83,7 +83,7 @@ class Consuls {
   }
 
   async becomes(wanted: readonly string[], at: string): Promise<void> {
-    await eventually(`members: ${wanted.join()}`, patienceMs, async () => {
+    await eventually(`members: ${wanted.join()}`, waitTimeoutMs, async () => {
       const found = await this.members(at);
       if (found.join() === wanted.join()) return true;
       throw new Error(found.join());
@@ -108,7 +108,7 @@ test('a cluster as in the guide: it loses its leader, reads its files again, and
   assert.match(await consuls.ok('reload', 'client'), /Configuration reload triggered/);
   const resolver = new Resolver();
   resolver.setServers([`${consuls.address('client')}:8600`]);
-  const found = await eventually('the new service is found', patienceMs, async () => {
+  const found = await eventually('the new service is found', waitTimeoutMs, async () => {
     return await resolver.resolve4('web.service.consul', { ttl: true });
   });
   assert.deepEqual(found, [{ address: consuls.address('client'), ttl: 7 }]);
@@ -119,7 +119,7 @@ test('a cluster as in the guide: it loses its leader, reads its files again, and
   await consuls.running(leader).stop('SIGKILL');
   await eventually(
     'the others go on',
-    patienceMs,
+    waitTimeoutMs,
     async () => await consuls.ok('kv put app/name new', other),
   );
   await consuls.start(leader);

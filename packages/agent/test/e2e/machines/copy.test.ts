@@ -2,7 +2,7 @@
 // A machine made from the disk of another one, which goes on running.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 
@@ -20,7 +20,7 @@ scenario('a copy runs nothing while the original lives, and takes its place afte
 
   const restore = copy.takeDiskOf(original);
   await copy.start();
-  await eventually('the copy says why it runs nothing', patienceMs, () =>
+  await eventually('the copy says why it runs nothing', waitTimeoutMs, () =>
     /held by another agent/.test(copy.output) ? true : undefined,
   );
   assert.deepEqual(truth.pids(), pids, 'the tasks of the original were not touched, and run once');
@@ -28,7 +28,7 @@ scenario('a copy runs nothing while the original lives, and takes its place afte
   assert.match(stdout, /Another agent with the identity of this node was refused/);
 
   await original.powerOff();
-  await eventually('the node lives on the copy', patienceMs, async () =>
+  await eventually('the node lives on the copy', waitTimeoutMs, async () =>
     (await cluster.nodes()).some((node) => node.ID === ID && node.Name === copy.name) ? true : undefined,
   );
   await truth.settled({ web: 4 });

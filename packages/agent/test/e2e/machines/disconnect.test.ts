@@ -2,7 +2,7 @@
 // Groups that allow their client to be out of reach: unknown meanwhile, and exactly the count again when it is back.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite, type OnMachines } from './stage/suite.ts';
 import type { AllocRow } from './stage/truth.ts';
@@ -26,7 +26,7 @@ async function cutOff({ cluster, truth }: OnMachines, job: string, group: string
   assert.ok(far.length > 0);
   cluster.client(2).cut();
   await cluster.untilStatus(cluster.client(2), 'disconnected');
-  await eventually('allocations are unknown', patienceMs, async () => {
+  await eventually('allocations are unknown', waitTimeoutMs, async () => {
     const rows = await truth.allocsOf(job);
     return rows.filter(({ ClientStatus }) => ClientStatus === 'unknown').length === far.length
       ? true
@@ -36,7 +36,7 @@ async function cutOff({ cluster, truth }: OnMachines, job: string, group: string
 }
 
 async function replaced({ truth }: OnMachines, job: string): Promise<void> {
-  await eventually('replacements run', patienceMs, async () =>
+  await eventually('replacements run', waitTimeoutMs, async () =>
     (await truth.running(job)).length === 6 ? true : undefined,
   );
 }
@@ -92,7 +92,7 @@ scenario(
     const { cluster, truth } = on;
     const { far } = await cutOff(on, 'late', disconnect('lost_after = "4s"'));
     await replaced(on, 'late');
-    await eventually('the originals are lost', patienceMs, async () => {
+    await eventually('the originals are lost', waitTimeoutMs, async () => {
       const rows = await truth.allocsOf('late');
       return far.every(({ ID }) => rows.find((row) => row.ID === ID)?.ClientStatus === 'lost')
         ? true

@@ -2,7 +2,7 @@
 // Draining a node: what leaves it, in which order and how often, and what the command says meanwhile.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { type MachineSuite, machineSuite, type OnMachines } from './stage/suite.ts';
 
@@ -61,7 +61,7 @@ scenario('at the deadline everything that is left goes at once', async (on) => {
   assert.ok(before.length >= 3);
   const node = await cluster.node(cluster.client(1));
   await cluster.server.ok(`node drain -enable -yes -detach -deadline 3s ${node.ID}`);
-  await eventually('all have left', patienceMs, async () =>
+  await eventually('all have left', waitTimeoutMs, async () =>
     (await onFirst(on, 'web2')).length === 0 ? true : undefined,
   );
   await truth.settled({ web2: 4 });
@@ -99,7 +99,7 @@ scenario('a drain that is ended leaves what has not moved', async (on) => {
   const before = (await onFirst(on, 'web4')).length;
   const node = await cluster.node(cluster.client(1));
   await cluster.server.ok(`node drain -enable -yes -detach -deadline 1h ${node.ID}`);
-  await eventually('one has moved', patienceMs, async () =>
+  await eventually('one has moved', waitTimeoutMs, async () =>
     (await onFirst(on, 'web4')).length === before - 1 ? true : undefined,
   );
   await cluster.server.ok(`node drain -disable -yes ${node.ID}`);

@@ -18,7 +18,7 @@ import { largeState } from './faults/large-state.ts';
 import { leaderFaults } from './faults/leader.ts';
 import { restarts } from './faults/restarts.ts';
 import { clockFaults, expiry, leafSeconds } from './faults/time.ts';
-import { Cluster, type Trouble } from './stage/cluster.ts';
+import { Cluster, type HealthCondition } from './stage/cluster.ts';
 import { jobText } from './stage/job-text.ts';
 import { whyNoMachines } from './stage/machine.ts';
 import { RegisterUsers } from './stage/registers.ts';
@@ -42,7 +42,7 @@ const summary: string[] = [];
 /** What a region must be able to bear, and who is there to do it. */
 interface Region {
   readonly name: string;
-  readonly trouble: Trouble;
+  readonly trouble: HealthCondition;
   readonly users: { readonly users: number; readonly pauseMs: number; readonly answerMs?: number };
   readonly faults: readonly Fault[];
   /** Debian package that is missing */

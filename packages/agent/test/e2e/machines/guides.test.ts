@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
@@ -36,7 +36,7 @@ const variables = {
 };
 
 async function oneNode(guide: GuideMachine): Promise<void> {
-  await eventually('the node is ready', patienceMs, async () =>
+  await eventually('the node is ready', waitTimeoutMs, async () =>
     / ready$/m.test(guide.shell('nomad node-status', variables).stdout) ? true : undefined,
   );
 }
@@ -153,7 +153,7 @@ test('the guide with openssl, step by step', {
   });
 
   await t.test('the client registers, and its HTTPS port answers with -tls-skip-verify', async () => {
-    await eventually('the node is ready', patienceMs, async () => {
+    await eventually('the node is ready', waitTimeoutMs, async () => {
       const env = { NOMAD_ADDR: 'https://127.0.0.1:5656' };
       return / ready$/m.test(guide.shell('nomad node status -tls-skip-verify', env).stdout)
         ? true

@@ -2,7 +2,7 @@
 // Machines and agents that die: what is replaced, what goes on, and that nothing is there twice when they are back.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 
@@ -35,7 +35,7 @@ scenario('an agent that is missed too long: its tasks end when it is back', asyn
   await truth.settled({ web3: 6 });
   await cluster.client(3).killAgent();
   await cluster.untilStatus(cluster.client(3), 'down');
-  await eventually('the tables have six again', patienceMs, async () =>
+  await eventually('the tables have six again', waitTimeoutMs, async () =>
     (await truth.running('web3')).length === 6 ? true : undefined,
   );
   // Nobody can end the old ones now.
@@ -49,7 +49,7 @@ scenario('a task that is killed is started again in its place', async ({ cluster
   await truth.settled({ web4: 3 });
   const before = truth.processes();
   for (const { pid } of before) process.kill(pid, 'SIGKILL');
-  await eventually('other processes live', patienceMs, () =>
+  await eventually('other processes live', waitTimeoutMs, () =>
     truth.processes().filter(({ pid }) => !before.some((old) => old.pid === pid)).length === 3
       ? true
       : undefined,

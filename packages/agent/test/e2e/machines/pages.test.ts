@@ -7,7 +7,7 @@ import { chmodSync, cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type CodeBlock, codeBlocks, type Page, pages } from '../../arch/pages.ts';
-import { eventually, patienceMs, root } from '../stage/program.ts';
+import { eventually, root, waitTimeoutMs } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
@@ -123,7 +123,7 @@ class Reader {
   /** Examples of ids become those of something that runs. */
   async #filled(command: string): Promise<string> {
     if (!/<(alloc|eval|node|job)>|ALLOCATION/.test(command)) return command;
-    const [alloc, evaluation, node, job] = await eventually('an allocation runs', patienceMs, () => {
+    const [alloc, evaluation, node, job] = await eventually('an allocation runs', waitTimeoutMs, () => {
       const format =
         '{{range .}}{{if and (eq .ClientStatus "running") (eq .JobID "web" "clock" "shop")}}{{.ID}} {{.EvalID}} {{.NodeID}} {{.JobID}}{{"\\n"}}{{end}}{{end}}';
       const found = this.#guide.shell(`./serai alloc status -t '${format}'`);

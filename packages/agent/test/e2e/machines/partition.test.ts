@@ -2,7 +2,7 @@
 // Networks that lose packets without a word: who notices, how long it takes, and what is left when they are well again.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 
@@ -16,7 +16,7 @@ scenario(
     const far = truth.processes().filter(({ host }) => host === 'c2');
     cluster.client(2).cut();
     await cluster.untilStatus(cluster.client(2), 'down');
-    await eventually('the tables have six again', patienceMs, async () =>
+    await eventually('the tables have six again', waitTimeoutMs, async () =>
       (await truth.running('web1')).length === 6 ? true : undefined,
     );
     // Out of reach they live on.
@@ -37,7 +37,7 @@ scenario(
     cluster.client(3).cut();
     await cluster.untilStatus(cluster.client(3), 'down');
     await cluster.server.ok('job stop -detach web3');
-    await eventually('those in reach have ended', patienceMs, () =>
+    await eventually('those in reach have ended', waitTimeoutMs, () =>
       truth.processes().every(({ host }) => host === 'c3') ? true : undefined,
     );
     assert.ok(truth.processes().length > 0);
@@ -59,7 +59,9 @@ scenario(
     await cluster.api.put('/v1/system/gc');
     cluster.client(3).heal();
     await truth.settled({});
-    await eventually('no task lives', patienceMs, () => (truth.processes().length === 0 ? true : undefined));
+    await eventually('no task lives', waitTimeoutMs, () =>
+      truth.processes().length === 0 ? true : undefined,
+    );
   },
 );
 
@@ -92,14 +94,14 @@ scenario('half-open connections are noticed on both ends', async ({ cluster }) =
   cluster.client(2).cut();
   await cluster.untilStatus(cluster.client(2), 'down');
   // The server has given the connection up: asking the node ends at once, with a text.
-  const answer = await eventually('the path is gone', patienceMs, async () => {
+  const answer = await eventually('the path is gone', waitTimeoutMs, async () => {
     const result = await cluster.server.serai(['operator', 'api', `/v1/client/stats?node_id=${node.ID}`]);
     return /No path to node/.test(result.stdout + result.stderr) ? result : undefined;
   });
   assert.doesNotMatch(answer.stdout + answer.stderr, /at .*\.ts:/);
   cluster.client(2).heal();
   await cluster.untilStatus(cluster.client(2), 'ready');
-  await eventually('it answers again', patienceMs, async () => {
+  await eventually('it answers again', waitTimeoutMs, async () => {
     const result = await cluster.server.serai(['operator', 'api', `/v1/client/stats?node_id=${node.ID}`]);
     return /CPUTicksConsumed/.test(result.stdout) ? true : undefined;
   });
@@ -115,7 +117,7 @@ scenario(
     const rows = await truth.running('shy8');
     const away = new Set(rows.filter(({ NodeName }) => NodeName === 'c1').map(({ ID }) => ID));
     cluster.client(1).cut();
-    await eventually('it ended out of reach', patienceMs, () =>
+    await eventually('it ended out of reach', waitTimeoutMs, () =>
       truth.processes().every(({ alloc }) => !away.has(alloc)) ? true : undefined,
     );
     assert.ok(

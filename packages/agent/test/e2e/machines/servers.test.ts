@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { seededRandom } from '#base';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';
 import { jobText } from './stage/job-text.ts';
@@ -45,12 +45,12 @@ test('leaders come and go: one order of all that users saw, and tasks live on', 
       },
     ];
     for (const fault of faults) {
-      const leader = await cluster.leader(patienceMs);
+      const leader = await cluster.leader(waitTimeoutMs);
       const mend = await fault(leader);
-      await eventually('another one leads and writes', patienceMs, async () => {
-        const next = await cluster?.leader(patienceMs, leader);
+      await eventually('another one leads and writes', waitTimeoutMs, async () => {
+        const next = await cluster?.leader(waitTimeoutMs, leader);
         const since = performance.now();
-        await eventually('a write is answered', patienceMs, () => users.firstBegunAfter(since));
+        await eventually('a write is answered', waitTimeoutMs, () => users.firstBegunAfter(since));
         return next;
       });
       await mend();

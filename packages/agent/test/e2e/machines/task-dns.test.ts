@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 
@@ -89,11 +89,11 @@ test('a task on a bridge network finds a service by its name', { skip }, async (
   guide.file('agent.hcl', config(guide.directory));
   guide.file('shop.nomad.hcl', job);
   await guide.agent('agent.hcl');
-  await eventually('the node is ready', patienceMs, async () =>
+  await eventually('the node is ready', waitTimeoutMs, async () =>
     / ready$/m.test(guide.shell('nomad node status', env).stdout) ? true : undefined,
   );
   guide.ok('nomad job run -detach shop.nomad.hcl', env);
-  const said = await eventually('the task has found it', patienceMs, async () => {
+  const said = await eventually('the task has found it', waitTimeoutMs, async () => {
     const { stdout } = guide.shell('nomad alloc logs -job -task ask shop', env);
     return stdout.includes('shop.service.consul') ? stdout : undefined;
   });

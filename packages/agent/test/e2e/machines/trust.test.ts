@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { endProcessesOf } from '../stage/processes.ts';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Capture, whyNoCapture } from './stage/capture.ts';
 import { Machine, Switch, skipWithoutMachines } from './stage/machine.ts';
 import { Newcomer } from './stage/newcomer.ts';
@@ -145,7 +145,7 @@ test('up, join, a job, revoke: nothing readable on the wire, and who is revoked 
   const drainOwn = ['node', 'eligibility', '-disable', '-self'];
   await server.ok(drainOwn);
   await server.ok(['job', 'run', '-detach', file]);
-  await eventually('a task on each client', patienceMs, async () =>
+  await eventually('a task on each client', waitTimeoutMs, async () =>
     (await runningOn(server)).join() === 'c1,c2' ? true : undefined,
   );
   assert.ok(connected(server).has(c1.address));
@@ -184,7 +184,7 @@ test('up, join, a job, revoke: nothing readable on the wire, and who is revoked 
     `/v1/job/${mark}`,
   ]);
   assert.match(`${plain.stdout}${plain.stderr}`, /HTTPS server|requires TLS/);
-  await eventually('the recorder sees plain text', patienceMs, async () =>
+  await eventually('the recorder sees plain text', waitTimeoutMs, async () =>
     (await capture.bytes()).includes(mark) ? true : undefined,
   );
 });

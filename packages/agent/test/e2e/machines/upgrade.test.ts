@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { oldProgram } from '../../released/old-program.ts';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';
 import { jobText } from './stage/job-text.ts';
@@ -36,9 +36,9 @@ for (const version of ['0.1.0', '0.2.0'] as const)
     };
     /** What users do, in whatever mixture of versions. */
     const works = async (name: string): Promise<void> => {
-      await cluster.leader(patienceMs);
+      await cluster.leader(waitTimeoutMs);
       await cluster.untilReady();
-      await eventually('a job is taken', patienceMs, async () => {
+      await eventually('a job is taken', waitTimeoutMs, async () => {
         await cluster.run(name, jobText(name, { count: 2 }));
         return true;
       });

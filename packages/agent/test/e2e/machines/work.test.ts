@@ -3,7 +3,7 @@
 // at meanwhile, through the server into a client's network.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';
 import { machineSuite } from './stage/suite.ts';
 import { mark } from './stage/truth.ts';
@@ -28,7 +28,7 @@ scenario(
     await cluster.run('site', jobText('site', { count: 6, update }));
     await truth.settled({ site: 6 });
     await cluster.run('site', jobText('site', { count: 6, update, version: '2' }));
-    const deployment = await eventually('canaries are healthy', patienceMs, async () => {
+    const deployment = await eventually('canaries are healthy', waitTimeoutMs, async () => {
       const all = await cluster.api.get<readonly DeploymentRow[]>('/v1/job/site/deployments');
       return all.find(
         ({ JobVersion, TaskGroups }) => JobVersion === 1 && TaskGroups['g']?.HealthyAllocs === 2,
@@ -36,17 +36,17 @@ scenario(
     });
     await cluster.client(3).powerOff();
     await cluster.untilStatus(cluster.client(3), 'down');
-    await eventually('two healthy canaries and six old ones', patienceMs, async () => {
+    await eventually('two healthy canaries and six old ones', waitTimeoutMs, async () => {
       const rows = await truth.running('site');
       const canaries = rows.filter(({ JobVersion }) => JobVersion === 1).length;
       return canaries === 2 && rows.length === 8 ? true : undefined;
     });
-    await eventually('the promotion is taken', patienceMs, async () =>
+    await eventually('the promotion is taken', waitTimeoutMs, async () =>
       (await cluster.server.serai(`deployment promote -detach ${deployment.ID}`)).code === 0
         ? true
         : undefined,
     );
-    await eventually('the deployment is successful', patienceMs, async () => {
+    await eventually('the deployment is successful', waitTimeoutMs, async () => {
       const { Status } = await cluster.api.get<DeploymentRow>(`/v1/deployment/${deployment.ID}`);
       return Status === 'successful' ? true : undefined;
     });
@@ -91,7 +91,7 @@ scenario(
     );
     await cluster.run('tick', shortJob('tick', 'periodic {\n crons = ["*/2 * * * * * *"]\n }', 'echo tick'));
     for (let i = 0; i < 4; i++) await cluster.server.ok(`job dispatch -detach -meta to=user${i} mail`);
-    await eventually('all have run', patienceMs, async () => {
+    await eventually('all have run', waitTimeoutMs, async () => {
       const jobs = await cluster.api.get<readonly JobRow[]>('/v1/jobs');
       const dead = (parent: string): number =>
         jobs.filter(({ ParentID, Status }) => ParentID === parent && Status === 'dead').length;
@@ -109,7 +109,7 @@ scenario(
   'a batch job whose machine dies is done again elsewhere, what was done is not',
   async ({ cluster, truth }) => {
     await cluster.run('quick', shortJob('quick', '', 'echo done'));
-    await eventually('it is done', patienceMs, async () =>
+    await eventually('it is done', waitTimeoutMs, async () =>
       (await truth.allocsOf('quick')).some(({ ClientStatus }) => ClientStatus === 'complete')
         ? true
         : undefined,
@@ -129,9 +129,9 @@ scenario('logs and files of a task, from the server and from another client', as
   const script =
     'n=0; while true; do n=$((n+1)); echo $n > $NOMAD_TASK_DIR/new; mv $NOMAD_TASK_DIR/new $NOMAD_TASK_DIR/n; echo "line $n"; sleep 0.1; done';
   await cluster.run('talk', shortJob('talk', '', script));
-  const alloc = await eventually('it runs', patienceMs, async () => (await truth.running('talk'))[0]);
+  const alloc = await eventually('it runs', waitTimeoutMs, async () => (await truth.running('talk'))[0]);
   const others = cluster.clients.filter(({ name }) => name !== alloc.NodeName);
-  await eventually('it has printed', patienceMs, async () =>
+  await eventually('it has printed', waitTimeoutMs, async () =>
     /line 2\n/.test(await cluster.server.ok(`alloc logs ${alloc.ID}`)) ? true : undefined,
   );
   for (const host of [cluster.server, ...others]) {
@@ -156,7 +156,7 @@ scenario('logs and files of a task, from the server and from another client', as
   home.cut();
   const ended = await Promise.race([
     follow.ended,
-    new Promise<undefined>((resolve) => setTimeout(resolve, patienceMs, undefined).unref()),
+    new Promise<undefined>((resolve) => setTimeout(resolve, waitTimeoutMs, undefined).unref()),
   ]);
   home.heal();
   assert.ok(ended, 'a stream over a dead connection ends');

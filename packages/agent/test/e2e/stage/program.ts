@@ -26,7 +26,7 @@ export interface RunOptions {
 }
 
 /** Longest wait for what must happen: a busy machine may need much of it, and only what never happens all. Milliseconds. */
-export const patienceMs = 120_000;
+export const waitTimeoutMs = 120_000;
 
 /** The examples run without containers, which not every machine of a test can make. */
 const examples = { NOMAD_VAR_driver: 'raw_exec' };
@@ -82,7 +82,7 @@ export class Running {
   }
 
   /** Until it printed this. */
-  async until(pattern: RegExp, timeoutMs = patienceMs): Promise<RegExpExecArray> {
+  async until(pattern: RegExp, timeoutMs = waitTimeoutMs): Promise<RegExpExecArray> {
     return eventually(`${pattern} in the output`, timeoutMs, () => {
       const found = pattern.exec(this.#stdout);
       if (!found && !this.alive) throw new Stop(`it ended before: ${this.#stdout}${this.#stderr}`);
@@ -90,7 +90,7 @@ export class Running {
     });
   }
 
-  async stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = patienceMs): Promise<Result> {
+  async stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = waitTimeoutMs): Promise<Result> {
     if (this.alive) this.child.kill(signal);
     const late = AbortSignal.timeout(timeoutMs);
     const kill = (): void => void this.child.kill('SIGKILL');
@@ -103,7 +103,7 @@ export class Running {
 
 export async function runProgram(args: readonly string[], options: RunOptions): Promise<Result> {
   const running = new Running(args, options);
-  const limit = options.timeoutMs ?? patienceMs;
+  const limit = options.timeoutMs ?? waitTimeoutMs;
   const late = AbortSignal.timeout(limit);
   late.addEventListener('abort', () => void running.child.kill('SIGKILL'), { once: true });
   const result = await running.ended;

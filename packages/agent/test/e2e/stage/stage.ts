@@ -11,7 +11,7 @@ import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { unmountBelow } from './mounts.ts';
 import { endProcessesOf } from './processes.ts';
-import { eventually, patienceMs, type Result, Running, type RunOptions, runProgram } from './program.ts';
+import { eventually, type Result, Running, type RunOptions, runProgram, waitTimeoutMs } from './program.ts';
 
 export const jobs = fileURLToPath(new URL('../jobs/', import.meta.url));
 
@@ -69,7 +69,7 @@ export class TestAgent {
   }
 
   async ready(nodes = 1): Promise<void> {
-    await eventually(`${nodes} ready nodes`, patienceMs, async () => {
+    await eventually(`${nodes} ready nodes`, waitTimeoutMs, async () => {
       const { stdout } = await this.serai('node status');
       return [...stdout.matchAll(/ready$/gm)].length >= nodes ? true : undefined;
     });
@@ -82,7 +82,7 @@ export class TestAgent {
   }
 
   /** The allocation, as soon as it has this status. */
-  async alloc(job: string, status: string, timeoutMs = patienceMs): Promise<AllocFacts> {
+  async alloc(job: string, status: string, timeoutMs = waitTimeoutMs): Promise<AllocFacts> {
     return eventually(`${job} has a ${status} allocation`, timeoutMs, async () =>
       (await this.allocs(job)).find((alloc) => alloc.ClientStatus === status),
     );
@@ -131,7 +131,7 @@ export class Stage {
       address = this.address(),
       hcl = '',
       flags = ['-dev'],
-      startMs = patienceMs,
+      startMs = waitTimeoutMs,
     } = setup;
     const data = join(this.directory, name);
     mkdirSync(data, { recursive: true });

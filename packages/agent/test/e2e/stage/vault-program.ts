@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Secret, systemClock, systemRandom } from '#base';
 import { freePorts } from '#testing';
 import { VaultClient, type VaultServer } from '#vault';
-import { eventually, patienceMs } from './program.ts';
+import { eventually, waitTimeoutMs } from './program.ts';
 
 export interface VaultProgramOptions {
   /** PEM files of its certificate; left out: plain HTTP */
@@ -87,7 +87,7 @@ disable_mlock = true
   async unseal(): Promise<void> {
     await this.client().call({ path: 'sys/unseal', body: { key: this.#unsealKey } });
     // A moment passes until the node is the active one.
-    await eventually('an active vault', patienceMs, async () => {
+    await eventually('an active vault', waitTimeoutMs, async () => {
       await this.client().call({ path: 'sys/health' });
       return true;
     });
@@ -113,7 +113,7 @@ disable_mlock = true
       env: { HOME: this.#directory, PATH: '/usr/bin:/bin' },
       stdio: 'ignore',
     });
-    await eventually('a vault that listens', patienceMs, async () => {
+    await eventually('a vault that listens', waitTimeoutMs, async () => {
       await this.client().call({ path: 'sys/seal-status' });
       return true;
     });

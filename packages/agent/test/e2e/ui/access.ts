@@ -2,7 +2,7 @@
 // An agent with ACLs enabled, for the web UI tests.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import type { Stage, TestAgent } from '../stage/stage.ts';
 
 /** An agent with ACLs enabled, and an admin and a read-only token for it. */
@@ -19,7 +19,7 @@ export interface AclAgent {
 export async function startAclAgent(stage: Stage, hcl = ''): Promise<AclAgent> {
   const agent = await stage.agent({ hcl: `acl {\n  enabled = true\n}\n${hcl}` });
   const origin = `http://${agent.address}:4646`;
-  const { SecretID: admin } = await eventually('a leader', patienceMs, () =>
+  const { SecretID: admin } = await eventually('a leader', waitTimeoutMs, () =>
     put<{ SecretID: string }>(`${origin}/v1/acl/bootstrap`, {}).catch(() => undefined),
   );
   const Rules = 'namespace "default" {\n  policy = "read"\n}\nnode {\n  policy = "read"\n}';

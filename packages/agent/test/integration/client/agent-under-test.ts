@@ -12,7 +12,7 @@ import { unmountBelow } from '../../e2e/stage/mounts.ts';
 import type { FromAgent, ToAgent } from './fixtures/agent-process.ts';
 
 /** Longest wait for anything, in milliseconds. */
-const patienceMs = 120_000;
+const waitTimeoutMs = 120_000;
 
 export class AgentUnderTest {
   readonly dir: string;
@@ -97,7 +97,7 @@ export class AgentUnderTest {
   }
 
   async untilReport(allocId: string, matches: (alloc: Allocation) => boolean): Promise<Allocation> {
-    const endMs = performance.now() + patienceMs;
+    const endMs = performance.now() + waitTimeoutMs;
     for (;;) {
       const alloc = this.last(allocId);
       if (alloc && matches(alloc)) return alloc;

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { EvaluatorPool } from '#template';
 import { VirtualClock } from '#testing';
 import { evaluatorIdleTimeoutMs, templateRenderTimeoutMs } from '../../../src/template/evaluator/limits.ts';
-import { eventually, patienceMs } from '../../e2e/stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 import {
   evaluatorEntry,
   evaluatorsOf,
@@ -20,7 +20,7 @@ import {
 } from '../../fixtures/template/evaluator.ts';
 
 const until = (what: string, condition: () => boolean): Promise<unknown> =>
-  eventually(what, patienceMs, async () => condition() || undefined);
+  eventually(what, waitTimeoutMs, async () => condition() || undefined);
 const noneLeft = (): Promise<unknown> => until('no evaluator', () => evaluatorsOf(process.pid).length === 0);
 
 /** On virtual time, so that limits expire only when the test says so. */

@@ -32,7 +32,7 @@ import { systemClock } from '#base';
 
 const boxVariable = 'SERAI_DOCKER_BOX';
 /** Only what never happens takes so long, in milliseconds. */
-const patienceMs = 120_000;
+const waitTimeoutMs = 120_000;
 const programs = ['busybox', 'unshare', 'setpriv', 'tar'];
 
 /** Where the daemon of this run keeps everything; undefined: this is not the run inside. */
@@ -204,7 +204,7 @@ export class DockerDaemon {
   }
 
   async #untilUp(hasEnded: () => boolean): Promise<void> {
-    const deadline = systemClock.monotonicMs() + patienceMs;
+    const deadline = systemClock.monotonicMs() + waitTimeoutMs;
     while (!(await this.#answers())) {
       if (hasEnded() || systemClock.monotonicMs() > deadline)
         throw new Error(

@@ -23,7 +23,7 @@ import {
 import { hostAddress, neighbour } from './network-box.ts';
 
 /** Only what never happens takes so long, in milliseconds. */
-const patienceMs = 60_000;
+const waitTimeoutMs = 60_000;
 const web = '11111111-1111-4111-8111-111111111111';
 const other = '22222222-2222-4222-8222-222222222222';
 
@@ -111,7 +111,7 @@ async function serve(t: TestContext, path: string, port: number, page: string, a
 }
 
 async function untilAnswer(path: string, at: string, page: string): Promise<void> {
-  const deadline = systemClock.monotonicMs() + patienceMs;
+  const deadline = systemClock.monotonicMs() + waitTimeoutMs;
   while (call(path, at) !== page) {
     if (systemClock.monotonicMs() > deadline) throw new Error(`"${page}" does not answer at ${at}`);
     await systemClock.sleep(20);
@@ -211,7 +211,9 @@ test('a UDP peer that keeps its socket reaches the allocation that replaces anot
   const script = "require('dgram').createSocket('udp4').on('message', () => process.exit(0)).bind(80)";
   for (const allocId of [web, other]) {
     const group = await networks.setUp(request({ allocId, ...published(hostAddress, 8125) }));
-    const receiver = spawn(...inside(pathOf(group), process.execPath, '-e', script), { timeout: patienceMs });
+    const receiver = spawn(...inside(pathOf(group), process.execPath, '-e', script), {
+      timeout: waitTimeoutMs,
+    });
     assert.deepEqual(await once(receiver, 'exit'), [0, null], allocId);
     await networks.takeDown(allocId);
   }

@@ -52,7 +52,7 @@ describe('three servers', { concurrency: true }, () => {
   test('a leader that can not do its work gives its place to one that can, and says why', async (t) => {
     const group = await ServerGroup.start(t, 3);
     const first = await group.leader();
-    group.troubles.set(first.name, [{ Stops: true, Text: 'the disk is full' }]);
+    group.conditions.set(first.name, [{ Stops: true, Text: 'the disk is full' }]);
     await eventually(async () => (await group.leader()) !== first, 'another one leads');
     await register(group, first, 'web');
     const { Healthy, Servers } = await group.call(first, Operator_ServerHealth);

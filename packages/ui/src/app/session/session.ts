@@ -88,9 +88,9 @@ export function onSessionExpired(ended: () => void): () => void {
       isAsking = false;
     }
   };
-  const hear = (): void => void look();
-  denials.addEventListener('refused', hear);
-  return () => denials.removeEventListener('refused', hear);
+  const onDenial = (): void => void look();
+  denials.addEventListener('refused', onDenial);
+  return () => denials.removeEventListener('refused', onDenial);
 }
 
 /**

@@ -77,8 +77,8 @@ export function Page(): JSX.Element {
         />
       )}
       {servers.map(({ ID, Name, Troubles }) =>
-        (Troubles ?? []).map((trouble) => (
-          <Notice key={`${ID} ${trouble}`} tone="warn" title={`${Name}: ${trouble}`} />
+        (Troubles ?? []).map((condition) => (
+          <Notice key={`${ID} ${condition}`} tone="warn" title={`${Name}: ${condition}`} />
         )),
       )}
       <Regions />

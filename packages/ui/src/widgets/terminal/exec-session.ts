@@ -35,7 +35,7 @@ export class ExecSession {
 
   constructor({ address, onOpen, onOutput, onEnd }: ExecSessionOptions) {
     this.#socket = new WebSocket(address);
-    this.#heartbeat = setInterval(() => this.#tell({}), heartbeatMs);
+    this.#heartbeat = setInterval(() => this.#sendFrame({}), heartbeatMs);
     this.#socket.onopen = onOpen;
     this.#socket.onmessage = ({ data }: MessageEvent<string>) => {
       const message = JSON.parse(data) as Message;
@@ -54,11 +54,11 @@ export class ExecSession {
     // Spreading a long paste would exceed the argument limit.
     let binary = '';
     for (const byte of bytes) binary += String.fromCharCode(byte);
-    this.#tell({ stdin: { data: btoa(binary) } });
+    this.#sendFrame({ stdin: { data: btoa(binary) } });
   }
 
   resize(size: { readonly rows: number; readonly cols: number }): void {
-    this.#tell({ tty_size: { height: size.rows, width: size.cols } });
+    this.#sendFrame({ tty_size: { height: size.rows, width: size.cols } });
   }
 
   close(): void {
@@ -67,7 +67,7 @@ export class ExecSession {
     this.#socket.close(1000);
   }
 
-  #tell(message: unknown): void {
+  #sendFrame(message: unknown): void {
     if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(JSON.stringify(message));
   }
 }

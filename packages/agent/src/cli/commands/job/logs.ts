@@ -59,8 +59,10 @@ follows the logs, including those of new allocations.`,
         if (flags.bool('json')) context.ui.output(line);
         else {
           const color = colors[Number.parseInt(found.Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
-          const said = found.Error ? `(log ended: ${found.Error})` : found.Text;
-          context.ui.output(`${paint(context.ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${said}`);
+          const lineText = found.Error ? `(log ended: ${found.Error})` : found.Text;
+          context.ui.output(
+            `${paint(context.ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${lineText}`,
+          );
         }
       }
     }

@@ -120,7 +120,7 @@ function checkIsolation({ config, plugin, task }: Request): void {
     deny(`the device ${quoted(device.host_path)}`, 'volumes { enabled = true }');
 }
 
-/** True for `container:<task>-<allocation>` of the same allocation. The network holder is the agent's, not a task. */
+/** True for `container:<task>-<allocation>` of the same allocation. The pause container is the agent's, not a task. */
 function isSibling(mode: string, allocId: string): boolean {
   const [, name = ''] = /^container:([\w.-]+)$/.exec(mode) ?? [];
   return name.endsWith(`-${allocId}`) && name !== pauseContainerName(allocId);

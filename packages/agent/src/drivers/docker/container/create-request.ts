@@ -155,8 +155,8 @@ function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Reado
   if (privileged) return { ...limits, Privileged: true, SecurityOpt: config.security_opt };
   const capabilities = containerCapabilities({ allowed: plugin.allow_caps, add, drop });
   // A task that adds capabilities may rely on file capabilities, which no-new-privileges would block.
-  const says = config.security_opt.some((option) => option.startsWith('no-new-privileges'));
-  const options = says || add.length > 0 ? [] : ['no-new-privileges'];
+  const isExplicit = config.security_opt.some((option) => option.startsWith('no-new-privileges'));
+  const options = isExplicit || add.length > 0 ? [] : ['no-new-privileges'];
   return {
     ...limits,
     CapDrop: ['ALL'],

@@ -75,6 +75,6 @@ function ownerLabels(of: {
 /** Returns a container's name, `<task>-<allocation>`, replacing characters that the daemon rejects. */
 export function containerName(taskName: string, allocId: string): string {
   const name = `${taskName.replace(/[^A-Za-z0-9_.-]/g, '_').replace(/^[^A-Za-z0-9]/, 'x')}-${allocId}`;
-  // Creating a container removes one of the same name, which must never be the holder of the group's network.
+  // Creating a container removes one of the same name, which must never be the group's pause container.
   return name === pauseContainerName(allocId) ? `task-${name}` : name;
 }

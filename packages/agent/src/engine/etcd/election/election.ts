@@ -65,11 +65,11 @@ export class Election {
   }
 
   async *leaders(signal: AbortSignal): AsyncGenerator<string> {
-    let said: string | undefined;
+    let lastYielded: string | undefined;
     for await (const list of this.#candidates.follow(signal)) {
       const name = list?.[0]?.name ?? '';
-      if (name !== said) yield name;
-      said = name;
+      if (name !== lastYielded) yield name;
+      lastYielded = name;
     }
   }
 
@@ -133,7 +133,7 @@ class Candidacy {
   }
 
   async *roles(signal: AbortSignal): AsyncGenerator<Leadership> {
-    let said: Leadership | undefined;
+    let lastYielded: Leadership | undefined;
     const aborted = new Promise<void>((resolve) => {
       if (signal.aborted) resolve();
       else signal.addEventListener('abort', () => resolve(), { once: true });
@@ -141,8 +141,8 @@ class Candidacy {
     while (!signal.aborted) {
       const changed = this.#changed.promise;
       const role = this.#role();
-      if (role !== undefined && role !== said) {
-        said = role;
+      if (role !== undefined && role !== lastYielded) {
+        lastYielded = role;
         yield role;
         continue;
       }

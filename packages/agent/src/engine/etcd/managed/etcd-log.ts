@@ -66,7 +66,7 @@ export class EtcdLog {
       while (!signal.aborted) {
         const waiting = this.#waiting.splice(0);
         at = await this.#read(file, at);
-        for (const tell of waiting) tell();
+        for (const notify of waiting) notify();
         const woken = new AbortController();
         this.#wake = () => woken.abort();
         if (this.#waiting.length > 0) continue;
@@ -75,7 +75,7 @@ export class EtcdLog {
       await this.#read(file, at);
     } finally {
       this.#follows = false;
-      for (const tell of this.#waiting.splice(0)) tell();
+      for (const notify of this.#waiting.splice(0)) notify();
       await file.close();
     }
   }

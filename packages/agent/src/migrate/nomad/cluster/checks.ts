@@ -148,8 +148,9 @@ function clientFindings(
         : stop(`client ${node.name} would be left behind: ${problem}. ${how}`),
     );
   }
-  const told = reach.filter(({ problem }) => problem === undefined).length;
-  if (told > 0) found.push(ok(`${counted(told, 'client')} can be pointed at the new servers`));
+  const reachableCount = reach.filter(({ problem }) => problem === undefined).length;
+  if (reachableCount > 0)
+    found.push(ok(`${counted(reachableCount, 'client')} can be pointed at the new servers`));
   return found;
 }
 
@@ -164,7 +165,7 @@ function jobFindings(
   };
   using(
     'jobs with Consul Connect',
-    (job) => says(job, 'Connect'),
+    (job) => usesField(job, 'Connect'),
     'they keep running, but cannot be rescheduled here',
   );
   using(
@@ -174,7 +175,7 @@ function jobFindings(
   );
   using(
     'jobs with Vault',
-    (job) => says(job, 'Vault'),
+    (job) => usesField(job, 'Vault'),
     'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
   );
   if (csiVolumes > 0)
@@ -185,7 +186,7 @@ function jobFindings(
     );
   using(
     'jobs whose tasks have an identity',
-    (job) => says(job, 'Identity') || /nomadVar|nomadService/.test(JSON.stringify(job)),
+    (job) => usesField(job, 'Identity') || /nomadVar|nomadService/.test(JSON.stringify(job)),
     hasRootKeys
       ? 'their tokens stay valid'
       : 'their tokens are invalid until the tasks restart: pass -keystore=<server/keystore of an old server> to keep them valid',
@@ -205,9 +206,11 @@ function driversOf(job: Json): readonly string[] {
 }
 
 /** Whether a value contains, at any depth, a non-null member with this name. */
-function says(value: unknown, name: string): boolean {
+function usesField(value: unknown, name: string): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  return Object.entries(value).some(([key, below]) => (key === name && below !== null) || says(below, name));
+  return Object.entries(value).some(
+    ([key, below]) => (key === name && below !== null) || usesField(below, name),
+  );
 }
 
 function shortList(names: readonly string[]): string {

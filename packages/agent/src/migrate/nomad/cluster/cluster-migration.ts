@@ -143,23 +143,23 @@ export class ClusterMigration {
     await journal.note({ imported: 'begun' });
     const { counts } = await own.import(await old.bundle(), { trial: false });
     await journal.note({ imported: 'done' });
-    const told = Object.entries(counts).map(([kind, count]) => `${count} ${wordOf(kind, count)}`);
-    say(`  ok   ${told.join(', ')}`);
+    const summaries = Object.entries(counts).map(([kind, count]) => `${count} ${wordOf(kind, count)}`);
+    say(`  ok   ${summaries.join(', ')}`);
   }
 
   async #switch(): Promise<void> {
     this.#title('Switch the clients to the new servers', '-undo switches them back');
     const { old, own, journal, say, clock, signal } = this.#deps;
     const { reach, waitMs } = this.#options;
-    const told = reach.filter(({ problem }) => problem === undefined).map(({ node }) => node);
-    for (const node of told) {
+    const reachable = reach.filter(({ problem }) => problem === undefined).map(({ node }) => node);
+    for (const node of reachable) {
       if (journal.progress.clients[node.id] === undefined) {
         const before = await old.servers(node);
         await journal.note({ clients: { ...journal.progress.clients, [node.id]: before } });
       }
       await old.setServers(node, own.facts.rpc);
     }
-    for (const node of told) {
+    for (const node of reachable) {
       const wait = { clock, signal, forMs: waitMs };
       await pollUntil(`client ${node.name}`, wait, async () => {
         await own.reach(node);

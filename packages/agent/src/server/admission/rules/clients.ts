@@ -36,10 +36,10 @@ function lookFor(
   task: Task,
   { job, state }: { readonly job: Job; readonly state: StateReader },
 ): AdmissionResult {
-  const wishes = privilegeRequests(task);
+  const privileges = privilegeRequests(task);
   const others: Node[] = [];
   let denied:
-    | { readonly node: Node; readonly wish: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> }
+    | { readonly node: Node; readonly privilege: NonNullable<ReturnType<typeof deniedPrivilegeRequest>> }
     | undefined;
   for (const node of state.nodes()) {
     if (!mayUse(job, node)) continue;
@@ -47,13 +47,13 @@ function lookFor(
       if (others.length < maxOthers) others.push(node);
       continue;
     }
-    const wish = deniedPrivilegeRequest(wishes, node);
-    if (!wish) return {};
-    denied ??= { node, wish };
+    const privilege = deniedPrivilegeRequest(privileges, node);
+    if (!privilege) return {};
+    denied ??= { node, privilege };
   }
   const name = JSON.stringify(task.Name);
   if (denied) {
-    const { description, driver, setting, isAgentSetting, advice } = denied.wish;
+    const { description, driver, setting, isAgentSetting, advice } = denied.privilege;
     const block = isAgentSetting ? setting : `plugin ${JSON.stringify(driver)} { config { ${setting} } }`;
     const node = JSON.stringify(denied.node.Name);
     const fix = advice ?? `its operator can allow it on node ${node}, for one, with ${block}`;

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Trouble } from '@serai/api';
+import type { HealthCondition } from '@serai/api';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import { etcdUnresponsiveMs, healthierLeader, SelfCheck } from './self-check.ts';
 
-const full: Trouble = { Stops: true, Text: 'the disk is full' };
-const low: Trouble = { Stops: false, Text: 'the disk is almost full' };
+const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
+const low: HealthCondition = { Stops: false, Text: 'the disk is almost full' };
 
 test('whoever is better off leads; where nobody is, the leader stays', () => {
-  const others = (...troubles: readonly (readonly Trouble[])[]) =>
-    troubles.map((each, i) => ({ id: `s${i + 2}`, troubles: each }));
+  const others = (...conditions: readonly (readonly HealthCondition[])[]) =>
+    conditions.map((each, i) => ({ id: `s${i + 2}`, conditions: each }));
   assert.equal(healthierLeader([full], others([low], [])), 's3');
   assert.equal(
     healthierLeader([full], others([full], [low])),
@@ -34,7 +34,7 @@ test('a state that does not answer for some seconds is a trouble, until it answe
   const selfCheck = new SelfCheck({ engine, clock, log: nullLogger, machine: () => [low] });
   await selfCheck.start();
   t.after(() => selfCheck.stop());
-  const texts = (): readonly string[] => selfCheck.troubles.map(({ Text }) => Text);
+  const texts = (): readonly string[] => selfCheck.conditions.map(({ Text }) => Text);
   for (let i = 0; i < 20; i++) await clock.advance(1_000);
   assert.deepEqual(texts(), [low.Text]);
   answers = false;

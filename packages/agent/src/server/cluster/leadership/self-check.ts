@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A server's self-check, and the choice of a healthier leader.
 
-import type { Trouble } from '@serai/api';
+import type { HealthCondition } from '@serai/api';
 import { type Clock, type Logger, TaskSet } from '#base';
 import type { Engine } from '#engine';
 import { deadline } from '#rpc';
@@ -19,7 +19,7 @@ interface SelfCheckDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   /** Returns the health conditions of the host. */
-  readonly machine: () => readonly Trouble[];
+  readonly machine: () => readonly HealthCondition[];
 }
 
 /** Tracks this server's health conditions: those of its host, and whether its etcd responds. */
@@ -42,7 +42,7 @@ export class SelfCheck {
     await this.#tasks.stop();
   }
 
-  get troubles(): readonly Trouble[] {
+  get conditions(): readonly HealthCondition[] {
     const { engine, clock, machine } = this.#deps;
     const isSilent = engine.shared === true && clock.monotonicMs() - this.#answeredMs > etcdUnresponsiveMs;
     return isSilent ? [{ Stops: true, Text: 'its etcd is not responding' }, ...machine()] : machine();
@@ -67,18 +67,18 @@ export class SelfCheck {
 /** A server that could become leader, with its health conditions. */
 export interface LeaderCandidate {
   readonly id: string;
-  readonly troubles: readonly Trouble[];
+  readonly conditions: readonly HealthCondition[];
 }
 
 /** Returns 0 if healthy, 1 for warnings, and 2 if the server can't work. */
-const severityOf = (troubles: readonly Trouble[]): number =>
-  troubles.some(({ Stops }) => Stops) ? 2 : Math.min(1, troubles.length);
+const severityOf = (conditions: readonly HealthCondition[]): number =>
+  conditions.some(({ Stops }) => Stops) ? 2 : Math.min(1, conditions.length);
 
 /** Returns the ID of the healthiest other server, or undefined if none is healthier than this one. */
 export function healthierLeader(
-  own: readonly Trouble[],
+  own: readonly HealthCondition[],
   others: readonly LeaderCandidate[],
 ): string | undefined {
-  const [best] = others.toSorted((a, b) => severityOf(a.troubles) - severityOf(b.troubles));
-  return best && severityOf(best.troubles) < severityOf(own) ? best.id : undefined;
+  const [best] = others.toSorted((a, b) => severityOf(a.conditions) - severityOf(b.conditions));
+  return best && severityOf(best.conditions) < severityOf(own) ? best.id : undefined;
 }

@@ -3,14 +3,14 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { make, Status_RaftStats, type Trouble } from '@serai/api';
+import { type HealthCondition, make, Status_RaftStats } from '@serai/api';
 import { AppError, nullLogger } from '#base';
 import type { SharedEngine } from '#engine';
 import { FakeRpc, VirtualClock } from '#testing';
 import type { Peer } from '../peers.ts';
 import { LeadershipTransfer } from './transfer.ts';
 
-const full: Trouble = { Stops: true, Text: 'the disk is full' };
+const full: HealthCondition = { Stops: true, Text: 'the disk is full' };
 const region = 'global';
 const peer = (id: string): Peer => ({
   ...{ id, name: `${id}.${region}`, region, datacenter: 'dc1' },
@@ -20,9 +20,9 @@ const peer = (id: string): Peer => ({
 class Stage {
   readonly clock = new VirtualClock();
   readonly given: string[] = [];
-  own: readonly Trouble[] = [];
+  own: readonly HealthCondition[] = [];
   /** undefined: it does not answer */
-  others: Record<string, readonly Trouble[] | undefined> = { b: [], c: [] };
+  others: Record<string, readonly HealthCondition[] | undefined> = { b: [], c: [] };
   recentChanges = 0;
   readonly handOver = new LeadershipTransfer({
     clock: this.clock,
@@ -36,10 +36,10 @@ class Stage {
     servers: { livePeers: [peer('b'), peer('c')], contact: this.#contact() },
   });
 
-  #selfCheck(): { readonly troubles: readonly Trouble[] } {
+  #selfCheck(): { readonly conditions: readonly HealthCondition[] } {
     const stage = this;
     return {
-      get troubles() {
+      get conditions() {
         return stage.own;
       },
     };
@@ -57,9 +57,9 @@ class Stage {
   #server(id: string): FakeRpc {
     const rpc = new FakeRpc();
     rpc.on(Status_RaftStats, () => {
-      const troubles = this.others[id];
-      if (!troubles) throw new AppError('timeout', 'no answer');
-      return make(Status_RaftStats.reply, { Troubles: [...troubles] });
+      const conditions = this.others[id];
+      if (!conditions) throw new AppError('timeout', 'no answer');
+      return make(Status_RaftStats.reply, { Troubles: [...conditions] });
     });
     return rpc;
   }

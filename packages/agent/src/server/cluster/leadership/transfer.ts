@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // An unhealthy leader transfers leadership to a healthier server. If there is none, it stays leader and logs the problem.
 
-import { make, Status_RaftStats, type Trouble } from '@serai/api';
+import { type HealthCondition, make, Status_RaftStats } from '@serai/api';
 import { AppError } from '#base';
 import { isShared } from '#engine';
 import type { ClusterContext } from '../context.ts';
@@ -15,7 +15,7 @@ const healthTimeoutMs = 1_000;
 
 /** Services that an automatic leadership transfer needs. */
 interface LeadershipTransferContext extends Pick<ClusterContext, 'engine' | 'clock' | 'log'> {
-  readonly selfCheck: Pick<ClusterContext['selfCheck'], 'troubles'>;
+  readonly selfCheck: Pick<ClusterContext['selfCheck'], 'conditions'>;
   readonly calls: Pick<ClusterContext['calls'], 'to'>;
   readonly servers: Pick<ClusterContext['servers'], 'livePeers'> & {
     readonly contact: Pick<ClusterContext['servers']['contact'], 'recentChanges'>;
@@ -36,7 +36,7 @@ export class LeadershipTransfer {
 
   async check(signal: AbortSignal): Promise<void> {
     const { selfCheck, engine, servers, clock, log } = this.#context;
-    const own = selfCheck.troubles;
+    const own = selfCheck.conditions;
     if (own.length === 0) {
       if (this.#logged !== '') log.info('this leader is healthy again');
       this.#logged = '';
@@ -61,13 +61,13 @@ export class LeadershipTransfer {
   }
 
   /** Logs each distinct set of conditions once. */
-  #stay(own: readonly Trouble[]): void {
-    const said = texts(own);
-    if (said !== this.#logged)
+  #stay(own: readonly HealthCondition[]): void {
+    const description = texts(own);
+    if (description !== this.#logged)
       this.#context.log.error('this leader is unhealthy, and no other server is healthier', {
-        troubles: said,
+        troubles: description,
       });
-    this.#logged = said;
+    this.#logged = description;
   }
 
   /** Returns undefined if the server doesn't respond. */
@@ -81,7 +81,7 @@ export class LeadershipTransfer {
       const { Troubles } = await this.#context.calls
         .to({ region, address })
         .call(Status_RaftStats, args, options);
-      return { id, troubles: Troubles ?? [] };
+      return { id, conditions: Troubles ?? [] };
     } catch (error) {
       this.#context.log.debug('failed to query server health', { id, error: AppError.from(error) });
       return undefined;
@@ -89,4 +89,5 @@ export class LeadershipTransfer {
   }
 }
 
-const texts = (troubles: readonly Trouble[]): string => troubles.map(({ Text }) => Text).join('; ');
+const texts = (conditions: readonly HealthCondition[]): string =>
+  conditions.map(({ Text }) => Text).join('; ');

@@ -25,7 +25,10 @@ interface ReportBatch {
   readonly nodes: Set<string>;
   rows: number;
   /** The write's index and the rejected reports. */
-  readonly written: Promise<{ readonly index: number; readonly refused: ReadonlyMap<AllocReport, AppError> }>;
+  readonly written: Promise<{
+    readonly index: number;
+    readonly rejected: ReadonlyMap<AllocReport, AppError>;
+  }>;
 }
 
 /** Combines the allocation status reports of many clients into few writes. */
@@ -48,9 +51,9 @@ export class ReportQueue {
 
   async #takePart(report: AllocReport): Promise<number> {
     const group = this.#groupFor(report);
-    const { index, refused } = await group.written;
-    const refusal = refused.get(report);
-    if (refusal) throw refusal;
+    const { index, rejected } = await group.written;
+    const rejection = rejected.get(report);
+    if (rejection) throw rejection;
     return index;
   }
 
@@ -77,7 +80,7 @@ export class ReportQueue {
       seal();
       return applyAllocReports(tx, reports, stamp());
     });
-    const written = write.then(({ index, result }) => ({ index, refused: result })).finally(seal);
+    const written = write.then(({ index, result }) => ({ index, rejected: result })).finally(seal);
     const group: ReportBatch = { reports, nodes: new Set(), rows: 0, written };
     this.#open = group;
     return group;
@@ -90,16 +93,16 @@ function applyAllocReports(
   reports: readonly AllocReport[],
   stamp: Stamp,
 ): ReadonlyMap<AllocReport, AppError> {
-  const refused = new Map<AllocReport, AppError>();
+  const rejected = new Map<AllocReport, AppError>();
   const taken: Taken[] = [];
   for (const report of reports) {
-    const refusal = reportError(tx, report.nodeId);
-    if (refusal) refused.set(report, refusal);
+    const rejection = reportError(tx, report.nodeId);
+    if (rejection) rejected.set(report, rejection);
     else taken.push(...ofItsNode(tx, report));
   }
   const evals = followUps(tx, taken, stamp);
   updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
-  return refused;
+  return rejected;
 }
 
 interface Taken {

@@ -111,7 +111,7 @@ function otherParts(context: OverviewContext): readonly Category[] {
         serverIssues({
           self: { id: context.options.serverId, name: context.options.name },
           others: context.servers.members,
-          troubles: context.selfCheck.troubles,
+          conditions: context.selfCheck.conditions,
           since: (id) => context.servers.stableSince(id),
         }),
     },

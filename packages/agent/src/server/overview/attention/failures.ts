@@ -61,9 +61,9 @@ function failureText(
     const limit = Math.max(own?.MemoryMaxMB ?? 0, own?.MemoryMB ?? 0);
     return `killed: out of memory${limit > 0 ? ` at ${formatMebibytes(limit)}` : ''}`;
   }
-  const said = event.Details?.['exit_message'] ?? '';
+  const exitMessage = event.Details?.['exit_message'] ?? '';
   const how = event.Signal !== 0 ? `killed by signal ${event.Signal}` : `exit code ${event.ExitCode}`;
-  return truncateMessage(said === '' ? how : `${how}: ${said}`);
+  return truncateMessage(exitMessage === '' ? how : `${how}: ${exitMessage}`);
 }
 
 /** Collapses a message to one line and truncates it for display. */

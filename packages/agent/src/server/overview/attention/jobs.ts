@@ -164,16 +164,16 @@ function slowStartIssue({ job, live }: JobView): Issue | undefined {
   const sinceMs = first.CreateTime / 1e6;
   const [task, state] =
     Object.entries(first.TaskStates ?? {}).find(([, { State }]) => State === 'pending') ?? [];
-  const said = state?.Events?.at(-1);
+  const lastEvent = state?.Events?.at(-1);
   return {
     ...jobIssueSubject(job),
     kind: 'alloc-starting',
     severity: 'medium',
     what: `${allocations(slow.length)} of ${job.ID} ${slow.length === 1 ? 'is' : 'are'} slow to start`,
     why:
-      task === undefined || !said
+      task === undefined || !lastEvent
         ? `node ${first.NodeName} has not started it yet`
-        : `task ${task}: ${truncateMessage(said.DisplayMessage || said.Type)}`,
+        : `task ${task}: ${truncateMessage(lastEvent.DisplayMessage || lastEvent.Type)}`,
     next: 'check the task events',
     command: `serai alloc status ${first.ID.slice(0, 8)}`,
     sinceMs,

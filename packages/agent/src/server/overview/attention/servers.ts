@@ -10,13 +10,13 @@ interface ServersView {
   readonly self: { readonly id: string; readonly name: string };
   /** The other live and failed servers. */
   readonly others: readonly Pick<Peer, 'id' | 'name' | 'status'>[];
-  readonly troubles: readonly { readonly Stops: boolean; readonly Text: string }[];
+  readonly conditions: readonly { readonly Stops: boolean; readonly Text: string }[];
   /** Returns when a server's status last changed, in RFC 3339. */
   readonly since: (id: string) => string;
 }
 
 /** Reports failed servers and this server's health conditions. */
-export function serverIssues({ self, others, troubles, since }: ServersView): readonly Issue[] {
+export function serverIssues({ self, others, conditions, since }: ServersView): readonly Issue[] {
   const failed = others.filter(({ status }) => status === 'failed');
   const all = others.length + 1;
   const spare = all - failed.length - (Math.floor(all / 2) + 1);
@@ -38,7 +38,7 @@ export function serverIssues({ self, others, troubles, since }: ServersView): re
         sinceMs: Date.parse(since(id)),
       }),
     ),
-    ...troubles.map(
+    ...conditions.map(
       ({ Stops, Text }): Issue => ({
         kind: 'server-trouble',
         object: 'server',

@@ -127,6 +127,6 @@ function status(context: PkiContext): Reply<typeof Pki_Status> {
 
 /** Removes the encrypted key and internal fields. */
 function shown(row: CaRow): PkiAuthority {
-  const { SealedKey: _, RootID: _root, Created: _created, ...authority } = row;
-  return make(PkiAuthority, authority);
+  const { SealedKey: _, RootID: _root, Created: _created, ...caEntry } = row;
+  return make(PkiAuthority, caEntry);
 }

@@ -60,19 +60,19 @@ async function claim(
   const state = store.snapshot();
   const token = state.get('joinTokens', args.TokenID);
   const wrong = tokenProblem(token, new Secret(args.Secret), clock.nowMs());
-  if (!token || wrong !== undefined) throw refused(context, { args, rpc, reason: wrong ?? 'unknown token' });
+  if (!token || wrong !== undefined) throw denyJoin(context, { args, rpc, reason: wrong ?? 'unknown token' });
   const { Role: role } = token;
   if (role !== 'client' && role !== 'server')
     throw new AppError('internal', 'the join token has an unknown role');
   const unfit = checkJoiner(token, args);
   if (unfit) {
-    logRefusal(context, { args, rpc, reason: unfit.message });
+    logDeniedJoin(context, { args, rpc, reason: unfit.message });
     throw unfit;
   }
   const publicKey = await requestedKey(args.RequestPEM);
   const taken = checkIdentity(state, { role, holder: args.Holder, keyId: spkiId(publicKey) });
   if (taken) {
-    logRefusal(context, { args, rpc, reason: taken.message });
+    logDeniedJoin(context, { args, rpc, reason: taken.message });
     throw taken;
   }
   const nowMs = clock.nowMs();
@@ -207,13 +207,13 @@ function logRejoin(
   });
 }
 
-interface Refusal {
+interface DeniedJoin {
   readonly args: Args<typeof Join_Claim>;
   readonly rpc: RpcContext;
   readonly reason: string;
 }
 
-function logRefusal(context: PkiContext, { args, rpc, reason }: Refusal): void {
+function logDeniedJoin(context: PkiContext, { args, rpc, reason }: DeniedJoin): void {
   context.log.warn('join token refused', {
     token_id: args.TokenID.slice(0, 32),
     node_name: args.NodeName.slice(0, 128),
@@ -222,8 +222,8 @@ function logRefusal(context: PkiContext, { args, rpc, reason }: Refusal): void {
   });
 }
 
-function refused(context: PkiContext, refusal: Refusal): AppError {
-  logRefusal(context, refusal);
+function denyJoin(context: PkiContext, denial: DeniedJoin): AppError {
+  logDeniedJoin(context, denial);
   return badToken();
 }
 

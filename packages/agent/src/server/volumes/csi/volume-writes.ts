@@ -123,8 +123,8 @@ async function change(
   const { ExternalID, PluginID, RequestedCapacityMin, RequestedCapacityMax } = before.Volume;
   // A different external ID or plugin is rejected by the state operation.
   if (volume.ExternalID !== ExternalID || volume.PluginID !== PluginID) return await store(context, volume);
-  const says = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
-  const wanted = says ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
+  const hasCapacity = volume.RequestedCapacityMin + volume.RequestedCapacityMax > 0;
+  const wanted = hasCapacity ? volume : { ...volume, RequestedCapacityMin, RequestedCapacityMax };
   const secrets = { ...csiVolumeSecrets(context, before), ...volume.Secrets };
   const { capacity, nodeBytes } = await expandCsiVolume(context, { row: before, wanted, secrets, signal });
   const stored = await store(context, { ...wanted, Capacity: capacity || volume.Capacity }, nodeBytes);

@@ -47,8 +47,8 @@ export function upsertAclTokens(tx: Tx, tokens: readonly NewAclToken[]): AclToke
     if (!existing && tx.count('aclTokens') >= maxAclTokens) {
       throw new AppError('limit', `there are ${maxAclTokens} ACL tokens already: delete some`);
     }
-    const holder = aclTokenBySecretHash(tx, token.SecretHash);
-    if (holder && holder.AccessorID !== token.AccessorID) {
+    const sameSecret = aclTokenBySecretHash(tx, token.SecretHash);
+    if (sameSecret && sameSecret.AccessorID !== token.AccessorID) {
       throw new AppError('conflict', 'this secret ID belongs to another token: use a new one');
     }
     const row: AclTokenRow = {

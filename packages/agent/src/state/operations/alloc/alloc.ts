@@ -31,7 +31,7 @@ export function updateAllocsFromClient(tx: Tx, update: ClientUpdate): Allocation
     if (!existing || isLate(existing, reported)) continue;
     const row = merged(tx, existing, reported);
     // A restarted client reports everything again, so skip what is unchanged.
-    if (!says(existing, row)) written.push(writer.put(existing, row, { byServer: false }));
+    if (!matchesReport(existing, row)) written.push(writer.put(existing, row, { byServer: false }));
     if (existing.NodeID !== notedNode) noteNodeIsBack(tx, existing.NodeID);
     notedNode = existing.NodeID;
   }
@@ -60,7 +60,7 @@ function merged(tx: Tx, existing: Allocation, reported: Allocation): Allocation 
 }
 
 /** Whether the stored allocation already matches everything that a client reported. */
-function says(existing: Allocation, reported: Allocation): boolean {
+function matchesReport(existing: Allocation, reported: Allocation): boolean {
   return (
     existing.ClientStatus === reported.ClientStatus &&
     existing.ClientDescription === reported.ClientDescription &&

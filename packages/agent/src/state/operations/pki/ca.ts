@@ -55,10 +55,10 @@ export function ensureCluster(
 }
 
 /** Creates or updates a CA row. */
-function putCa(tx: Tx, authority: NewCaRow): void {
-  const existing = tx.get('pkiAuthorities', authority.ID);
+function putCa(tx: Tx, caEntry: NewCaRow): void {
+  const existing = tx.get('pkiAuthorities', caEntry.ID);
   tx.put('pkiAuthorities', {
-    ...authority,
+    ...caEntry,
     CreateIndex: existing?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });
@@ -119,8 +119,8 @@ export function retireOldRoots(tx: Tx): string[] {
 }
 
 /** Retires a CA and deletes its key. */
-function retire(tx: Tx, authority: CaRow): void {
-  putCa(tx, { ...authority, State: 'retired', SealedKey: '' });
+function retire(tx: Tx, caEntry: CaRow): void {
+  putCa(tx, { ...caEntry, State: 'retired', SealedKey: '' });
 }
 
 function forgetRetired(tx: Tx): void {

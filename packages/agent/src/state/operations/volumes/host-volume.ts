@@ -49,8 +49,8 @@ export function claimVolumes(tx: Tx, alloc: Allocation): void {
       .volumeClaims(alloc.Namespace, alloc.JobID)
       .filter((claim) => claim.TaskGroupName === alloc.TaskGroup && claim.VolumeID === volumeId)
       .find((claim) => {
-        const holder = tx.alloc(claim.AllocID);
-        return !holder || isTerminal(holder);
+        const claimant = tx.alloc(claim.AllocID);
+        return !claimant || isTerminal(claimant);
       });
     tx.put('volumeClaims', {
       ID: free?.ID ?? claimId(alloc.ID, name),

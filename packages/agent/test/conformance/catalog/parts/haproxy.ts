@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '#testing';
-import { eventually, patienceMs } from '../../../e2e/stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../../e2e/stage/program.ts';
 import { Stage } from '../../../e2e/stage/stage.ts';
 import { mustHave, type Part } from './part.ts';
 
@@ -126,7 +126,7 @@ export const haproxy: Part = {
     const [port = 0] = await freePorts(1);
     const url = `http://127.0.0.1:${port}/`;
     await withProxy(stage.file('haproxy.cfg', config(port, `${address}:8600`)), async (proxy) => {
-      await eventually('HAProxy has found a task', patienceMs, async () =>
+      await eventually('HAProxy has found a task', waitTimeoutMs, async () =>
         (await fetch(url)).ok ? true : undefined,
       );
       const answers = new Map<string, number>();
@@ -135,7 +135,7 @@ export const haproxy: Part = {
       try {
         await agent.ok(`job run ${stage.file('two.nomad.hcl', job(script, 'two'))}`);
         // Nothing of the old version answers once its last task is gone.
-        await eventually('the new version answers alone', patienceMs, async () => {
+        await eventually('the new version answers alone', waitTimeoutMs, async () => {
           const before = answers.get('one');
           await sleep(1_000);
           return answers.get('one') === before ? true : undefined;

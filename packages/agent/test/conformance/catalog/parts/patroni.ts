@@ -17,7 +17,7 @@ const passwords = { postgres: 'secret-of-the-test', replicator: 'another-one' };
 /** Milliseconds for a query. */
 const queryMs = 30_000;
 
-interface Place {
+interface PatroniEnvironment {
   readonly directory: string;
   /** programs of PostgreSQL */
   readonly binaries: string;
@@ -38,13 +38,13 @@ interface Member {
 
 class Database {
   readonly name: string;
-  readonly #place: Place;
+  readonly #place: PatroniEnvironment;
   readonly #port: number;
   readonly #rest: string;
   readonly #process: ChildProcess;
   readonly #ended: Promise<unknown>;
 
-  private constructor(name: string, place: Place, [port = 0, rest = 0]: readonly number[]) {
+  private constructor(name: string, place: PatroniEnvironment, [port = 0, rest = 0]: readonly number[]) {
     this.name = name;
     this.#place = place;
     this.#port = port;
@@ -72,7 +72,7 @@ class Database {
   /** the end of what it said */
   log = '';
 
-  static async start(name: string, place: Place): Promise<Database> {
+  static async start(name: string, place: PatroniEnvironment): Promise<Database> {
     const database = new Database(name, place, await freePorts(2));
     place.running.push(database);
     return database;
@@ -129,7 +129,7 @@ class Database {
   }
 }
 
-async function prepare({ t }: PartContext): Promise<Place & { readonly url: string }> {
+async function prepare({ t }: PartContext): Promise<PatroniEnvironment & { readonly url: string }> {
   await mustHave('patroni', '--version', remedy);
   if (process.getuid?.() !== 0) throw new LeftOut('it needs root, to run PostgreSQL as another user');
   const binaries = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '';

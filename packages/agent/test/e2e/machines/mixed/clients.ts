@@ -11,9 +11,9 @@ import {
   type Alloc,
   clientBlocks,
   NomadCluster,
-  patienceMs,
   portOf,
   serverBlock,
+  waitTimeoutMs,
 } from '../takeover/nomad-cluster.ts';
 import { AgentApi } from './agent-api.ts';
 
@@ -48,7 +48,7 @@ export async function bothClients(t: TestContext, { nomad, directory, kind }: Sc
   // Nomad's client asks a server that was not there yet again after half a minute
   for (const name of ['serai', 'nomad'] as const)
     start(name, name, clientBlocks(portOf(slots.server, 'rpc')));
-  const nodes = await eventually('both clients are ready', patienceMs, async () => {
+  const nodes = await eventually('both clients are ready', waitTimeoutMs, async () => {
     const found = await api.get<readonly { ID: string; Name: string; Status: string }[]>('/v1/nodes');
     const ready = found.filter(({ Status }) => Status === 'ready');
     return ready.length === 2 ? new Map(ready.map(({ ID, Name }) => [Name, ID])) : undefined;
@@ -63,7 +63,7 @@ export async function bothClients(t: TestContext, { nomad, directory, kind }: Sc
 /** With a management token, as soon as there is a leader who takes it. */
 export async function managed(port: number): Promise<AgentApi> {
   const api = new AgentApi(port, managementSecret);
-  await eventually('a leader', patienceMs, async () => {
+  await eventually('a leader', waitTimeoutMs, async () => {
     await new AgentApi(port, '').put('/v1/acl/bootstrap', { BootstrapSecret: managementSecret });
     return true;
   });
@@ -110,7 +110,7 @@ async function register({ api }: Cluster, { id, script, node, job, group, task }
 
 /** Its newest allocation, once it has that status. */
 async function allocOf({ api }: Cluster, job: string, status = 'running', not = ''): Promise<Alloc> {
-  return await eventually(`job ${job} is ${status}`, patienceMs, async () => {
+  return await eventually(`job ${job} is ${status}`, waitTimeoutMs, async () => {
     const allocs = await api.get<readonly Alloc[]>(`/v1/job/${encodeURIComponent(job)}/allocations`);
     return allocs.find(({ ID, ClientStatus }) => ClientStatus === status && ID !== not);
   });
@@ -119,7 +119,7 @@ async function allocOf({ api }: Cluster, job: string, status = 'running', not = 
 /** What a task has written. */
 async function written({ agents }: Cluster, { NodeName, ID }: Alloc, path: string): Promise<string> {
   const file = join(agents.directory, NodeName, 'alloc', ID, path);
-  return await eventually(`${path} is written`, patienceMs, () => readFileSync(file, 'utf8') || undefined);
+  return await eventually(`${path} is written`, waitTimeoutMs, () => readFileSync(file, 'utf8') || undefined);
 }
 
 async function identity(cluster: Cluster): Promise<void> {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { eventually } from '../../stage/program.ts';
 import { gossipKey } from '../../stage/two-servers.ts';
-import { NomadCluster, patienceMs, portOf } from '../takeover/nomad-cluster.ts';
+import { NomadCluster, portOf, waitTimeoutMs } from '../takeover/nomad-cluster.ts';
 import { AgentApi } from './agent-api.ts';
 import { managed, managementSecret, type Scene } from './clients.ts';
 
@@ -55,13 +55,13 @@ export async function sharedAcls(t: TestContext, { nomad, directory, kind }: Sce
   assert.ok(second && reader);
 
   await t.test('its tokens, policies and namespaces count in the other', async () => {
-    const policies = await eventually('the token has come', patienceMs, async () => {
+    const policies = await eventually('the token has come', waitTimeoutMs, async () => {
       const { Policies } = await reader.get<{ readonly Policies: readonly string[] }>('/v1/acl/token/self');
       return (await reader.statusOf('/v1/jobs')) === 200 ? Policies : undefined;
     });
     assert.deepEqual(policies, ['readers']);
     assert.equal(await reader.statusOf('/v1/nodes'), 403);
-    const { Description } = await eventually('the namespace has come', patienceMs, () =>
+    const { Description } = await eventually('the namespace has come', waitTimeoutMs, () =>
       second.get<{ readonly Description: string }>('/v1/namespace/shared'),
     );
     assert.equal(Description, 'of all regions');
@@ -70,14 +70,14 @@ export async function sharedAcls(t: TestContext, { nomad, directory, kind }: Sce
   await t.test('what is changed in the other is changed there', async () => {
     await second.put('/v1/acl/policy/late', { Name: 'late', Rules: 'node {\n policy = "read"\n}' });
     assert.equal(await first.statusOf('/v1/acl/policy/late'), 200);
-    await eventually('it has come back', patienceMs, () => second.get('/v1/acl/policy/late'));
+    await eventually('it has come back', waitTimeoutMs, () => second.get('/v1/acl/policy/late'));
   });
 
   await t.test('a token that is deleted ends everywhere', async () => {
     await first.delete(`/v1/acl/token/${id}`);
     await eventually(
       'it is refused',
-      patienceMs,
+      waitTimeoutMs,
       async () => (await reader.statusOf('/v1/jobs')) === 403 || undefined,
     );
   });

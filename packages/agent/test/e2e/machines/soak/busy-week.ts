@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endProcessesOf } from '../../stage/processes.ts';
-import { eventually, patienceMs, Running } from '../../stage/program.ts';
+import { eventually, Running, waitTimeoutMs } from '../../stage/program.ts';
 import { childrenOf } from '../stage/machine.ts';
 
 /** Between two lines of the table, in milliseconds. */
@@ -122,7 +122,7 @@ async function processStartMs(): Promise<number> {
   for (let i = 0; i < 9; i++) {
     const id = `probe-${started++}`;
     await call('PUT', '/v1/jobs', { Job: job(id, { seconds: '0' }) });
-    const ms = await eventually('a probe has started', patienceMs, async () => {
+    const ms = await eventually('a probe has started', waitTimeoutMs, async () => {
       const [alloc] = await call<Alloc[]>('GET', `/v1/job/${id}/allocations`);
       const event = alloc?.TaskStates?.['t']?.Events.find(({ Type }) => Type === 'Started');
       return alloc && event ? (event.Time - alloc.CreateTime) / 1e6 : undefined;

@@ -3,7 +3,7 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import type { Machine } from './machine.ts';
 
 const script = `
@@ -46,7 +46,7 @@ export class Capture {
     child.stdout?.on('data', (chunk: Buffer) => {
       said += chunk.toString();
     });
-    await eventually('packets are recorded', patienceMs, () =>
+    await eventually('packets are recorded', waitTimeoutMs, () =>
       said.includes('recording') ? true : undefined,
     );
     return new Capture(child, path);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { patienceMs, type Result } from '../../stage/program.ts';
+import { type Result, waitTimeoutMs } from '../../stage/program.ts';
 import { Machine } from './machine.ts';
 
 /** Tmpfs, since the layers of an overlay must not lie in each other. */
@@ -67,7 +67,7 @@ export class CleanRoot {
     const { status, stdout, stderr } = spawnSync(command, args, {
       encoding: 'utf8',
       env,
-      timeout: 2 * patienceMs,
+      timeout: 2 * waitTimeoutMs,
     });
     return { code: status, stdout, stderr };
   }

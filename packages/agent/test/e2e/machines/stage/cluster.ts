@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { unmountBelow } from '../../stage/mounts.ts';
 import { endProcessesOf } from '../../stage/processes.ts';
-import { eventually, patienceMs, type Running, runProgram } from '../../stage/program.ts';
+import { eventually, type Running, runProgram, waitTimeoutMs } from '../../stage/program.ts';
 import { Api } from './api.ts';
 import {
   addressOf,
@@ -34,7 +34,7 @@ export interface NodeFacts {
   readonly Drain: boolean;
 }
 
-export interface Trouble extends Heartbeats {
+export interface HealthCondition extends Heartbeats {
   /** the last server's disk can be filled */
   readonly hasSmallDisk?: boolean;
   /** clocks of agents can be set */
@@ -49,7 +49,7 @@ export interface Trouble extends Heartbeats {
   readonly program?: string;
 }
 
-interface Size extends Trouble {
+interface Size extends HealthCondition {
   readonly clients: number;
   readonly servers: number;
 }
@@ -149,7 +149,7 @@ export class Cluster {
     });
   }
 
-  static async start(clients: number, servers = 1, trouble: Trouble = {}): Promise<Cluster> {
+  static async start(clients: number, servers = 1, trouble: HealthCondition = {}): Promise<Cluster> {
     const directory = mkdtempSync(join(tmpdir(), 'serai-machines-'));
     const ownCa = (trouble.leafTtl ?? '') !== '';
     if (servers > 1 && !ownCa) await makeCertificates(directory, servers);
@@ -213,7 +213,7 @@ export class Cluster {
     assert.ok(node, `${of.name} is not registered`);
     return node;
   }
-  async untilStatus(of: Host, status: string, timeoutMs = patienceMs): Promise<NodeFacts> {
+  async untilStatus(of: Host, status: string, timeoutMs = waitTimeoutMs): Promise<NodeFacts> {
     return eventually(`${of.name} is ${status}`, timeoutMs, async () => {
       const node = await this.node(of);
       return node.Status === status ? node : undefined;

@@ -10,11 +10,11 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { unmountBelow } from '../../stage/mounts.ts';
 import { endProcessesOf } from '../../stage/processes.ts';
-import { patienceMs, type Result, Running, root, runProgram } from '../../stage/program.ts';
+import { type Result, Running, root, runProgram, waitTimeoutMs } from '../../stage/program.ts';
 import { childrenOf, Machine } from './machine.ts';
 
 /** Milliseconds for a line of a guide; RSA keys take long. */
-const lineMs = patienceMs;
+const lineMs = waitTimeoutMs;
 
 export class GuideMachine {
   readonly directory: string;

@@ -6,7 +6,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 
 const tools = ['setpriv', 'unshare', 'nsenter', 'ip', 'sleep'];
 
@@ -75,7 +75,7 @@ export class Machine {
     holder.stdout?.on('data', (chunk: Buffer) => {
       said += chunk.toString();
     });
-    const pid = await eventually(`machine ${name} is up`, patienceMs, () =>
+    const pid = await eventually(`machine ${name} is up`, waitTimeoutMs, () =>
       said.includes('up') ? childrenOf(holder.pid ?? 0)[0] : undefined,
     );
     return new Machine(name, holder, pid);
@@ -105,7 +105,7 @@ export class Machine {
     const ended = new Promise((resolve) => this.#holder.once('exit', resolve));
     this.#holder.kill('SIGKILL');
     await ended;
-    await eventually(`machine ${this.name} is off`, patienceMs, () =>
+    await eventually(`machine ${this.name} is off`, waitTimeoutMs, () =>
       isAlive(this.#pid) ? undefined : true,
     );
   }

@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import type { Machine } from './machine.ts';
 
 /** Room for an hour of writes: etcd keeps logs of 64 MiB, and the audit log grows. The file has no more than was written. */
@@ -12,7 +12,7 @@ const diskBytes = 3 * 1024 * 1024 * 1024;
 /** What is left for single bytes to fill, after most of the room was claimed at once. */
 const restBytes = 16 * 1024 * 1024;
 /** Bound for the kernel to let go of the disk of a machine that is off, in milliseconds. */
-const releasedMs = patienceMs;
+const releasedMs = waitTimeoutMs;
 
 export class SmallDisk {
   readonly #image: string;

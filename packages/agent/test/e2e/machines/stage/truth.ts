@@ -2,7 +2,7 @@
 // What the tables say, and what the processes do: both are read, and every difference is named.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import type { Cluster } from './cluster.ts';
 
 /** The argument by which a task of these tests is known. */
@@ -97,7 +97,7 @@ export class Truth {
   }
 
   /** Until tables and processes agree and every job has what it must; fails with the last differences. */
-  async settled(counts: Counts, timeoutMs = patienceMs): Promise<void> {
+  async settled(counts: Counts, timeoutMs = waitTimeoutMs): Promise<void> {
     let last: readonly string[] = [];
     await eventually('tables and processes agree', timeoutMs, async () => {
       last = await this.differences(counts);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeRoot } from '../../../integration/docker/docker-box.ts';
 import { eventually, Stop } from '../../stage/program.ts';
-import { clientBlocks, NomadCluster, patienceMs, serverBlock, taskPids } from './nomad-cluster.ts';
+import { clientBlocks, NomadCluster, serverBlock, taskPids, waitTimeoutMs } from './nomad-cluster.ts';
 
 /** Old server, its clients, and ours. */
 const ports = { old: 4646, own: 34646 };
@@ -106,7 +106,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
   };
   await eventually(
     'both clients are ready',
-    patienceMs,
+    waitTimeoutMs,
     async () =>
       cluster.run('nomad', ports.old, 'node', 'status').output.match(/ ready$/gm)?.length === 2 || undefined,
   );
@@ -116,12 +116,12 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     assert.equal(code, 0, output);
   }
   await cluster.untilRunning(ports.old, 11);
-  const before = await eventually('all tasks have begun', patienceMs, () => {
+  const before = await eventually('all tasks have begun', waitTimeoutMs, () => {
     const pids = taskPids();
     return pids.length === 11 ? pids : undefined;
   });
 
-  await eventually('our server has a leader', patienceMs, () =>
+  await eventually('our server has a leader', waitTimeoutMs, () =>
     cluster.run('serai', ports.own, 'node', 'status').code === 0 ? true : undefined,
   );
 
@@ -145,7 +145,7 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
   const start = async (program: 'nomad' | 'serai', ...args: readonly string[]): Promise<void> => {
     const { length } = cluster.log('c2');
     cluster.start('c2', program, [...args, clientFile()]);
-    await eventually('the node is back', patienceMs, () => {
+    await eventually('the node is back', waitTimeoutMs, () => {
       const log = cluster.log('c2').slice(length);
       if (cluster.hasEnded('c2')) throw new Stop(log.slice(-2000));
       return log.includes('node registration complete') || undefined;
@@ -178,14 +178,18 @@ async function takeOverAll(cluster: NomadCluster): Promise<void> {
     const beside = (): string =>
       cluster.run('serai', ports.own, 'alloc', 'exec', id, '/bin/id', '-un').output;
     // The agent recovers its tasks while it registers.
-    await eventually('it is recovered', patienceMs, () => !beside().includes('is not running') || undefined);
+    await eventually(
+      'it is recovered',
+      waitTimeoutMs,
+      () => !beside().includes('is not running') || undefined,
+    );
     assert.match(beside(), /migrated from Nomad.+serai alloc restart"$/m);
     const restarted = cluster.run('serai', ports.own, 'alloc', 'restart', id);
     assert.equal(restarted.code, 0, restarted.output);
-    await eventually('it runs again', patienceMs, () => beside() === 'nobody\n' || undefined);
+    await eventually('it runs again', waitTimeoutMs, () => beside() === 'nobody\n' || undefined);
     const stopped = cluster.run('serai', ports.own, 'job', 'stop', '-purge', 'contained');
     assert.equal(stopped.code, 0, stopped.output);
-    await eventually('its directory is removed', patienceMs, async () => {
+    await eventually('its directory is removed', waitTimeoutMs, async () => {
       await fetch(`http://127.0.0.1:${ports.own}/v1/system/gc`, { method: 'PUT' });
       return !existsSync(directory) || undefined;
     });

@@ -10,7 +10,7 @@ import { cgroupParent } from './apart.ts';
 
 export const seraiProgram = join(import.meta.dirname, '../../../../../../serai');
 /** Milliseconds for anything that one waits for. */
-export const patienceMs = 60_000;
+export const waitTimeoutMs = 60_000;
 /** Nothing of the host's: it would be in the environment of raw_exec tasks. */
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root' };
 
@@ -130,7 +130,7 @@ ${rest}`,
   }
 
   async untilRunning(port: number, count: number): Promise<readonly Alloc[]> {
-    return await eventually(`${count} allocations run`, patienceMs, async () => {
+    return await eventually(`${count} allocations run`, waitTimeoutMs, async () => {
       const running = await this.running(port).catch(() => []);
       return running.length === count ? running : undefined;
     });

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { patienceMs } from '../../stage/program.ts';
+import { waitTimeoutMs } from '../../stage/program.ts';
 import { Machine, type Switch } from '../stage/machine.ts';
 import { SmallDisk } from '../stage/small-disk.ts';
 import { type TaskProcess, taskProcesses } from '../stage/truth.ts';
@@ -87,7 +87,7 @@ export class Place {
         // Certificates may live shorter than is wise.
         SERAI_TEST_MIN_LEAF_TTL: '10s',
       },
-      timeout: 2 * patienceMs,
+      timeout: 2 * waitTimeoutMs,
       killSignal: 'SIGKILL',
     });
     let text = '';

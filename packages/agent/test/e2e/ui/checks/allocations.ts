@@ -2,7 +2,7 @@
 // Browser checks of the allocation pages.
 
 import assert from 'node:assert/strict';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import {
   assertAccessible,
   open,
@@ -27,7 +27,7 @@ async function allocationsOf({ agent, admin }: UiFixture, job: string): Promise<
 
 /** Waits for a running allocation of the job and returns its ID. */
 const runningOf = (stage: UiFixture, job: string): Promise<string> =>
-  eventually(`${job} runs`, patienceMs, async () => {
+  eventually(`${job} runs`, waitTimeoutMs, async () => {
     const found = await allocationsOf(stage, job);
     return found.find(({ ClientStatus }) => ClientStatus === 'running')?.ID;
   });

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { eventually, patienceMs } from '../../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import {
   assertAccessible,
   open,
@@ -140,7 +140,7 @@ export const jobChecks: readonly UiCheck[] = [
       await press(page, 'Restart');
       await page.getByText('2 allocations will restart in place').waitFor();
       await confirm(page, 'Restart');
-      await page.getByText('shop/checkout was restarted').waitFor({ timeout: patienceMs });
+      await page.getByText('shop/checkout was restarted').waitFor({ timeout: waitTimeoutMs });
     },
   },
   {
@@ -156,7 +156,7 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByText('healthy', { exact: true }).waitFor();
       await submit(stage.agent, text(601), stage.admin);
       await page.getByText(/1 of 1 canary placed/).waitFor();
-      await eventually('a healthy canary', patienceMs, async () => {
+      await eventually('a healthy canary', waitTimeoutMs, async () => {
         await press(page, 'Promote');
         const isReady = await page.getByText(/1 canary is healthy/).isVisible();
         if (!isReady) await confirm(page, 'Cancel');

@@ -16,9 +16,9 @@ export interface FuzzAnswer {
 }
 
 /** A blocking query or a stream has no end of its own. Milliseconds. */
-const patienceMs = 150;
+const waitTimeoutMs = 150;
 /** What must answer has this long, on a machine that does other things. Milliseconds. */
-const longPatienceMs = 30_000;
+const longWaitTimeoutMs = 30_000;
 /** Bytes read of an answer. */
 const maxAnswerBytes = 256 * 1024;
 
@@ -60,12 +60,12 @@ export class AgentUnderFuzz {
   ask(asked: FuzzRequest): Promise<FuzzAnswer> {
     const { blocking, response, security } = asked.route;
     const endless = blocking || response.kind === 'stream' || endlessRates.has(security.rate);
-    return this.#send(asked, endless ? patienceMs : longPatienceMs);
+    return this.#send(asked, endless ? waitTimeoutMs : longWaitTimeoutMs);
   }
 
   async json(method: string, path: string, body?: unknown): Promise<unknown> {
     const text = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
-    const answer = await this.#send({ method, path, headers: {}, body: text }, longPatienceMs);
+    const answer = await this.#send({ method, path, headers: {}, body: text }, longWaitTimeoutMs);
     if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
     return answer.text === '' ? undefined : JSON.parse(answer.text);
   }

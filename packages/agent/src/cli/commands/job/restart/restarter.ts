@@ -108,7 +108,7 @@ export class JobRestarter {
   /** Waits between batches, then aborts if the job has changed. */
   async #between(next: number, of: number): Promise<void> {
     const { waitMs } = this.#target.options;
-    if (waitMs === 'ask') await this.#askToGoOn(next, of);
+    if (waitMs === 'ask') await this.#confirmNextBatch(next, of);
     else if (waitMs > 0) await this.#wait(waitMs);
     const job = await this.#api.client.value(routes.jobs.get, this.#of());
     if (job.Version !== this.#target.job.Version || job.Stop)
@@ -122,7 +122,7 @@ export class JobRestarter {
     await this.#context.clock.sleep(ms, this.#context.signal);
   }
 
-  async #askToGoOn(next: number, of: number): Promise<void> {
+  async #confirmNextBatch(next: number, of: number): Promise<void> {
     for (;;) {
       const reply = await this.#asks(`Proceed with batch ${next} of ${of}? [Y/n/<wait duration>]`);
       if (['', 'y', 'yes'].includes(reply.toLowerCase())) return;

@@ -18,7 +18,7 @@ async function main(argv: readonly string[]): Promise<number> {
   return runCli(argv);
 }
 
-/** Decided before the command's modules load, which takes long enough for a SIGHUP to arrive. */
+/** Whether the arguments start an agent. Checked before its modules load, since a SIGHUP may arrive during that. */
 function runsAgent([first, ...rest]: readonly string[]): boolean {
   if (first === 'up' || first === 'join') return rest.some((word) => /^--?foreground/.test(word));
   return (first === 'consul' ? rest[0] : first) === 'agent';

@@ -52,7 +52,7 @@ export function serverGauges(
   return { gauges: found, table: jobs.table };
 }
 
-/** Milliseconds from now, or since then; 0 where there is no such moment. */
+/** Returns the Vault token's time gauges in milliseconds from or until now, or 0 if a time is not set. */
 function vaultTimes(vaults: ServerContext['vaults'], nowMs: number): readonly (readonly [string, number])[] {
   const { expiresMs = 0, renewedMs = 0, nextMs = 0 } = vaults.issuers[0]?.times ?? {};
   const left = (atMs: number): number => (atMs === 0 ? 0 : Math.max(0, atMs - nowMs));
@@ -76,7 +76,7 @@ const names = counters.map((counter) => `nomad.nomad.job_summary.${counter.toLow
 
 type Row = GaugeTable['rows'][number];
 
-/** From one look to the next most summaries stay as they are. */
+/** Caches the gauge rows of each job summary, since most don't change between collections. */
 const knownRows = new WeakMap<JobSummary, readonly Row[]>();
 
 function summaryTable(snapshot: StateSnapshot, { children }: GaugeOptions): GaugeTable {

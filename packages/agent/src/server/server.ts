@@ -149,7 +149,7 @@ export class Server {
     this.#deps.checkState?.(store.snapshot().tables, 'stored');
     // With a shared engine, only the leader starts the write loop.
     if (!engine.shared) await this.#parts.start('write loop', writes);
-    // Before anybody can connect: the listener needs the certificate.
+    // This must precede listening, because the listener needs the certificate.
     if (engine.shared) await this.#leadership.follow();
     else await this.#startSealed();
     if (this.#listener) await this.#parts.start('rpc listener', this.#listener);

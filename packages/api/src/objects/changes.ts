@@ -3,7 +3,7 @@
 
 import { int, list, type Static, str, struct, time } from '../schema.ts';
 
-/** A call as the audit log has it. */
+/** A recent API call, as recorded in the audit log. */
 export const RecentCall = struct('RecentCall', {
   ID: str,
   Time: time,
@@ -22,7 +22,7 @@ export const RecentCall = struct('RecentCall', {
   /** The agent that received the request. */
   Agent: str,
 });
-/** A call as the audit log has it. */
+/** A recent API call, as recorded in the audit log. */
 export interface RecentCall extends Static<typeof RecentCall> {}
 
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */

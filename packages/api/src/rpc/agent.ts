@@ -45,7 +45,7 @@ export const Agent_Profile = method('Agent.Profile', here(writes('agent:write', 
 
 /** MiB */
 const DiskUsage = struct('DiskUsage', { DiskMB: int, UsedMB: int });
-/** What the machine of an agent looks like. Disk: by mount point. */
+/** Diagnostic data about an agent's host. Disk: by mount point. */
 export const HostData = struct('HostData', {
   OS: str,
   Network: list(map(str)),
@@ -54,7 +54,7 @@ export const HostData = struct('HostData', {
   Environment: map(str),
   Disk: map(DiskUsage),
 });
-/** What the machine of an agent looks like. */
+/** Diagnostic data about an agent's host. */
 export interface HostData extends Static<typeof HostData> {}
 
 /** RPC that returns diagnostic data about an agent's host. */

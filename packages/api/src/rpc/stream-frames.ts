@@ -9,11 +9,11 @@ export const RpcErrorFrame = struct('RpcError', { Message: str, Code: ptr(int) }
 export interface RpcErrorFrame extends Static<typeof RpcErrorFrame> {}
 
 /**
- * A generic stream frame. An Error ends the stream. Payload is raw bytes or one JSON object (StreamFrame), depending on
- * the request's PlainText.
+ * A frame of a streaming RPC, which carries either a payload or an error. An Error ends the stream. Payload is raw
+ * bytes or one JSON object (StreamFrame), depending on the request's PlainText.
  */
 export const StreamErrWrapper = struct('StreamErrWrapper', { Error: ptr(RpcErrorFrame), Payload: rawBytes });
-/** A generic stream frame. */
+/** A frame of a streaming RPC, which carries either a payload or an error. */
 export interface StreamErrWrapper extends Static<typeof StreamErrWrapper> {}
 
 /** First frame of Operator.SnapshotSave (`SnapshotChecksum` reads `sha-256=<base64>`), only frame of SnapshotRestore. */

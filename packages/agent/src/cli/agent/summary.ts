@@ -82,7 +82,7 @@ function catalogRows({ catalog, tls, server }: CompiledConfig): [string, string]
     ...listeners(addresses.http, ports.http, 'http://').map((url) => `${url} (no TLS)`),
     ...(tls.http ? listeners(addresses.https || addresses.http, ports.https, 'https://') : []),
   ];
-  // Servers decide about the catalog's ACLs.
+  // The catalog's ACLs are configured on the servers.
   const isOpen = server.enabled && (!acl.enabled || acl.defaultPolicy === 'allow');
   if (isOpen && http.length > 0) http.push('OPEN to requests without a token');
   return [

@@ -87,7 +87,7 @@ interface StartAttempt {
   readonly forget: () => Promise<void>;
 }
 
-/** Never creates a new cluster next to one that the service user of an earlier release created. */
+/** Selects the data directory. Never creates a new cluster next to one from an earlier release's service user. */
 function chooseLayout({ ui }: CommandContext, dataDir: string): DataDirLayout {
   const layout = dataDirLayout(dataDir);
   const other = serviceUserDirectory(dataDir);
@@ -97,7 +97,7 @@ function chooseLayout({ ui }: CommandContext, dataDir: string): DataDirLayout {
   return layout;
 }
 
-/** An agent started by root writes files that the service user cannot read afterwards. */
+/** Warns if an agent started by root would write files that the service user cannot read afterward. */
 function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: DataDirLayout): void {
   const { uid } = statSync(configFile);
   if (process.getuid?.() !== 0 || uid === 0) return;

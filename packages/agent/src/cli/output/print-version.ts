@@ -8,6 +8,6 @@ import { versionText } from '../version.ts';
 try {
   writeSync(1, `${versionText()}\n`);
 } catch (error) {
-  // A reader that closed its end (`| head`) is no error.
+  // A closed pipe (`| head`) is not an error.
   if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
 }

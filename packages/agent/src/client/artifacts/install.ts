@@ -33,7 +33,7 @@ export async function installArtifact(dir: SafeDir, adoption: ArtifactInstall): 
   return move.firstSecret;
 }
 
-/** Does not trust the fetcher, which has run parsers on untrusted input. */
+/** Checks the downloaded files. The fetcher is not trusted, since it has run parsers on untrusted input. */
 async function inspect(
   dir: SafeDir,
   { from, to, secrets, inspect: checksLinks }: ArtifactInstall,

@@ -273,7 +273,7 @@ export class AllocServices {
     }
   }
 
-  /** Handles the results of one turn together: each evaluation visits all checks of the allocation. */
+  /** Batches the check results of one tick, because each evaluation visits all checks of the allocation. */
   #onCheckResult(): void {
     if (this.#hasNewResults) return;
     this.#hasNewResults = true;

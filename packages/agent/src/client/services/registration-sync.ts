@@ -202,7 +202,7 @@ export class RegistrationSync {
       const failure = AppError.from(error);
       // The servers remove the services of finished allocations themselves.
       if (hasReason(failure, 'service-not-found') && !signal.aborted) return;
-      // The servers do not know this node's secret until it has registered again, so that refusal is retried.
+      // The servers do not know this node's secret until it has registered again, so that denial is retried.
       if (signal.aborted || !isRejection(failure) || hasReason(failure, 'token-not-found')) throw error;
       this.#deps.log.error('the servers rejected the removal of a service', {
         service: ID,

@@ -25,7 +25,7 @@ import { type AllocRecord, decodeStoredRecord, encodeRecord, type StoredRecord }
  * rejected.
  */
 const maxRecordBytes = 64 * 1024 * 1024;
-/** Records with a larger job take turns, so that only a few are in memory as text. */
+/** Job size above which record writes are throttled, so that only a few are serialized in memory at a time. */
 const largeJobBytes = 512 * 1024;
 const largeWritesAtOnce = 4;
 const neverAborted = new AbortController().signal;

@@ -13,7 +13,7 @@ const maxRememberedSecrets = 512 * 1024;
  * Maximum number of distinct secrets redacted individually in one message. A message with more is redacted entirely.
  */
 const maxSecretsInMessage = 64;
-/** What remembering one value counts for, in addition to its length. */
+/** Size charged per stored secret, in addition to its length. */
 const entryOverhead = 64;
 /** Shorter values would match unrelated text. */
 const shortestSecret = 4;

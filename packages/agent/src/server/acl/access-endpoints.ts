@@ -69,7 +69,7 @@ async function findDenialOnOtherServers(
       calls
         .to(peer)
         .call(ACL_GetRefusal, question, options)
-        // A server that does not answer has nothing to say.
+        // Ignore servers that don't respond.
         .catch(() => undefined),
     ),
   );

@@ -40,7 +40,7 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
   const policies = [...state.list('aclPolicies')];
   for (const { Name, JobACL } of policies) if (JobACL?.Namespace) yield [`tasks with policy ${Name}`, [Name]];
   for (const { AuthMethod, BindType, BindName } of state.list('aclBindingRules')) {
-    // A name with a claim in it can become any name that has the same beginning.
+    // A bind name that interpolates a claim can match any name with the same prefix.
     const [prefix = '', claim] = BindName.split('${');
     const isBound = ({ Name }: { readonly Name: string }): boolean =>
       claim === undefined ? Name === BindName : Name.startsWith(prefix);

@@ -31,7 +31,7 @@ export function rulesJson(policy: Pick<ACLPolicy, 'Name' | 'Rules'>): object | n
   };
 }
 
-/** A namespace may have variables only. */
+/** Builds the namespace entries, including those of namespaces that only have variable rules. */
 function namespaces(rules: readonly PolicyRule[], variables: readonly PolicyRule[]): object[] | null {
   const names = new Set([...rules, ...variables].map(({ name }) => name));
   return orNull(
@@ -48,7 +48,7 @@ function namespaces(rules: readonly PolicyRule[], variables: readonly PolicyRule
 
 const orNull = (items: object[]): object[] | null => (items.length > 0 ? items : null);
 
-/** The coarse word that stands for these grants. */
+/** Returns the `policy` value, such as `read` or `write`, that summarizes these grants. */
 function wordOf(grants: ReadonlySet<string>): string {
   return ['deny', 'write', 'read', 'list'].find((word) => grants.has(word)) ?? '';
 }

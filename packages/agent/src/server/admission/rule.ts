@@ -42,6 +42,6 @@ export interface AdmissionRule {
   readonly skipForDerivedJobs?: boolean;
   /** If true, the rule's errors end admission and are returned as a plain 400 response, as Nomad does. */
   readonly standaloneError?: boolean;
-  /** The job is canonicalized. */
+  /** Checks a job, which is already canonicalized. */
   readonly check: (job: Job, cluster: AdmissionInput) => AdmissionResult | SlicedWork<AdmissionResult>;
 }

@@ -23,7 +23,7 @@ import { allocOrders, idOf } from '../lists/orders.ts';
 import { allocForNode, withoutIdentities } from './alloc-for-node.ts';
 import type { AllocContext } from './context.ts';
 
-/** One page of allocations, as lists show them. */
+/** Returns one page of allocation summaries. */
 function listAllocs(
   snapshot: StateSnapshot,
   args: Args<typeof Alloc_List>,

@@ -105,7 +105,7 @@ export class RegionAuthorizer {
   #find(identities: CallerLookup, token: string): Caller | undefined {
     const { store, verifyWorkload } = this.#deps;
     const state = store.snapshot();
-    // A signed identity has dots, a secret has none.
+    // A workload identity is a JWT and contains dots. An ACL secret does not.
     if (token.includes('.')) {
       const identity = verifyWorkload?.(token);
       return identity && identities.workload(state, identity);

@@ -59,7 +59,7 @@ export function nodeSecretError(
   return call.method.access.callers.includes('client') ? nodeIdentityError(call, rules) : undefined;
 }
 
-/** A method that both users and clients call is only a client's when it names the node it speaks for. */
+/** Whether a call names a node that it acts for. Only then does a method shared with users count as a client's call. */
 function actsForNode(call: PeerCall, rules: PeerLookups): boolean {
   return nodesOf(call, rules).length > 0;
 }

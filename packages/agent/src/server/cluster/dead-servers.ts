@@ -20,7 +20,7 @@ interface ServerCounts {
 
 /** Time that a leaving server gets to remove itself from etcd, in milliseconds. */
 const leaveGraceMs = 30_000;
-/** Fewer would not survive the next failure. */
+/** Minimum number of servers to keep. Fewer would not survive the next failure. */
 const smallestGroup = 3;
 
 /**

@@ -20,7 +20,7 @@ export interface Peer {
 
 /** The set of other known servers, in all regions. */
 export interface Peers {
-  /** Without this server. */
+  /** Returns all peers except this server. */
   others(): readonly Peer[];
   /** Subscribes to changes. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void;

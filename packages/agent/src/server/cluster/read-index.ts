@@ -32,7 +32,7 @@ export class ReadIndex {
     return this.#isSilent;
   }
 
-  /** Resolves once the tables hold all that was committed before the call. @throws AppError `unavailable` */
+  /** Resolves once the tables include everything committed before the call. @throws AppError `unavailable` */
   async caughtUp(signal: AbortSignal, timeoutMs = readIndexTimeoutMs): Promise<void> {
     const { clock, store } = this.#deps;
     const late = new AbortController();

@@ -7,7 +7,7 @@ import type { RpcMethod, ServingServer, StreamMethod } from '@serai/api';
 export function routingTargetOf(method: RpcMethod | StreamMethod): ServingServer {
   const { place, rate, audit } = method.access;
   if (place) return place;
-  // Some writes have the shape of reads: garbage collection, a restore.
+  // Some writes, such as garbage collection and restores, use a read request's format.
   const writes = ('effect' in method && method.effect === 'write') || rate === 'write' || audit === 'write';
   return writes ? 'leader' : 'tables';
 }

@@ -10,7 +10,7 @@ import type { CoreContext } from './context.ts';
 
 /** Maximum and default wait time of a blocking query, in milliseconds. */
 export const maxBlockMs = 300_000;
-/** A random part of the wait is added, so that queries that started together don't end together. */
+/** Up to 1/16 of the wait is added as jitter, so that queries that started together don't time out together. */
 const jitterFraction = 16;
 const jitterStepMs = 100;
 
@@ -61,7 +61,7 @@ export async function query<T extends object>(
 function waitMs(context: CoreContext, args: QueryOptions): number {
   const asked = args.MaxQueryTime / 1e6;
   const waitMs = asked <= 0 || asked > maxBlockMs ? maxBlockMs : asked;
-  // In whole steps: timers of thousands of waiters that end together are cheaper than one for each.
+  // Round to whole steps, so that thousands of waiters can share a few timers.
   const jitterMs = (context.random.float() * waitMs) / jitterFraction;
   return waitMs + Math.floor(jitterMs / jitterStepMs) * jitterStepMs;
 }

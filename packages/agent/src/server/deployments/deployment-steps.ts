@@ -90,7 +90,7 @@ export function promoteIfReady(
   return true;
 }
 
-/** auto_promote in every group with canaries, and all of those healthy. */
+/** Whether all groups with canaries have `auto_promote` set, and all their canaries are healthy. */
 function promotesItself(state: StateReader, deployment: Deployment): boolean {
   if (deployment.Status !== 'running') return false;
   const canarying = Object.values(deployment.TaskGroups ?? {}).filter(isCanarying);

@@ -143,7 +143,7 @@ export class DeploymentWatcher {
     return clock.after(
       dueMs - clock.nowMs(),
       () => {
-        // A timer has a longest delay, and a clock may have been set back.
+        // The timer may fire early, because its delay is capped and the clock may have been set back.
         const watched = this.#watched.get(deploymentId);
         if (!watched || watched.dueMs !== dueMs) return;
         if (clock.nowMs() < dueMs) {

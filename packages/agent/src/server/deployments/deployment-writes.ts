@@ -58,7 +58,7 @@ export function deploymentWriteEndpoints(context: CoreContext): readonly Endpoin
 
 const refused = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** `doing` completes "can't … terminal deployment". */
+/** Returns a deployment that must not be terminal. `doing` is the verb in "can't … terminal deployment". */
 function open(
   state: StateReader,
   guard: AccessGuard,
@@ -118,7 +118,7 @@ function failNow(
   of: { readonly deployment: Deployment; readonly description: string; readonly stamp: Stamp },
 ): Done {
   const { deployment, description, stamp } = of;
-  // The first id that the operation draws is that of the evaluation.
+  // The first ID that the operation generates is the evaluation's.
   let evalId = '';
   const uuid = (): string => {
     const id = stamp.uuid();

@@ -24,7 +24,7 @@ export class BlockedEvals {
   readonly #byJob = new Map<string, string>();
   /** system and sysbatch evaluations by the node they wait for */
   readonly #byNode = new Map<string, Set<string>>();
-  /** class → index at which it last gained capacity; closes the gap between snapshot and block. Oldest first. */
+  /** Index at which each node class last gained capacity, oldest first. Catches gains between snapshot and block. */
   readonly #classIndex = new Map<string, number>();
   /** The newest index among evicted classes. Any class may have gained capacity up to it. */
   #forgottenIndex = 0;
@@ -39,7 +39,7 @@ export class BlockedEvals {
     this.#onUnblock = onUnblock;
   }
 
-  /** Turning it off forgets everything, indexes too: after a restore they would be from another history. */
+  /** Disabling clears all state, including the indexes, which would be invalid after a restore. */
   setEnabled(enabled: boolean): void {
     this.#enabled = enabled;
     if (enabled) return;
@@ -63,7 +63,7 @@ export class BlockedEvals {
     this.#byId.set(evaluation.ID, evaluation);
   }
 
-  /** A node of this class gained capacity at this index. */
+  /** Unblocks the evaluations that wait for a node class that gained capacity at this index. */
   unblock(computedClass: string, index: number): void {
     if (!this.#enabled) return;
     this.#remember(computedClass, index);
@@ -84,12 +84,12 @@ export class BlockedEvals {
     this.#release((evaluation) => evaluation.QuotaLimitReached === quota);
   }
 
-  /** The quota is gone. */
+  /** Drops the tracked index of a deleted quota. */
   forgetQuota(quota: string): void {
     this.#quotaIndex.delete(quota);
   }
 
-  /** Scheduler configuration or pools changed, or a new leader took over: all of them get another try. */
+  /** Unblocks all evaluations, after a change of scheduler configuration, node pools or leader. */
   unblockAll(index: number): void {
     if (!this.#enabled) return;
     this.#anyIndex = index;
@@ -120,7 +120,7 @@ export class BlockedEvals {
     return this.#byId.has(evalId);
   }
 
-  /** Evaluations that a newer one of the same job replaced: the leader cancels them in state. */
+  /** Returns and clears the evaluations superseded by a newer one of the same job, for the leader to cancel. */
   takeDuplicates(): Evaluation[] {
     return this.#duplicates.splice(0);
   }

@@ -64,7 +64,7 @@ interface Waiter {
   readonly resolve: (delivery: EvalDelivery | undefined) => void;
 }
 
-/** The newest of a job's pending evaluations sees all that the older ones were made for. */
+/** Orders a job's pending evaluations newest first. The newest covers all changes that triggered the older ones. */
 const newer = (a: Evaluation, b: Evaluation): boolean => a.ModifyIndex > b.ModifyIndex;
 
 /** The leader's priority queue of pending evaluations, with at-least-once delivery to scheduler workers. */
@@ -79,7 +79,7 @@ export class EvalBroker {
   #batching = false;
   /** evaluation id → deliveries so far */
   readonly #known = new Map<string, number>();
-  /** job key → id of the evaluation that is ready or in work */
+  /** job key → ID of the evaluation that is ready or being processed */
   readonly #busyJobs = new Map<string, string>();
   readonly #pending = new Map<string, PriorityQueue<Evaluation>>();
   readonly #ready: ReadyEvals;
@@ -109,7 +109,7 @@ export class EvalBroker {
     return this.#enabled;
   }
 
-  /** Only the leader's broker is on. Turning it off forgets everything: the next leader rebuilds it from state. */
+  /** Only the leader's broker is enabled. Disabling clears it, and the next leader rebuilds it from the state. */
   setEnabled(enabled: boolean): void {
     if (this.#enabled === enabled) return;
     this.#enabled = enabled;
@@ -212,7 +212,7 @@ export class EvalBroker {
     if (held.requeue) this.enqueue(held.requeue);
   }
 
-  /** The work failed: it is delivered again after a pause, or goes to the failed queue. */
+  /** Reports a failed delivery. The evaluation is redelivered after a delay, or moves to the failed queue. */
   nack(evalId: string, token: string): void {
     const held = this.#release(evalId, token);
     const deliveries = this.#known.get(evalId) ?? 1;
@@ -225,7 +225,7 @@ export class EvalBroker {
     this.#wait(held.evaluation, deliveries <= 1 ? initialNackDelayMs : subsequentNackDelayMs);
   }
 
-  /** Older pending evaluations of a job that a newer one made needless: the leader marks them canceled in state. */
+  /** Returns and clears the pending evaluations superseded by a newer one of the same job, for the leader to cancel. */
   takeCanceled(): Evaluation[] {
     return this.#canceled.splice(0);
   }
@@ -240,7 +240,7 @@ export class EvalBroker {
     return { ready, unacked: this.#outstanding.size, pending, waiting: this.#waiting.size, failed };
   }
 
-  /** Evaluations that are ready, and those that a worker has, by queue. */
+  /** Returns the numbers of ready and unacknowledged evaluations per queue. */
   queues(): ReadonlyMap<string, { readonly ready: number; readonly unacked: number }> {
     const sizes = this.#ready.sizes();
     const found = new Map([...sizes].map(([name, ready]) => [name, { ready, unacked: 0 }]));
@@ -274,7 +274,7 @@ export class EvalBroker {
     this.#waiting.set(evaluation.ID, { evaluation, timer });
   }
 
-  /** Puts it into its queue, or behind the job's other evaluation. */
+  /** Adds an evaluation to its ready queue, or holds it until the job's current evaluation is done. */
   #offer(evaluation: Evaluation, queueName: string): void {
     const key = jobKey(evaluation);
     const busy = this.#busyJobs.get(key);

@@ -41,7 +41,7 @@ export class EventBroker {
     return this.#subscriptions.size;
   }
 
-  /** Synchronous, once per commit, in order. */
+  /** Publishes a commit's events. Called synchronously, once per commit and in order. */
   publish(index: number, operations: readonly CommittedOperation[], state: StateReader): void {
     const events = eventsOf(operations, state);
     if (events.length === 0) return;

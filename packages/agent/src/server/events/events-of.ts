@@ -78,7 +78,7 @@ function ofEvaluation(evaluation: Evaluation): Described {
   };
 }
 
-/** Holds nothing but its row: there are thousands in a second, and each is kept for a while. */
+/** An allocation event that stores only its row, since thousands per second may be buffered. */
 class AllocationEvent implements Event {
   readonly topic = 'Allocation';
   readonly type: string;
@@ -99,7 +99,7 @@ class AllocationEvent implements Event {
     return [this.#alloc.JobID, this.#alloc.DeploymentID];
   }
 
-  /** Without its job, which would be in every one of a thousand events, and without the tokens of its tasks. */
+  /** Omits the job, which would repeat in every event, and the tasks' identity tokens. */
   payload(): Readonly<Record<string, object>> {
     const { SignedIdentities: _, ...shown } = this.#alloc;
     return { Allocation: { ...shown, Job: null } };

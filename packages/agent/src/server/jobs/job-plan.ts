@@ -105,7 +105,7 @@ function nextPeriodicLaunch(context: JobContext, job: Job): string {
   return nextMs === undefined ? zeroTime : new Date(nextMs).toISOString();
 }
 
-/** The snapshot, with this job registered. */
+/** Returns a view of the snapshot as if this job were registered. */
 function viewWith(snapshot: StateSnapshot, job: Job): StateView {
   const isIt = (namespace: string, id: string): boolean => namespace === job.Namespace && id === job.ID;
   return {

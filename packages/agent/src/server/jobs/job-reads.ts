@@ -124,7 +124,7 @@ function single(context: CoreContext): readonly Endpoint[] {
         const namespace = namespaceOf(args);
         watch.row('jobs', jobKey(namespace, args.JobID)).table('jobVersions');
         const versions = snapshot.jobVersions(namespace, args.JobID);
-        // An older version may have become stable, or (the job was purged) none be left.
+        // An older version may have been marked stable, or the job may have been purged.
         const index = Math.max(
           versions[0]?.ModifyIndex ?? snapshot.tableIndex('jobs'),
           snapshot.tableIndex('jobVersions'),

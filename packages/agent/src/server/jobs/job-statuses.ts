@@ -64,7 +64,7 @@ function statuses(
   return { Jobs, NextToken: page.nextToken, ...totalOf(page) };
 }
 
-/** By (ModifyIndex, namespace, id), unless another order is asked for. */
+/** Returns the requested jobs, by default ordered by ModifyIndex, namespace and ID. */
 function wantedJobs(snapshot: StateSnapshot, args: Args<typeof Job_Statuses>): Job[] {
   const named = args.Jobs ?? [];
   const found =

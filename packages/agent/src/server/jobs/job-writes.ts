@@ -126,7 +126,7 @@ function registerJob(
     : [];
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
-  // The same specification again is no new version; it is only evaluated again.
+  // Resubmitting an unchanged job creates no new version, only a new evaluation.
   if (existing && indexMatches && !jobSpecChanged(existing, job)) {
     upsertEvals(
       tx,
@@ -224,7 +224,7 @@ function deregisterEvaluations(
     Namespace: namespace,
     ID: args.JobID,
     Priority: context.options.jobDefaultPriority,
-    // Allocations of a purged job are stopped by any scheduler.
+    // Any scheduler type can stop the allocations of a purged job.
     Type: 'service',
   };
   return [jobEvaluation(target, { triggeredBy: 'job-deregister', priority: args.EvalPriority }, stamp)];

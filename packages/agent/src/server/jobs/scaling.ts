@@ -118,7 +118,7 @@ interface ScaleOptions {
   readonly stamp: Stamp;
 }
 
-/** With a count: a new version of the job. Without one only the event is recorded. Operation. */
+/** State operation that records a scaling event and, if it has a count, creates a new job version. */
 function scaleGroup(
   tx: Tx,
   args: Args<typeof Job_Scale>,

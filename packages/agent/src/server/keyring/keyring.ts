@@ -94,7 +94,7 @@ export class Keyring implements Sealer {
     return this.ring.open(sealed, purpose);
   }
 
-  /** Resolves once the ring follows the newest state. */
+  /** Resolves once the keyring has loaded the latest state. */
   settled(): Promise<void> {
     return this.#loading;
   }

@@ -50,7 +50,7 @@ export class GarbageCollector {
     );
   }
 
-  /** At the start of a term, and after a restore. */
+  /** Reinitializes from the state, at the start of a term and after a snapshot restore. */
   restore(): void {
     const { store, clock } = this.#context;
     this.#offsetMs = clock.nowMs() - clock.monotonicMs();
@@ -176,7 +176,7 @@ export class GarbageCollector {
   }
 }
 
-/** An allocation that was lost may run again when its node is back. Operation. */
+/** State operation that deletes finished allocations. It checks them again, since a lost one may have resumed. */
 function deleteEndedAllocs(tx: Tx, ids: readonly string[]): void {
   deleteAllocs(
     tx,

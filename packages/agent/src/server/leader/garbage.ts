@@ -71,14 +71,14 @@ export function* gatherGarbage(state: StateReader, cutoffs: GcCutoffs): SlicedWo
 class Found {
   readonly evals = new Set<string>();
   readonly allocs = new Set<string>();
-  /** allocations of all kinds that go in this round */
+  /** All allocations that this round deletes. */
   readonly gone = new Set<string>();
-  /** those of dead jobs go with their job */
+  /** The allocations of dead jobs, which are deleted with their job. */
   readonly ofJobs = new Set<string>();
   #count = 0;
   #looked = 0;
 
-  /** Call for each row that is looked at; true when it is time to yield. */
+  /** Counts visited rows, and returns true when it is time to yield. */
   look(rows = 1): boolean {
     this.#looked += rows;
     if (this.#looked < rowsPerSlice) return false;
@@ -93,7 +93,7 @@ class Found {
   }
 }
 
-/** Jobs that are over with all that belongs to them: stopped ones, and batch jobs that ran to their end. */
+/** Finds stopped jobs and completed batch jobs whose related objects are all finished too. */
 function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
   const jobs: DeadJob[] = [];
   for (const job of state.jobs()) {
@@ -132,7 +132,7 @@ export function isJobCollectable(job: Job): boolean {
   return job.Stop || job.Type === 'batch' || job.Type === 'sysbatch';
 }
 
-/** An evaluation goes with all its allocations, or not at all. */
+/** Finds collectable evaluations. Each is deleted with all its allocations, or not at all. */
 function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
   for (const evaluation of state.evalsByCreation()) {
     if (found.isFull) return;
@@ -152,7 +152,7 @@ function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): Sl
   }
 }
 
-/** Allocations whose evaluation is gone: an operator deleted it, or a round was cut short. */
+/** Finds allocations whose evaluation is gone, because an operator deleted it or a round was interrupted. */
 function* collectOrphans(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
   for (const alloc of state.allocs()) {
     if (found.isFull) return;
@@ -185,7 +185,7 @@ function mayBeRescheduled(alloc: Allocation, job: Job): boolean {
   return policy ? policy.Unlimited || policy.Attempts > 0 : false;
 }
 
-/** Without the newest deployment of a running job a rollout that failed would begin again. */
+/** Finds collectable deployments. A running job's newest is kept, or else a failed rollout would restart. */
 function* oldDeployments(state: StateReader, cutoff: number, found: Found): SlicedWork<string[]> {
   const ids: string[] = [];
   for (const deployment of state.deploymentsByCreation()) {
@@ -235,7 +235,7 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
 
 /** Yields the creation index and time of evaluations and allocations, to rebuild the time table after a restart. */
 export function* indexTimesOf(state: StateReader): Generator<IndexAtTime> {
-  // Of rows with one index the last one is enough, and there may be a million.
+  // Keep one time per index, since there may be a million rows.
   const times = new Map<number, number>();
   for (const rows of [state.evalsByCreation(), state.allocs()])
     for (const { CreateIndex, CreateTime } of rows)

@@ -15,7 +15,7 @@ const expiresSoonMs = 24 * 3_600_000;
 /** Marks superseded evaluations as canceled in the state and publishes the leader's gauges. */
 export class Housekeeping {
   readonly #context: LeaderContext;
-  /** canceled in memory, not yet in state: kept until the write succeeds */
+  /** Evaluations canceled in memory but not yet in the state. They are kept until the write succeeds. */
   #canceled: Evaluation[] = [];
 
   constructor(context: LeaderContext) {

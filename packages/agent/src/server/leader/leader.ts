@@ -105,7 +105,7 @@ export class Leader {
     };
     this.#term = term;
     await this.#initialize();
-    // Stepped down again while this was written.
+    // This server stepped down during the write.
     if (this.#term !== term) return;
     term.unsubscribe = store.onCommit(this.#onCommit);
     broker.setEnabled(true);
@@ -168,7 +168,7 @@ export class Leader {
     this.#term?.tasks.run('variable lock lost', () => expireVariableLock(this.#context, lock));
   };
 
-  /** A session of the catalog was not renewed. */
+  /** Called when a catalog session's TTL expires. */
   readonly onSessionExpired = (id: string): void => {
     const { writes, clock } = this.#context;
     this.#term?.tasks.run('session expired', async () => {
@@ -177,7 +177,7 @@ export class Leader {
     });
   };
 
-  /** Evaluations that waited for capacity are tried again. */
+  /** Requeues evaluations that were blocked on capacity. */
   readonly onUnblock = (evaluations: readonly Evaluation[]): void => {
     const { broker } = this.#context;
     broker.batch(() => {
@@ -315,7 +315,7 @@ export class Leader {
 
   #onEvaluation(before: Evaluation | undefined, after: Evaluation | undefined): void {
     const { broker, blocked } = this.#context;
-    // A row that only got a newer index (its plan was committed) is still in the hands of its worker.
+    // If only its index changed, because its plan was committed, its worker is still processing it.
     if (before && before.Status === after?.Status) return;
     if (after?.Status === 'pending') broker.enqueue(after);
     else if (after?.Status === 'blocked') blocked.block(after);
@@ -350,7 +350,7 @@ export class Leader {
     try {
       status = await this.#writeSilent(nodeId);
     } catch (error) {
-      // Overloaded: it is looked at again later.
+      // The server is overloaded, so reset the timer to retry later.
       heartbeats.reset(nodeId);
       throw error;
     }
@@ -376,7 +376,7 @@ export class Leader {
     const stamp = stampFor(this.#context);
     const { result } = await writes.write('mark node silent', (tx) => {
       const node = tx.node(nodeId);
-      // It may have been heard again while this write was queued.
+      // The node may have sent a heartbeat while this write was queued.
       if (!node || node.Status === 'down' || heartbeats.isTracking(nodeId)) return undefined;
       const at = stamp();
       const next = statusAfterMissedHeartbeat(tx, node, at.nowMs);

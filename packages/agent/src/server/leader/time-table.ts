@@ -27,7 +27,7 @@ export class TimeTable {
   /** `keptMs` is how far back lookups can go. */
   constructor(keptMs: number) {
     this.#granularityMs = Math.max(minGranularityMs, Math.ceil(keptMs / maxEntries));
-    // The entry before the oldest moment must still be there.
+    // Keep a margin, so that an entry before the oldest queried time remains.
     this.#keptMs = keptMs + 2 * this.#granularityMs;
   }
 
@@ -35,12 +35,12 @@ export class TimeTable {
     return this.#entries.length;
   }
 
-  /** This index is current now. */
+  /** Records the state's index at this time. */
   record(index: number, timeMs: number): void {
     const last = this.#entries.at(-1);
     if (last && (timeMs - last.timeMs < this.#granularityMs || index < last.index)) return;
     this.#entries.push({ index, timeMs });
-    // The newest of those that are too old still answers for the time after it.
+    // Keep the newest expired entry, which covers the time until the next one.
     const oldest = this.#entries.findIndex((entry) => timeMs - entry.timeMs <= this.#keptMs);
     if (oldest > 1) this.#entries = this.#entries.slice(oldest - 1);
   }
@@ -51,14 +51,14 @@ export class TimeTable {
       .filter(({ timeMs }) => timeMs > 0 && timeMs <= nowMs)
       .sort((a, b) => a.timeMs - b.timeMs);
     this.#entries = [];
-    // A time that was taken before its commit may belong to a larger index than a later one: the smaller is safe.
+    // Times are taken before the commit, so an earlier time may have a larger index. The smaller index is safe.
     let smallest = Number.POSITIVE_INFINITY;
     const safe: IndexAtTime[] = [];
     for (const { index, timeMs } of sorted.reverse()) {
       smallest = Math.min(smallest, index);
       safe.push({ index: smallest, timeMs });
     }
-    // Newest first, as they are now.
+    // The entries are now ordered newest first.
     let laterMs = nowMs;
     let atMs = nowMs;
     const plausible = safe.map(({ index, timeMs }) => {

@@ -40,7 +40,7 @@ export class SchedulerWorker {
     this.#started = context.clock.nowIso();
   }
 
-  /** As /v1/agent/schedulers shows it. */
+  /** The worker's status, as `/v1/agent/schedulers` reports it. */
   get status(): WorkerStatus {
     const retired = this.#retired.signal.aborted;
     return {
@@ -63,13 +63,13 @@ export class SchedulerWorker {
         const delivery = await broker.dequeue(queues, until, only);
         // A retired worker still finishes its current evaluation.
         if (delivery) await this.#process(delivery, signal);
-        // Turned off: it is on again in a moment, or this worker stops.
+        // The broker is disabled. Wait until it is enabled again or this worker stops.
         else if (!until.aborted && !broker.enabled) await clock.sleep(backoffMs, until);
       }
     });
   }
 
-  /** Takes no further evaluation. */
+  /** Stops dequeuing evaluations. */
   retire(): void {
     this.#retired.abort(new AppError('canceled', 'this worker retires'));
   }
@@ -114,7 +114,7 @@ export class SchedulerWorker {
     this.#workload = 'WaitingForRaft';
     const { store } = this.#context;
     const stored = (await store.snapshotAt(evaluation.ModifyIndex, { signal })).evaluation(evaluation.ID);
-    // Another evaluation of the job made it needless, or an operator deleted it, while it was queued.
+    // It was superseded or deleted while it was queued.
     if (!stored || isTerminalEval(stored)) return undefined;
     if (queue !== failedQueue) return this.#schedule(stored, signal);
     await this.#giveUp(stored);
@@ -128,7 +128,7 @@ export class SchedulerWorker {
     const nowNs = clock.nowNs();
     const stored = [outcome.evaluation, ...outcome.created].map((e) => ({ ...e, ModifyTime: nowNs }));
     await writes.write('store evaluations', (tx) => {
-      // Deleted by an operator, or from before a restore: then it leaves nothing.
+      // Write nothing if the evaluation was deleted or predates a restore.
       if (tx.evaluation(evaluation.ID)) upsertEvals(tx, stored);
     });
     return outcome.reblocked ? outcome.evaluation : undefined;

@@ -31,7 +31,7 @@ export class WorkerPool {
     this.#schedulers = withCore(context.options.enabledSchedulers);
   }
 
-  /** They work until the set stops. */
+  /** Starts the workers, which run until the task set stops. */
   start(tasks: TaskSet): void {
     this.#tasks = tasks;
     this.#workers = Array.from({ length: this.#count }, (_, number) => {
@@ -44,7 +44,7 @@ export class WorkerPool {
     this.#quick?.start(tasks, 'quick', 'quick');
   }
 
-  /** The set has been stopped. */
+  /** Called after the task set has stopped. */
   stopped(): void {
     this.#tasks = undefined;
     this.#workers = [];

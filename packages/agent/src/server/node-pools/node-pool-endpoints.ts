@@ -65,7 +65,7 @@ function listEndpoint(context: CoreContext): Endpoint {
   );
 }
 
-/** A pool that is not there has nothing in it. */
+/** Endpoints that list a node pool's contents. The list is empty for an unknown pool. */
 function memberEndpoints(context: CoreContext): readonly Endpoint[] {
   return [
     endpoint(NodePool_ListJobs, (args, rpc) =>

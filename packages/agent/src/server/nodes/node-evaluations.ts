@@ -41,7 +41,7 @@ export function nodeEvaluations(state: StateReader, node: Node, stamp: Stamp): E
 export function transitionNeedsEvaluation(before: string | undefined, after: string): boolean {
   if (before === after) return false;
   if (after === 'down' || after === 'disconnected' || after === 'ready') return true;
-  // Back from silence: allocations that were lost or unknown may run there still.
+  // The node has reconnected, and may still be running allocations that are marked lost or unknown.
   return after === 'initializing' && (before === 'down' || before === 'disconnected');
 }
 

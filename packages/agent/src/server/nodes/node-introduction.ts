@@ -68,7 +68,7 @@ export function checkIntroduction(
   { node, token }: { readonly node: Node; readonly token: string },
   { origin, peer, remoteAddress }: Pick<RpcContext, 'origin' | 'peer' | 'remoteAddress'>,
 ): void {
-  // The client of this very agent.
+  // The client in this same agent needs no introduction.
   if (origin === 'local') return;
   if (looksLikeToken(token)) {
     const problem = problemOf(context, node, token);

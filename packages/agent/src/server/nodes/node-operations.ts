@@ -42,7 +42,7 @@ export function nodeOperationEndpoints(context: NodeContext): readonly Endpoint[
   return [
     endpoint(Node_Evaluate, (args) => evaluate(context, args)),
     endpoint(Node_UpdateDrain, (args, { guard }) => {
-      // The agent of a node drains it before it ends (`drain_on_shutdown`).
+      // A node may drain itself before it shuts down (`drain_on_shutdown`).
       const { kind, id } = guard.caller;
       if (kind === 'node' && id !== args.NodeID) guard.require('node:write');
       return updateDrain(context, args);
@@ -89,7 +89,7 @@ async function updateDrain(
 function changeDrain(tx: Tx, args: Args<typeof Node_UpdateDrain>, stamp: Stamp): Evaluation[] {
   const node = knownNode(tx, args.NodeID);
   const drain = args.DrainStrategy && dated(args.DrainStrategy, stamp);
-  // Only a node that takes allocations again gives jobs something to look at.
+  // Evaluations are only needed if the node becomes eligible again.
   const opens = !drain && args.MarkEligible;
   const evals = opens ? nodeEvaluations(tx, node, stamp) : [];
   updateNodeDrain(tx, {

@@ -50,7 +50,7 @@ export class CaKeyStore {
     const { certificatePem, key } = caEntry;
     const [certificate] = readCertificates(certificatePem, 'the CA certificate');
     const own = caId(certificatePem);
-    // A root that signs leaves itself is there twice.
+    // A root that signs leaf certificates directly is stored twice, as root and as signing CA.
     const ID = parts.kind === 'signing' && own === parts.rootId ? `${own}-signing` : own;
     return {
       ID,

@@ -105,7 +105,7 @@ export class Pki {
   /** Removes expired rows and renews a signing CA that is past half of its lifetime. */
   async tidy(): Promise<void> {
     const { leader } = this.#dependencies;
-    // The leader does it for all.
+    // Only the leader cleans up the shared state.
     if (!leader || leader.isSelf()) await this.#tidyState();
     this.#running?.own?.renewIfInvalid();
   }

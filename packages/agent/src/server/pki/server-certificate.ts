@@ -135,7 +135,7 @@ export class ServerCertificate {
     });
   }
 
-  /** One after the other. */
+  /** Runs work after all previously queued work has finished. */
   #inOrder(work: () => Promise<void>): void {
     this.#tasks.run('own certificate', async () => {
       const before = this.#running;

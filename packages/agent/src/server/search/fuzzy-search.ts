@@ -49,7 +49,7 @@ const named: ReadonlySet<SearchContext> = new Set(['allocs', 'nodes', 'node_pool
 
 interface Scored {
   readonly match: FuzzyMatch;
-  /** where in the name the text is */
+  /** Position of the search text in the name. */
   readonly at: number;
 }
 
@@ -62,7 +62,7 @@ class Findings {
     this.#limits = limits;
   }
 
-  /** Objects that match and that this context may take. */
+  /** Maximum number of matching objects per search context. */
   get limitQuery(): number {
     return this.#limits.limitQuery;
   }

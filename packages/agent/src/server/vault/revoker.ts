@@ -98,7 +98,7 @@ export class VaultRevoker {
     const due = [...this.#waiting].filter(([, { nextMs }]) => nextMs <= nowMs).map(([accessor]) => accessor);
     if (due.length === 0) {
       const nextMs = Math.min(...Array.from(this.#waiting.values(), (each) => each.nextMs));
-      // woken by the next token that is to be revoked
+      // Wakes early when another token needs revoking.
       await clock.sleep(nextMs - nowMs, AbortSignal.any([signal, this.#news.signal])).catch(() => {});
       return;
     }

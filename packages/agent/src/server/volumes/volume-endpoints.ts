@@ -90,7 +90,7 @@ function claimEndpoints(context: VolumeContext): readonly Endpoint[] {
       }),
     ),
     endpoint(TaskGroupHostVolumeClaim_Delete, async ({ ClaimID }, rpc) => {
-      // the claim's own namespace counts, not that of the request
+      // Authorize against the claim's namespace, not the request's.
       const claim = rpc.guard.ifVisible(context.store.snapshot().get('volumeClaims', ClaimID));
       if (!claim) throw new AppError('not-found', 'claim not found');
       const { index } = await context.writes.write('delete volume claim', (tx) =>

@@ -79,7 +79,7 @@ async function print(target: Target): Promise<void> {
   try {
     await copyLog(target);
   } catch (error) {
-    // Ctrl-C ends a follow.
+    // Ctrl-C is the normal way to stop following logs.
     if (!target.context.signal.aborted) throw error;
   }
 }

@@ -34,7 +34,7 @@ async function checked({ env, clock }: CommandContext, finding: PostureFinding):
       Fix: fix,
     }));
   } catch (error) {
-    // Medium fails the command by default: an unknown result must not pass.
+    // Medium severity fails the command by default, because an unknown result must not pass.
     return [
       {
         ...finding,

@@ -17,7 +17,7 @@ import type { PluginConfig } from '../../driver-factory.ts';
 import { allCapabilities, capabilityName, defaultCapabilities } from './capabilities.ts';
 
 /** How error messages refer to the Docker plugin's configuration. */
-export const what = 'config of plugin docker';
+const configLabel = 'config of plugin docker';
 
 /**
  * Default maximum number of processes in a container, if neither the operator nor the task sets `pids_limit`. Beyond
@@ -39,21 +39,21 @@ const gcFields = {
   image: boolField(true),
   image_delay: durationField(3 * 60_000),
   container: boolField(true),
-  dangling_containers: blockField(`"dangling_containers" in ${what}`, danglingFields),
+  dangling_containers: blockField(`"dangling_containers" in ${configLabel}`, danglingFields),
 };
 
 const fields = {
   endpoint: stringField(),
-  auth: blockField(`"auth" in ${what}`, authFields),
-  tls: blockField(`"tls" in ${what}`, tlsFields),
+  auth: blockField(`"auth" in ${configLabel}`, authFields),
+  tls: blockField(`"tls" in ${configLabel}`, tlsFields),
   extra_labels: stringListField(),
-  logging: blockField(`"logging" in ${what}`, {
+  logging: blockField(`"logging" in ${configLabel}`, {
     type: stringField(),
     driver: stringField(),
     config: stringMapField(),
   }),
-  gc: blockField(`"gc" in ${what}`, gcFields),
-  volumes: blockField(`"volumes" in ${what}`, { enabled: boolField(), selinuxlabel: stringField() }),
+  gc: blockField(`"gc" in ${configLabel}`, gcFields),
+  volumes: blockField(`"volumes" in ${configLabel}`, { enabled: boolField(), selinuxlabel: stringField() }),
   allow_privileged: boolField(),
   allow_host_network: boolField(),
   allow_caps: stringListField(defaultCapabilities),
@@ -75,10 +75,13 @@ export type DockerPluginConfig = ConfigOf<typeof fields>;
 
 /** Parses the Docker driver's plugin configuration. @throws AppError `invalid` */
 export function parsePluginConfig(config: PluginConfig): DockerPluginConfig {
-  const parsed = parseDriverConfig(what, fields, config);
+  const parsed = parseDriverConfig(configLabel, fields, config);
   const allow_caps = parsed.allow_caps.map(capabilityName);
   const wrong = allow_caps.find((name) => name !== 'ALL' && !allCapabilities.includes(name));
   if (wrong !== undefined)
-    throw new AppError('invalid', `"allow_caps" in ${what}: there is no capability ${JSON.stringify(wrong)}`);
+    throw new AppError(
+      'invalid',
+      `"allow_caps" in ${configLabel}: there is no capability ${JSON.stringify(wrong)}`,
+    );
   return { ...parsed, allow_caps };
 }

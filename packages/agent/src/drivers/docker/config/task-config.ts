@@ -16,7 +16,7 @@ import {
   stringMapField,
 } from '../../config/config-schema.ts';
 
-const what = 'config of driver docker';
+const configLabel = 'config of driver docker';
 const megabytesMax = 16 * 1024 * 1024;
 const count = (max: number, fallback = 0) => intField({ min: 0, max, fallback });
 
@@ -25,15 +25,15 @@ const mountFields = {
   target: required(stringField()),
   source: stringField(),
   readonly: boolField(),
-  bind_options: blockField(`"bind_options" in ${what}`, { propagation: stringField() }),
-  tmpfs_options: blockField(`"tmpfs_options" in ${what}`, {
+  bind_options: blockField(`"bind_options" in ${configLabel}`, { propagation: stringField() }),
+  tmpfs_options: blockField(`"tmpfs_options" in ${configLabel}`, {
     mode: count(0o7777),
     size: count(Number.MAX_SAFE_INTEGER),
   }),
-  volume_options: blockField(`"volume_options" in ${what}`, {
+  volume_options: blockField(`"volume_options" in ${configLabel}`, {
     no_copy: boolField(),
     labels: stringMapField(),
-    driver_config: blockField(`"driver_config" in ${what}`, {
+    driver_config: blockField(`"driver_config" in ${configLabel}`, {
       name: stringField(),
       options: stringMapField(),
     }),
@@ -54,7 +54,7 @@ export const fields = {
   entrypoint: stringListField(),
   ports: stringListField(),
   port_map: stringMapField(),
-  auth: blockField(`"auth" in ${what}`, {
+  auth: blockField(`"auth" in ${configLabel}`, {
     username: stringField(),
     password: stringField(),
     email: stringField(),
@@ -67,14 +67,14 @@ export const fields = {
   cpu_hard_limit: boolField(),
   cpu_cfs_period: intField({ min: 1_000, max: 1_000_000, fallback: 100_000 }),
   cpuset_cpus: stringField(),
-  devices: blockListField(`"devices" in ${what}`, deviceFields),
+  devices: blockListField(`"devices" in ${configLabel}`, deviceFields),
   dns_servers: stringListField(),
   dns_search_domains: stringListField(),
   dns_options: stringListField(),
   extra_hosts: stringListField(),
   force_pull: boolField(),
   group_add: stringListField(),
-  healthchecks: blockField(`"healthchecks" in ${what}`, { disable: boolField() }),
+  healthchecks: blockField(`"healthchecks" in ${configLabel}`, { disable: boolField() }),
   hostname: stringField(),
   image_pull_timeout: durationField(5 * 60_000),
   init: boolField(),
@@ -86,15 +86,15 @@ export const fields = {
   isolation: stringField(),
   labels: stringMapField(),
   load: stringField(),
-  logging: blockField(`"logging" in ${what}`, {
+  logging: blockField(`"logging" in ${configLabel}`, {
     type: stringField(),
     driver: stringField(),
     config: stringMapField(),
   }),
   mac_address: stringField(),
   memory_hard_limit: count(megabytesMax),
-  mount: blockListField(`"mount" in ${what}`, mountFields),
-  mounts: blockListField(`"mounts" in ${what}`, mountFields),
+  mount: blockListField(`"mount" in ${configLabel}`, mountFields),
+  mounts: blockListField(`"mounts" in ${configLabel}`, mountFields),
   network_aliases: stringListField(),
   network_mode: stringField(),
   oom_score_adj: count(1000),
@@ -127,19 +127,22 @@ const mountTypes = ['bind', 'tmpfs', 'volume'];
 
 /** Parses a Docker task's `config` block. @throws AppError `invalid` */
 export function parseTaskConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
-  const parsed = parseDriverConfig(what, fields, config);
+  const parsed = parseDriverConfig(configLabel, fields, config);
   if (parsed.image.trim() === '')
-    throw new AppError('invalid', `missing key "image" in ${what}: it must name an image, like "redis:7"`);
+    throw new AppError(
+      'invalid',
+      `missing key "image" in ${configLabel}: it must name an image, like "redis:7"`,
+    );
   for (const { type } of [...parsed.mount, ...parsed.mounts])
     if (!mountTypes.includes(type))
       throw new AppError(
         'invalid',
-        `"type" of a mount in ${what} must be ${mountTypes.join(', ')}, not ${JSON.stringify(type)}`,
+        `"type" of a mount in ${configLabel} must be ${mountTypes.join(', ')}, not ${JSON.stringify(type)}`,
       );
   if (parsed.ports.length > 0 && Object.keys(parsed.port_map).length > 0)
     throw new AppError(
       'invalid',
-      `"ports" and "port_map" in ${what} are mutually exclusive; use only "ports"`,
+      `"ports" and "port_map" in ${configLabel} are mutually exclusive; use only "ports"`,
     );
   return parsed;
 }

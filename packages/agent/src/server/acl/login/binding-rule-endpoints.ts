@@ -73,7 +73,7 @@ function prepareBindingRule(
 ): ACLBindingRule {
   const existing = rule.ID === '' ? undefined : store.snapshot().get('aclBindingRules', rule.ID);
   if (rule.ID !== '' && !existing) throw new AppError('invalid', `cannot find binding rule ${rule.ID}`);
-  // A rule stays with its method, so a change need not name it.
+  // An update that omits the auth method keeps the existing one.
   const complete = { ...rule, AuthMethod: rule.AuthMethod || (existing?.AuthMethod ?? '') };
   const problem = bindNameError(rule.BindName);
   throwIfAclObjectInvalid('binding rule', at, [

@@ -44,7 +44,7 @@ interface KeySelector {
   readonly kid: string | undefined;
 }
 
-/** Static keys, else a key set, else that of the discovered provider. */
+/** Returns the verification keys: the static ones, else those of the JWKS URL, else those from OIDC discovery. */
 async function keysOf(
   config: ACLAuthMethodConfig,
   wanted: KeySelector,
@@ -81,7 +81,7 @@ async function claimsOf(token: string, keys: readonly (JWK | KeyObject)[], alg: 
       const claims: unknown = JSON.parse(new TextDecoder().decode(payload));
       if (typeof claims === 'object' && claims !== null && !Array.isArray(claims)) return claims as Claims;
     } catch {
-      // Perhaps another key made it.
+      // Try the next key.
     }
   }
   throw new Error('its signature does not match any key of this auth method');

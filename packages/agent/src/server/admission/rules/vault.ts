@@ -13,7 +13,7 @@ export const vaultRule: AdmissionRule = {
     const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
     const found = tasks.map((task) => checkTask(task, cluster));
     return {
-      // Many tasks of a job are wrong in the same way.
+      // Deduplicate, since many tasks of a job often have the same error.
       errors: [...new Set(found.flatMap(({ errors = [] }) => errors))],
       warnings: found.flatMap(({ warnings = [] }) => warnings),
     };

@@ -44,7 +44,7 @@ async function takeStep(context: Context, gossip: ServerGossip, afterMs: number)
   const row = gossipRotation(store.snapshot());
   const nowNs = clock.nowNs();
   if (!row) {
-    // The age of the key is not known: it counts from now on.
+    // The key's age is unknown, so count it from now.
     await record(context, { KeyID: '', OldKeyIDs: null, StartTime: nowNs, DoneTime: nowNs });
     return false;
   }

@@ -61,7 +61,7 @@ export class LeaderContact {
   #leaderId: string | undefined;
   /** The leader as other servers report it, while etcd is unreachable and the tables are stale. */
   #reportedLeader: KnownLeader | undefined;
-  /** fires some time after the leader was replaced */
+  /** Aborted some time after the leader is replaced. */
   #term = new AbortController();
   #changesMs: readonly number[] = [];
   #unsubscribe = (): void => {};
@@ -197,7 +197,7 @@ export class LeaderContact {
     const nowMs = clock.monotonicMs();
     const changes = this.recentChanges;
     const silentMs = nowMs - (this.#lastContactMs ?? this.#startMs);
-    // The state is asked early, so that it is known to be steady when the leader timeout ends.
+    // Check the shared state early, so that it is known to be stable by the time the leader timeout expires.
     if (silentMs < leaderTimeoutMs(changes) / 2) {
       this.#steadySinceMs = undefined;
       return;

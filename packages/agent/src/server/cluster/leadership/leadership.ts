@@ -72,7 +72,7 @@ export class Leadership {
     await this.#follower?.stop();
   }
 
-  /** The write loop found that another server writes. */
+  /** Called when the write loop detects that another server is writing. */
   readonly onFenced = (): void => this.#fenced();
 
   async #run(signal: AbortSignal): Promise<void> {

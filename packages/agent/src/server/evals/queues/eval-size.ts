@@ -12,7 +12,7 @@ export function isQuickEval(
   state: Pick<StateReader, 'job' | 'jobSummary'>,
   { Namespace, JobID, Type }: Pick<Evaluation, 'Namespace' | 'JobID' | 'Type'>,
 ): boolean {
-  // The others look at every node.
+  // The other job types visit every node.
   if (Type !== 'service' && Type !== 'batch') return false;
   const job = state.job(Namespace, JobID);
   if (!job) return false;

@@ -4,7 +4,7 @@
 import type { Job } from '@serai/api';
 import type { Stamp } from '../../core/stamp.ts';
 
-/** Characters of the random end of a dispatched job's id. */
+/** Length of the random suffix of a dispatched job's ID. */
 const randomIdLength = 8;
 
 function childOf(parent: Job, id: string, stamp: Stamp): Job {

@@ -13,7 +13,7 @@ export const maxIdPrefixLength = 128;
 /** Maximum length of an idempotency token, in characters. */
 export const maxIdempotencyTokenLength = 256;
 
-/** Nomad answers all of these with status 500. */
+/** Builds a dispatch error with status 500, as Nomad returns. */
 function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): AppError {
   return new AppError(code, message, { status: 500 });
 }

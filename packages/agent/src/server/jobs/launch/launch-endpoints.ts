@@ -27,7 +27,7 @@ export function launchEndpoints(context: JobContext): readonly Endpoint[] {
   ];
 }
 
-/** Nomad answers a request that makes no sense for the job with status 500. */
+/** Builds the error for a request that does not apply to the job, with status 500 as in Nomad. */
 function refused(message: string, code: 'invalid' | 'not-found' = 'invalid'): AppError {
   return new AppError(code, message, { status: 500 });
 }
@@ -70,7 +70,7 @@ async function dispatch(
   };
 }
 
-/** 0: that of the parameterized job. */
+/** Validates a dispatch priority. 0 means the parameterized job's priority. */
 function checkPriority(priority: number, most: number): void {
   if (priority === 0 || (priority >= 1 && priority <= most)) return;
   throw refused(`job priority must be between [1, ${most}]`);

@@ -37,7 +37,7 @@ export class PeriodicDispatcher {
   readonly #tasks: TaskSet;
   /** job key → its next launch */
   readonly #tracked = new Map<string, Tracked>();
-  /** by time; an entry that is not the tracked one of its job is outdated */
+  /** Launches ordered by time. An entry that differs from its job's entry in `#tracked` is stale. */
   readonly #queue = new PriorityQueue<Tracked>((a, b) => a.dueMs < b.dueMs);
   #timer: Timer | undefined;
   #launching = 0;
@@ -90,7 +90,7 @@ export class PeriodicDispatcher {
     if (dueMs !== undefined) this.#put({ key: jobKey(namespace, id), namespace, id, dueMs });
   }
 
-  /** Must not throw: it runs inside a commit. A time zone may be unknown to this server's system. */
+  /** Returns a job's next launch time. Runs inside a commit, so it must not throw, even for an unknown time zone. */
   #dueMs(job: Job, snapshot: StateSnapshot): number | undefined {
     try {
       return nextLaunchMs(job, handledUntilMs(snapshot, job));
@@ -148,7 +148,7 @@ export class PeriodicDispatcher {
     this.#arm();
   }
 
-  /** One that could not be written is due again after a pause. */
+  /** Writes a launch. If that fails, it is retried after a delay. */
   async #write(due: Tracked): Promise<void> {
     const { writes, options, log, clock } = this.#context;
     const { namespace, id } = due;

@@ -95,7 +95,7 @@ function preemptionEvals(
  */
 function isStale(state: StateReader, plan: Plan): boolean {
   const evaluation = state.evaluation(plan.evalId);
-  // Deleted, or from before a restore.
+  // The evaluation was deleted, or predates a restore.
   if (!evaluation || isTerminalEval(evaluation)) return true;
   return state
     .allocsByJob(evaluation.Namespace, evaluation.JobID)
@@ -109,7 +109,7 @@ function updatesChanged(state: StateReader, plan: Plan, nodeId: string): boolean
   );
 }
 
-/** The first slice was committed: its evaluation got a newer index than the scheduler saw. */
+/** Whether a plan's first slice was committed, which gave its evaluation a newer index than the scheduler saw. */
 function wasBegun(state: StateReader, plan: Plan): boolean {
   const evaluation = state.evaluation(plan.evalId);
   return (
@@ -179,7 +179,7 @@ function nothing(rejectedNodes: readonly string[]): AppliedPlan {
   };
 }
 
-/** Follow-up evaluations whose allocations were refused would find nothing to do. */
+/** Returns a plan's follow-up evaluations, without those whose allocations were rejected. */
 function followupsOf(plan: Plan, accepted: AppliedPlan): Plan['followups'] {
   if (!accepted.refresh) return plan.followups;
   const named = new Set<string>();

@@ -58,7 +58,7 @@ function nodesOf(plan: Plan): ReadonlySet<string> {
   return nodes;
 }
 
-/** Evaluations that its allocations wait for: they are written with the allocations that name them. */
+/** Returns the IDs of the follow-up evaluations that a plan's allocations refer to. They are written together. */
 function namedFollowups(plan: Pick<Plan, 'nodeUpdate' | 'nodeAllocation'>): ReadonlySet<string> {
   const named = new Set<string>();
   for (const byNode of [plan.nodeUpdate, plan.nodeAllocation])

@@ -40,7 +40,7 @@ export function volumesAreFree(
   return true;
 }
 
-/** On any node: a volume goes from one to another in a single plan. */
+/** Returns a test for allocations that the plan stops on any node, since one plan can move a volume between nodes. */
 function goneIn({ nodeUpdate, nodePreemptions }: Changes): (alloc: Allocation) => boolean {
   const ids = new Set([...nodeUpdate.values(), ...nodePreemptions.values()].flat().map(({ ID }) => ID));
   return ({ ID }) => ids.has(ID);

@@ -76,7 +76,7 @@ export class ReportQueue {
       if (this.#open === group) this.#open = undefined;
     };
     const write = this.#context.writes.write('update allocations', (tx) => {
-      // From here on the list stays as it is, so that the operation does the same when it must run again.
+      // Freeze the list of reports, so that the operation is repeatable if it is retried.
       seal();
       return applyAllocReports(tx, reports, stamp());
     });
@@ -110,7 +110,7 @@ interface Taken {
   readonly stored: Allocation;
 }
 
-/** A stored allocation of another node stays as it is. */
+/** Returns a report's updates, ignoring allocations that belong to another node. */
 function ofItsNode(state: StateReader, { nodeId, allocs }: AllocReport): Taken[] {
   const taken: Taken[] = [];
   for (const reported of allocs) {
@@ -132,7 +132,7 @@ function reportError(state: StateReader, nodeId: string): AppError | undefined {
   );
 }
 
-/** Jobs that have something to do after these reports. One evaluation per job. */
+/** Creates one evaluation for each job that needs scheduling after these reports. */
 function followUps(state: StateReader, reports: readonly Taken[], stamp: Stamp): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
   for (const { reported, stored } of reports) {

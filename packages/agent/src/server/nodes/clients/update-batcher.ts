@@ -34,7 +34,7 @@ export class AllocUpdateBatcher {
   /** By node: the index of the last update that must not wait. */
   readonly #urgent = new Map<string, number>();
   readonly #waiting = new Map<string, { allocs: number; readonly notify: () => void }>();
-  /** of the newest placement of a large group, on the monotonic clock */
+  /** Monotonic time of the latest placement of a large group. */
   #placedMs = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: BatcherDependencies) {

@@ -101,7 +101,7 @@ class Planner {
     const [first] = onNodes;
     const job = first && this.#state.job(first.Namespace, first.JobID);
     const group = first && findTaskGroup(job, first.TaskGroup);
-    // A job or group that is gone is stopped anyway.
+    // The allocations of a stopped or removed job or group are stopped anyway.
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
     // Moving an unhealthy allocation doesn't reduce availability.
@@ -112,7 +112,7 @@ class Planner {
     this.#move(working.slice(0, Math.max(0, spare)));
   }
 
-  /** Healthy allocations of the group, on all nodes, that stay where they are. */
+  /** Counts a group's healthy allocations on all nodes, except those that are migrating. */
   #healthyCount(job: Job, group: TaskGroup): number {
     const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
     return allocs.filter(

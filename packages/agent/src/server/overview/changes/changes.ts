@@ -49,7 +49,7 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
   const found: { readonly job: Job; readonly atMs: number }[] = [];
   for (const { view: job } of state.list('jobVersions')) {
     const atMs = job.SubmitTime / 1e6;
-    // Launches are work, not changes.
+    // Child jobs from periodic launches and dispatches don't count as changes.
     const isOwn = job.ParentID === '' && isWanted(wanted, { Namespace: job.Namespace, JobID: job.ID });
     if (isOwn && atMs >= wanted.sinceMs) found.push({ job, atMs });
   }

@@ -116,7 +116,7 @@ function allocationOf(
   };
 }
 
-/** Services that lose an instance, those without any left first. */
+/** Returns the services that would lose instances. Those left with none come first. */
 function servicesOf(state: StateSnapshot, allocs: readonly Allocation[]): Impact['Services'] {
   const hit = new Map<string, { readonly of: ServiceRegistration; readonly ids: Set<string> }>();
   for (const { ID } of allocs)

@@ -81,7 +81,7 @@ function compare(a: Position, b: Position): number {
   return order(a[0], b[0]) || order(a[1], b[1]) || order(a[2], b[2]);
 }
 
-/** A token of another order compares as text, so that it finds some place. */
+/** Compares sort keys. A page token from another sort order is compared as a string, so that it still has a position. */
 function order(a: Key, b: Key): number {
   if (typeof a === typeof b) return a < b ? -1 : a > b ? 1 : 0;
   return order(String(a), String(b));

@@ -103,7 +103,7 @@ function splitHolder(holder: string): readonly string[] {
   );
 }
 
-/** Upper case without leading zeros, as OpenSSL and Node print it; colons as others do. */
+/** Normalizes a serial number to OpenSSL's and Node's format: uppercase, without leading zeros or colons. */
 const normalSerial = (serial: string): string =>
   serial
     .replaceAll(':', '')

@@ -90,7 +90,7 @@ function roleOf(role: string): JoinRole {
   throw new AppError('invalid', `a join token is for the role client or server, not ${JSON.stringify(role)}`);
 }
 
-/** Without the hash. */
+/** Returns a join token without its secret's hash. */
 function stub({ Hash: _, ...shown }: JoinTokenRow): JoinTokenStub {
   return shown;
 }

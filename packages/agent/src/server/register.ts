@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // All endpoints of a server, in one list.
 
-import type { ReplyOf, RequestOf, RpcMethod } from '@serai/api';
+import type { CatalogTask, ReplyOf, RequestOf, RpcMethod } from '@serai/api';
 import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { Router, RpcStream } from '#rpc';
@@ -164,10 +164,18 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
 }
 
 function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): AccessGuard {
-  const { AuthToken: token = '', Namespace = '' } = args as {
+  const {
+    AuthToken = '',
+    Namespace = '',
+    Task,
+  } = args as {
     readonly AuthToken?: string;
     readonly Namespace?: string;
+    /** Other methods use this field for a task's name. */
+    readonly Task?: CatalogTask | string;
   };
+  // The caller of a catalog read for a task is that task, not the agent whose default token accompanies it.
+  const token = (typeof Task === 'object' && Task?.Identity) || AuthToken;
   const { region } = context.options;
   const fromServer = rpc.peer !== undefined && context.verifyNames() && hasRole(rpc.peer, 'server', region);
   const namespace = namespaceOf({ Namespace });

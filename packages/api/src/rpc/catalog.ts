@@ -16,10 +16,29 @@ import {
 } from '../objects/catalog.ts';
 import { TxnError, TxnOp, TxnResult } from '../objects/catalog-txn.ts';
 import { open, openWrites } from '../permissions/access.ts';
-import { bool, int, list, map, ptr, str, struct } from '../schema.ts';
-import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
+import { bool, int, list, map, opt, ptr, type Static, str, struct } from '../schema.ts';
+import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
 const written = struct('CatalogWriteResponse', { ...writeMeta });
+
+/**
+ * The task on whose behalf a client reads the catalog. The request's AuthToken is then the agent's default token, which is
+ * all that servers before 0.3.0 look at.
+ */
+export const CatalogTask = struct('CatalogTask', {
+  /** The task's workload identity. It is '' in a request to another region, which could not verify it. */
+  Identity: str,
+  /** The task's namespace. It grants nothing, and a verified identity overrides it. */
+  Namespace: str,
+  /** The namespace that a service lookup names explicitly, or ''. */
+  ServiceNamespace: str,
+});
+export interface CatalogTask extends Static<typeof CatalogTask> {}
+
+/** The fields of a read that a client may make for a task. */
+const taskQuery = { Task: opt(CatalogTask), ...queryOptions } as const;
+/** The metadata of such a read. TaskScoped confirms that the server has applied the request's Task. */
+const taskMeta = { TaskScoped: opt(bool), ...queryMeta } as const;
 
 /** RPC that registers a node, service or check in the Consul catalog. */
 export const Catalog_Register = method('Catalog.Register', openWrites, {
@@ -38,22 +57,22 @@ export const Catalog_Deregister = method('Catalog.Deregister', openWrites, {
   reply: written,
 });
 export const Catalog_ListNodes = method('Catalog.ListNodes', open, {
-  request: GenericRequest,
-  reply: struct('CatalogNodesResponse', { Nodes: list(CatalogNode), ...queryMeta }),
+  request: struct('CatalogNodesRequest', { ...taskQuery }),
+  reply: struct('CatalogNodesResponse', { Nodes: list(CatalogNode), ...taskMeta }),
 });
 /** Returns a catalog node and its services. Node is null if it does not exist. */
 export const Catalog_NodeServices = method('Catalog.NodeServices', open, {
-  request: struct('CatalogNodeServicesRequest', { Node: str, ...queryOptions }),
+  request: struct('CatalogNodeServicesRequest', { Node: str, ...taskQuery }),
   reply: struct('CatalogNodeServicesResponse', {
     Node: ptr(CatalogNode),
     Services: list(CatalogService),
-    ...queryMeta,
+    ...taskMeta,
   }),
 });
 /** Lists catalog services with their tags. NodeMeta restricts it to instances on nodes with that metadata. */
 export const Catalog_ListServices = method('Catalog.ListServices', open, {
-  request: struct('CatalogServicesRequest', { NodeMeta: map(str), ...queryOptions }),
-  reply: struct('CatalogServicesResponse', { Services: map(list(str)), ...queryMeta }),
+  request: struct('CatalogServicesRequest', { NodeMeta: map(str), ...taskQuery }),
+  reply: struct('CatalogServicesResponse', { Services: map(list(str)), ...taskMeta }),
 });
 /** Lists a service's instances. Connect selects those reachable through the service mesh. */
 export const Catalog_ServiceInstances = method('Catalog.ServiceInstances', open, {
@@ -62,9 +81,9 @@ export const Catalog_ServiceInstances = method('Catalog.ServiceInstances', open,
     Tags: list(str),
     Passing: bool,
     Connect: bool,
-    ...queryOptions,
+    ...taskQuery,
   }),
-  reply: struct('CatalogInstancesResponse', { Instances: list(CatalogInstance), ...queryMeta }),
+  reply: struct('CatalogInstancesResponse', { Instances: list(CatalogInstance), ...taskMeta }),
 });
 /** Lists health checks by one of Node, ServiceName or State. The state `any` selects all. */
 export const Catalog_ListChecks = method('Catalog.ListChecks', open, {
@@ -82,8 +101,8 @@ export const KVS_Apply = method('KVS.Apply', openWrites, {
 });
 /** Reads one KV key or, with Recurse, all keys with that prefix. */
 export const KVS_Read = method('KVS.Read', open, {
-  request: struct('KVSReadRequest', { Key: str, Recurse: bool, ...queryOptions }),
-  reply: struct('KVSReadResponse', { Pairs: list(KvPair), ...queryMeta }),
+  request: struct('KVSReadRequest', { Key: str, Recurse: bool, ...taskQuery }),
+  reply: struct('KVSReadResponse', { Pairs: list(KvPair), ...taskMeta }),
 });
 /** Lists KV key names that start with Prefix. With a Separator, deeper keys are collapsed into one entry. */
 export const KVS_ListKeys = method('KVS.ListKeys', open, {

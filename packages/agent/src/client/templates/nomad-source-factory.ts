@@ -2,10 +2,10 @@
 
 import type { Node } from '@serai/api';
 import type { RpcCaller } from '#rpc';
-import { defaultIdentityName } from '#secrets';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { catalogSource } from './catalog/catalog-source.ts';
+import { identityToken } from './identity-token.ts';
 import { NomadSource } from './nomad-source.ts';
 import type { SourceFactory, TaskSources } from './task-sources.ts';
 
@@ -18,7 +18,7 @@ export function clusterSources(
   const { blockQueryWaitMs } = options.templates;
   return {
     nomad: nomadSource({ rpc: dependencies.rpc, identities: of.identities, blockQueryWaitMs }),
-    ...catalogSource(options, dependencies, () => of.node().Name),
+    ...catalogSource(options, dependencies, { identities: of.identities, node: () => of.node().Name }),
   };
 }
 
@@ -31,23 +31,8 @@ const nomadSource =
   }): SourceFactory =>
   ({ alloc, task }) => {
     const { rpc, identities, blockQueryWaitMs } = deps;
-    const names = [defaultIdentityName];
-    let token: Promise<string> | undefined;
     return new NomadSource(
       { namespace: alloc.Namespace, job: alloc.JobID, blockQueryWaitMs },
-      {
-        rpc,
-        token: (signal, refresh) => {
-          if (refresh) token = undefined;
-          token ??= identities
-            .sign({ alloc, taskName: task.Name, names }, signal)
-            .then(([signed]) => signed?.token ?? '');
-          // Let the next caller retry.
-          token.catch(() => {
-            token = undefined;
-          });
-          return token;
-        },
-      },
+      { rpc, token: identityToken(identities, { alloc, taskName: task.Name }) },
     );
   };

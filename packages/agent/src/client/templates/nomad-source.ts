@@ -12,6 +12,7 @@ import {
 import { AppError, Semaphore } from '#base';
 import type { RpcCaller } from '#rpc';
 import { type Dependency, dependencyKey, type SourceReading, type TemplateSource } from '#template';
+import type { IdentityToken } from './identity-token.ts';
 import { VariableList } from './variable-list.ts';
 
 /** Time in milliseconds beyond a blocking query's wait after which the call is treated as lost. */
@@ -38,8 +39,7 @@ export interface NomadSourceOptions {
 /** The dependencies of `NomadSource`. */
 export interface NomadSourceDependencies {
   readonly rpc: RpcCaller;
-  /** Returns the task's token. `refresh` is true if the previous one was rejected. */
-  readonly token: (signal: AbortSignal, refresh: boolean) => Promise<string>;
+  readonly token: IdentityToken;
 }
 
 interface Query {

@@ -23,6 +23,8 @@ export interface Caller {
   readonly acl: Acl;
   /** Set for workloads only. */
   readonly namespace?: string;
+  /** Set for workloads only. For a dispatched or periodic job, the parent's ID. */
+  readonly jobId?: string;
   /** Policy names, including those granted through roles. */
   readonly policies?: readonly string[];
   /** Role names. */

@@ -71,6 +71,13 @@ export class AccessGuard {
     }
   }
 
+  /** Requires a valid token for as long as the call is open, even if its method is open to anyone. @throws AppError `denied` */
+  authenticate(): Caller {
+    const { caller } = this;
+    this.#remember(() => this.authenticate());
+    return caller;
+  }
+
   /** Checks the requirements that don't depend on the object. @throws AppError `denied` */
   enter(): void {
     const {

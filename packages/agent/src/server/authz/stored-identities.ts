@@ -37,6 +37,7 @@ export function storedCallerLookup(): CallerLookup {
       name: `${claims.namespace}/${claims.jobId}/${claims.group}/${claims.task}`,
       acl: aclCache.ofWorkload(state, claims),
       namespace: claims.namespace,
+      jobId: claims.jobId,
       expiresMs,
     }),
   };

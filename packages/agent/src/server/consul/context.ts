@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -9,6 +10,7 @@ import type { SessionTimers } from './session-timers.ts';
 
 /** Dependencies of the catalog's endpoints and leader duties. */
 export interface CatalogContext extends CoreContext {
+  readonly authorizer: RegionAuthorizer;
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly sessions: SessionTimers;
   readonly servers: RegionServers;

@@ -20,7 +20,8 @@ import {
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
-import { authorizerOf, visible } from './permissions.ts';
+import { authorizerOf, catalogQuery, visible } from './permissions.ts';
+import { TaskAccess } from './task-access.ts';
 
 /** Returns the endpoints of the Consul-compatible KV store. */
 export function kvEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -86,10 +87,10 @@ function checkTreeSize(prefix: string, pairs: readonly KvPair[]): void {
 function reads(context: CatalogContext): Endpoint {
   return endpoint(KVS_Read, (args, rpc) => {
     const { Key: key } = args;
-    const authorizer = authorizerOf(context, args);
-    if (!args.Recurse) requirePermission(authorizer, 'key:read', key);
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    return catalogQuery(context, { args, rpc }, (snapshot, watch, access) => {
       if (!args.Recurse) {
+        if (access instanceof TaskAccess) access.require('key', key);
+        else requirePermission(access, 'key:read', key);
         watch.row('kvPairs', key);
         const pair = snapshot.get('kvPairs', key);
         const index = pair?.ModifyIndex ?? snapshot.tableIndex('kvPairs', 'kvTraces');
@@ -97,7 +98,10 @@ function reads(context: CatalogContext): Endpoint {
       }
       watch.prefix('kvPairs', key);
       const all = [...snapshot.list('kvPairs', { prefix: key })];
-      const Pairs = visible(all, ({ Key }) => allows(authorizer.key(Key), 'read'));
+      const Pairs =
+        access instanceof TaskAccess
+          ? access.pairs(key, all)
+          : visible(all, ({ Key }) => allows(access.key(Key), 'read'));
       checkTreeSize(key, Pairs);
       return { index: treeIndex(snapshot, key, all), value: { Pairs } };
     });

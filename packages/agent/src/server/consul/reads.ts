@@ -9,6 +9,7 @@ import {
   Catalog_ServiceInstances,
   type CatalogCheck,
   type CatalogNode,
+  type CatalogService,
 } from '@serai/api';
 import { type Authorizer, allows } from '#consul';
 import { catalogNodeKey, type StateReader, serviceIndexOf, type WatchSet } from '#state';
@@ -16,7 +17,8 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
-import { authorizerOf, visible, visibleCached } from './permissions.ts';
+import { authorizerOf, catalogQuery, visible, visibleCached } from './permissions.ts';
+import { TaskAccess } from './task-access.ts';
 
 /** Returns the endpoints that list the catalog's nodes, services, instances and checks. */
 export function catalogReadEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -28,8 +30,7 @@ const nodeLists = new WeakMap<object, readonly CatalogNode[]>();
 
 function nodes(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListNodes, (args, rpc) => {
-    const authorizer = authorizerOf(context, args);
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    return catalogQuery(context, { args, rpc }, (snapshot, watch, access) => {
       watch.table('catalogNodes');
       const { rows } = snapshot.tables.catalogNodes;
       let all = nodeLists.get(rows);
@@ -37,7 +38,10 @@ function nodes(context: CatalogContext): Endpoint {
         all = [...rows.values()].map(({ Node }) => Node);
         nodeLists.set(rows, all);
       }
-      const Nodes = visibleCached(authorizer, all, ({ Node }) => allows(authorizer.node(Node), 'read'));
+      const Nodes =
+        access instanceof TaskAccess
+          ? access.nodes(all)
+          : visibleCached(access, all, ({ Node }) => allows(access.node(Node), 'read'));
       return { index: snapshot.tableIndex('catalogNodes'), value: { Nodes } };
     });
   });
@@ -45,18 +49,19 @@ function nodes(context: CatalogContext): Endpoint {
 
 function nodeServices(context: CatalogContext): Endpoint {
   return endpoint(Catalog_NodeServices, (args, rpc) => {
-    const authorizer = authorizerOf(context, args);
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    return catalogQuery(context, { args, rpc }, (snapshot, watch, access) => {
       const byId = snapshot.byIndex('catalogNodes', 'id', args.Node.toLowerCase())[0];
       const row = snapshot.get('catalogNodes', catalogNodeKey(args.Node)) ?? byId;
       const key = catalogNodeKey(row?.Node.Node ?? args.Node);
       watch.row('catalogNodes', key).index('catalogServices', 'node', key);
-      const isSeen = row !== undefined && allows(authorizer.node(row.Node.Node), 'read');
+      if (access instanceof TaskAccess) access.require('node', row?.Node.Node ?? args.Node);
+      const isSeen =
+        row !== undefined && (access instanceof TaskAccess || allows(access.node(row.Node.Node), 'read'));
       const Services = isSeen
         ? snapshot
             .byIndex('catalogServices', 'node', key)
+            .filter(({ Node, Service }) => seesService(access, Node, Service))
             .map(({ Service }) => Service)
-            .filter(({ Service }) => allows(authorizer.service(Service), 'read'))
         : null;
       const index = row ? snapshot.tableIndex('catalogNodes', 'catalogServices') : 1;
       return { index, value: { Node: isSeen ? row.Node : null, Services } };
@@ -64,17 +69,23 @@ function nodeServices(context: CatalogContext): Endpoint {
   });
 }
 
+function seesService(access: Authorizer | TaskAccess, node: string, service: CatalogService): boolean {
+  return access instanceof TaskAccess
+    ? access.seesService(node, service)
+    : allows(access.service(service.Service), 'read');
+}
+
 function services(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ListServices, (args, rpc) => {
-    const authorizer = authorizerOf(context, args);
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    return catalogQuery(context, { args, rpc }, (snapshot, watch, access) => {
+      if (access instanceof TaskAccess) access.requireList();
       watch.table('catalogServices');
       const wanted = Object.entries(args.NodeMeta ?? {});
       if (wanted.length > 0) watch.table('catalogNodes');
       return {
         index: snapshot.tableIndex('catalogServices'),
         get value() {
-          return { Services: serviceTags(snapshot, { wanted, authorizer }) };
+          return { Services: serviceTags(snapshot, { wanted, access }) };
         },
       };
     });
@@ -83,7 +94,10 @@ function services(context: CatalogContext): Endpoint {
 
 function serviceTags(
   state: StateReader,
-  { wanted, authorizer }: { readonly wanted: readonly [string, string][]; readonly authorizer: Authorizer },
+  {
+    wanted,
+    access,
+  }: { readonly wanted: readonly [string, string][]; readonly access: Authorizer | TaskAccess },
 ): Readonly<Record<string, readonly string[]>> {
   const tags = new Map<string, Set<string>>();
   const isOn = (node: string): boolean => {
@@ -93,7 +107,8 @@ function serviceTags(
   for (const { Node, Service } of state.tables.catalogServices.rows.values()) {
     if (wanted.length > 0 && !isOn(Node)) continue;
     const known = tags.get(Service.Service);
-    if (!known && !allows(authorizer.service(Service.Service), 'read')) continue;
+    // A token's permission covers all instances of a name, but a task's does not.
+    if ((!known || access instanceof TaskAccess) && !seesService(access, Node, Service)) continue;
     const all = known ?? new Set<string>();
     if (!known) tags.set(Service.Service, all);
     for (const tag of Service.Tags ?? []) all.add(tag);
@@ -105,10 +120,9 @@ function serviceTags(
 
 function instances(context: CatalogContext): Endpoint {
   return endpoint(Catalog_ServiceInstances, (args, rpc) => {
-    const authorizer = authorizerOf(context, args);
     const selection = { tags: args.Tags ?? [], passing: args.Passing };
     const name = args.ServiceName;
-    return query(context, { args, rpc }, (snapshot, watch) => {
+    return catalogQuery(context, { args, rpc }, (snapshot, watch, access) => {
       if (args.Connect) watch.table('catalogServices', 'catalogChecks', 'catalogNodes');
       else watch.row('serviceIndexes', name.toLowerCase());
       const index = args.Connect
@@ -117,11 +131,12 @@ function instances(context: CatalogContext): Endpoint {
       const all = args.Connect
         ? instancesInMesh(snapshot, name, selection)
         : instancesOf(snapshot, name, selection);
+      if (access instanceof TaskAccess) return { index, value: { Instances: access.instances(name, all) } };
       const Instances = visibleCached(
-        authorizer,
+        access,
         all,
         ({ Node, Service }) =>
-          allows(authorizer.node(Node.Node), 'read') && allows(authorizer.service(Service.Service), 'read'),
+          allows(access.node(Node.Node), 'read') && allows(access.service(Service.Service), 'read'),
       );
       return { index, value: { Instances } };
     });

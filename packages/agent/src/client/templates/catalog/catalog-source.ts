@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // The template data source for `service`, `key` and Consul's other functions. It queries the region's catalog with the
-// agent's catalog token, as Nomad's agents query Consul with theirs.
+// task's workload identity and the agent's default token, and the servers decide what the two may read.
 
+import { createHash } from 'node:crypto';
 import {
   Catalog_ListNodes,
   Catalog_ListServices,
   Catalog_NodeServices,
   Catalog_ServiceInstances,
+  CatalogACL_Rights,
+  type CatalogTask,
   KVS_Read,
   make,
   type QueryOptions,
   Region_List,
 } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import type { Dependency, SourceReading, TemplateSource } from '#template';
+import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import type { ClientDependencies, ClientOptions } from '../../options.ts';
+import { type IdentityToken, identityToken } from '../identity-token.ts';
 import type { TaskSources } from '../task-sources.ts';
 import {
   instancesView,
@@ -24,6 +29,7 @@ import {
   nodeServicesView,
   nodeView,
   readServiceQuery,
+  readServicesQuery,
   servicesView,
   withDatacenter,
 } from './catalog-views.ts';
@@ -34,8 +40,9 @@ const nsPerMs = 1_000_000;
 /** Polling interval in milliseconds for the list of regions, which has no blocking query. */
 const regionsMs = 60_000;
 
-/** The node's location and the wait time for catalog queries. */
+/** The task's namespace, the node's location and the wait time for catalog queries. */
 export interface CatalogSourceOptions {
+  readonly namespace: string;
   readonly region: string;
   /** This node's datacenter, which also serves as a name for the region. */
   readonly datacenter: string;
@@ -47,7 +54,8 @@ export interface CatalogSourceOptions {
 export interface CatalogSourceDependencies {
   readonly clock: Clock;
   readonly rpc: RpcCaller;
-  /** Returns '' for anonymous access. */
+  readonly identity: IdentityToken;
+  /** Returns the agent's default catalog token, or '' if it has none. */
   readonly token: () => string;
 }
 
@@ -57,20 +65,35 @@ export interface CatalogSourceDependencies {
 export function catalogSource(
   { region, datacenter, templates }: Pick<ClientOptions, 'region' | 'datacenter' | 'templates'>,
   { clock, rpc, consul, catalogToken }: Pick<ClientDependencies, 'clock' | 'rpc' | 'consul' | 'catalogToken'>,
-  node: () => string,
+  { identities, node }: { readonly identities: IdentitySigner; readonly node: () => string },
 ): TaskSources {
   if (consul) return {};
   const { blockQueryWaitMs } = templates;
-  const source = new CatalogSource(
-    { region, datacenter, node, blockQueryWaitMs },
-    { clock, rpc, token: catalogToken ?? (() => '') },
-  );
-  return { consul: () => source };
+  const token = catalogToken ?? (() => '');
+  return {
+    consul: ({ alloc, task }) =>
+      new CatalogSource(
+        { namespace: alloc.Namespace, region, datacenter, node, blockQueryWaitMs },
+        { clock, rpc, token, identity: identityToken(identities, { alloc, taskName: task.Name }) },
+      ),
+  };
 }
 
-type Query = Pick<QueryOptions, 'Region' | 'AuthToken' | 'MinQueryIndex' | 'MaxQueryTime'>;
+type Query = Pick<QueryOptions, 'Region' | 'AuthToken' | 'MinQueryIndex' | 'MaxQueryTime'> & {
+  readonly Task: CatalogTask;
+};
 
-/** Watches catalog services, nodes and keys for templates. */
+/** One attempt to read a dependency. */
+interface Attempt {
+  readonly index: number;
+  readonly identity: string;
+  readonly signal: AbortSignal;
+}
+
+const upgradeHint = 'upgrade the servers to Serai 0.3.0 or later';
+const defaultTokenHint = `${upgradeHint}, or give this agent a token with read access: \`serai consul acl set-agent-token default <SecretID>\``;
+
+/** Watches catalog services, nodes and keys for one task's templates. */
 export class CatalogSource implements TemplateSource {
   readonly #options: CatalogSourceOptions;
   readonly #deps: CatalogSourceDependencies;
@@ -81,76 +104,91 @@ export class CatalogSource implements TemplateSource {
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
-    for (let known = 0; !signal.aborted; ) {
-      const { value, ...result } = await this.#ask(dependency, known, signal);
+    for (let [known, knownDigest] = [0, '']; !signal.aborted; ) {
+      const { value, ...result } = await this.#read(dependency, known, signal);
       const index = Math.max(1, result.index);
       // The servers reverted to an earlier state, so the caller must restart the watch.
       if (index < known) return;
-      if (index > known) yield { index, value };
-      known = index;
+      // Namespaces share a service's index, and changes in another one must not extend a template's quiet period.
+      const digest = createHash('sha256').update(JSON.stringify(value)).digest('base64');
+      if (digest !== knownDigest) yield { index, value };
+      [known, knownDigest] = [index, digest];
       if (dependency.kind === 'consul.datacenters') await this.#deps.clock.sleep(regionsMs, signal);
     }
   }
 
-  async #ask(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
+  /** Retries with a new identity if the servers reject it, since it may have expired or its key may be gone. */
+  async #read(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     if (!('query' in of)) throw new AppError('invalid', `the catalog source does not support "${of.kind}"`);
+    const attempt = async (refresh: boolean): Promise<SourceReading> => {
+      const identity = await this.#deps.identity(signal, refresh);
+      return await this.#result(of.kind, of.query, { index, identity, signal });
+    };
     try {
-      return await this.#result(of.kind, of.query, { index, signal });
+      return await attempt(false).catch((error: unknown) => {
+        if (!hasReason(error, 'token-not-found', 'token-expired')) throw error;
+        return attempt(true);
+      });
     } catch (error) {
+      // Such a denial names no fix. It comes from an older server, or from a region that can't verify the task.
+      if (!hasReason(error, 'consul-token-denied', 'consul-acl-not-found')) throw error;
       const cause = AppError.from(error);
-      if (cause.code !== 'denied') throw error;
-      const hint =
-        'give this agent a token with read access: `serai consul acl set-agent-token default <SecretID>`';
-      throw new AppError('denied', `the catalog denied access: ${hint}`, { cause });
+      throw new AppError('denied', `the catalog denied this agent's default token: ${defaultTokenHint}`, {
+        cause,
+      });
     }
   }
 
-  async #result(
-    kind: string,
-    query: string,
-    { index, signal }: { readonly index: number; readonly signal: AbortSignal },
-  ): Promise<SourceReading> {
+  async #result(kind: string, query: string, attempt: Attempt): Promise<SourceReading> {
     const { rpc } = this.#deps;
+    const { index, signal } = attempt;
     const options = { signal, timeoutMs: this.#options.blockQueryWaitMs + callMarginMs };
-    const about = (datacenter: string): Query => this.#queryOptions(datacenter, index);
     switch (kind) {
       case 'consul.service':
       case 'consul.connect': {
         const wanted = readServiceQuery(query);
         const own = { ServiceName: wanted.name, Connect: kind === 'consul.connect' };
-        const args = make(Catalog_ServiceInstances.request, { ...about(wanted.datacenter), ...own });
-        const { Index, Instances } = await rpc.call(Catalog_ServiceInstances, args, options);
+        const args = make(Catalog_ServiceInstances.request, { ...this.#query(wanted, attempt), ...own });
+        const { Index, Instances, TaskScoped } = await rpc.call(Catalog_ServiceInstances, args, options);
+        if (!TaskScoped) await this.#checkFallback(args, !Instances?.length, signal);
         return { index: Index, value: instancesView(Instances ?? [], wanted) };
       }
       case 'consul.services': {
-        const args = make(Catalog_ListServices.request, about(query.replace(/^@/, '')));
-        const { Index, Services } = await rpc.call(Catalog_ListServices, args, options);
-        return { index: Index, value: servicesView(Services ?? {}) };
+        const args = make(Catalog_ListServices.request, this.#query(readServicesQuery(query), attempt));
+        const { Index, Services, TaskScoped } = await rpc.call(Catalog_ListServices, args, options);
+        const value = servicesView(Services ?? {});
+        if (!TaskScoped) await this.#checkFallback(args, value.length === 0, signal);
+        return { index: Index, value };
       }
       case 'consul.nodes': {
-        const args = make(Catalog_ListNodes.request, about(query.replace(/^@/, '')));
-        const { Index, Nodes } = await rpc.call(Catalog_ListNodes, args, options);
+        const datacenter = query.replace(/^@/, '');
+        const args = make(Catalog_ListNodes.request, this.#query({ datacenter }, attempt));
+        const { Index, Nodes, TaskScoped } = await rpc.call(Catalog_ListNodes, args, options);
+        if (!TaskScoped) await this.#checkFallback(args, !Nodes?.length, signal);
         return { index: Index, value: (Nodes ?? []).map(nodeView) };
       }
       case 'consul.node': {
         const { path, datacenter } = withDatacenter(query);
         const Node = path || this.#options.node();
-        const args = make(Catalog_NodeServices.request, { ...about(datacenter), Node });
+        const args = make(Catalog_NodeServices.request, { ...this.#query({ datacenter }, attempt), Node });
         const reply = await rpc.call(Catalog_NodeServices, args, options);
+        if (!reply.TaskScoped) await this.#checkFallback(args, !reply.Node, signal);
         const value = reply.Node && nodeServicesView(reply.Node, reply.Services ?? []);
         return { index: reply.Index, value };
       }
       case 'consul.key':
       case 'consul.keys': {
-        const { path, datacenter } = withDatacenter(query);
+        const { path: Key, datacenter } = withDatacenter(query);
         const Recurse = kind === 'consul.keys';
-        const args = make(KVS_Read.request, { ...about(datacenter), Key: path, Recurse });
-        const { Index, Pairs } = await rpc.call(KVS_Read, args, options);
-        return { index: Index, value: Recurse ? keysView(Pairs ?? [], path) : keyView(Pairs ?? []) };
+        const args = make(KVS_Read.request, { ...this.#query({ datacenter }, attempt), Key, Recurse });
+        const { Index, Pairs, TaskScoped } = await rpc.call(KVS_Read, args, options);
+        if (!TaskScoped) await this.#checkFallback(args, !Pairs?.length, signal);
+        return { index: Index, value: Recurse ? keysView(Pairs ?? [], Key) : keyView(Pairs ?? []) };
       }
       case 'consul.datacenters': {
         const { region, datacenter } = this.#options;
-        const regions = await rpc.call(Region_List, make(Region_List.request, about('')), options);
+        const { Task: _, ...args } = this.#query({ datacenter }, attempt);
+        const regions = await rpc.call(Region_List, make(Region_List.request, args), options);
         const others = (regions ?? []).filter((name) => name !== region && name !== datacenter);
         return { index: index + 1, value: [datacenter, ...others] };
       }
@@ -159,11 +197,42 @@ export class CatalogSource implements TemplateSource {
     }
   }
 
-  #queryOptions(datacenter: string, index: number): Query {
+  /**
+   * Checks the response of a server before 0.3.0, which ignores the task and uses only the agent's default token.
+   * @throws AppError if the lookup named a namespace, or is empty because nothing can be read without a token
+   */
+  async #checkFallback(
+    { Region, AuthToken, Task }: Omit<Query, 'Task'> & { readonly Task?: CatalogTask | undefined },
+    isEmpty: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (Task?.ServiceNamespace)
+      throw new AppError('unsupported', `the server can't look up services by namespace: ${upgradeHint}`);
+    if (!isEmpty || AuthToken !== '') return;
+    const args = make(CatalogACL_Rights.request, { Region });
+    const anonymous = await this.#deps.rpc.call(CatalogACL_Rights, args, { signal, timeoutMs: callMarginMs });
+    const hasRules = Array.isArray(anonymous.Rights) && anonymous.Rights.length > 0;
+    if (anonymous.Enabled && anonymous.DefaultPolicy !== 'allow' && !hasRules)
+      throw new AppError(
+        'denied',
+        `the server's catalog does not accept workload identities: ${defaultTokenHint}`,
+      );
+  }
+
+  #query(
+    { datacenter, namespace = '' }: { readonly datacenter: string; readonly namespace?: string },
+    { index, identity }: Attempt,
+  ): Query {
     const { region, datacenter: own, blockQueryWaitMs } = this.#options;
+    const Region = datacenter === '' || datacenter === own ? region : datacenter;
     return {
-      Region: datacenter === '' || datacenter === own ? region : datacenter,
+      Region,
       AuthToken: this.#deps.token(),
+      Task: {
+        Identity: Region === region ? identity : '',
+        Namespace: this.#options.namespace,
+        ServiceNamespace: namespace,
+      },
       MinQueryIndex: index,
       MaxQueryTime: blockQueryWaitMs * nsPerMs,
     };

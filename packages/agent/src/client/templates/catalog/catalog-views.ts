@@ -4,13 +4,16 @@
 import type { CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
 import { AppError } from '#base';
 
-/** `tag.name@datacenter~near|passing,warning`. Only the name is required. */
-const grammar = /^(?:([\w=:.\-/]+)\.)?([\w-]+)(?:@([\w.-]+))?(?:~([\w.-]+))?(?:\|([\w,]+))?$/;
+/** `tag.name?ns=namespace@datacenter~near|passing,warning`. Only the name is required. */
+const grammar =
+  /^(?:([\w=:.\-/]+)\.)?([\w-]+)(?:\?ns=([a-zA-Z0-9-]+))?(?:@([\w.-]+))?(?:~([\w.-]+))?(?:\|([\w,]+))?$/;
 
 /** The parsed argument of the `service` template function. */
 export interface ServiceQuery {
   readonly name: string;
   readonly tag: string;
+  /** Empty for the task's own namespace. */
+  readonly namespace: string;
   /** Empty for the local datacenter. */
   readonly datacenter: string;
   /** The health states to include. `any` includes all. */
@@ -21,20 +24,30 @@ const known: ReadonlySet<string> = new Set(['any', 'passing', 'warning', 'critic
 
 /** Parses the argument of `service`. @throws AppError `invalid` */
 export function readServiceQuery(text: string): ServiceQuery {
-  const [, tag = '', name = '', datacenter = '', , states = 'passing'] = grammar.exec(text) ?? [];
+  const [, tag = '', name = '', namespace = '', datacenter = '', , states = 'passing'] =
+    grammar.exec(text) ?? [];
   const wanted = states.split(',').filter((state) => state !== '');
   const unknownState = wanted.find((state) => !known.has(state));
   if (name === '')
     throw new AppError(
       'invalid',
-      `service ${JSON.stringify(text)}: write "name", "tag.name" or "name@datacenter"`,
+      `service ${JSON.stringify(text)}: write "name", "tag.name", "name?ns=namespace" or "name@datacenter"`,
     );
   if (unknownState !== undefined)
     throw new AppError(
       'invalid',
       `service ${JSON.stringify(text)}: ${unknownState} is not one of ${[...known].join(', ')}`,
     );
-  return { name, tag, datacenter, states: new Set(wanted) };
+  return { name, tag, namespace, datacenter, states: new Set(wanted) };
+}
+
+/** Parses the argument of `services`: `?ns=namespace@datacenter`, both optional. @throws AppError `invalid` */
+export function readServicesQuery(text: string): Pick<ServiceQuery, 'namespace' | 'datacenter'> {
+  const match = /^(?:\?ns=([a-zA-Z0-9-]+)(?=@|$))?@?([\w.-]*)$/.exec(text);
+  if (!match)
+    throw new AppError('invalid', `services ${JSON.stringify(text)}: write "?ns=namespace" or "@datacenter"`);
+  const [, namespace = '', datacenter = ''] = match;
+  return { namespace, datacenter };
 }
 
 /** Splits `path@datacenter` into its parts. The datacenter is '' if there is none. */

@@ -26,7 +26,14 @@ import {
   secretHash,
 } from '#state';
 import type { RegionAuthorizer } from '../../authz/authorizer.ts';
-import { anonymousId, anonymousSecret, managementPolicyId, policyById, tokenById } from './built-in.ts';
+import {
+  anonymousId,
+  anonymousSecret,
+  managementPolicyId,
+  policyById,
+  policyByName,
+  tokenById,
+} from './built-in.ts';
 
 /** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
 export const maxCachedCatalogCallers = 10_000;
@@ -101,6 +108,7 @@ export class CatalogTokenResolver {
   readonly #deps: CatalogTokenResolverDependencies;
   readonly #known = new Map<string, CatalogCaller>();
   readonly #parsed = new WeakMap<CatalogPolicy, ConsulRuleSet>();
+  readonly #compiled = new WeakMap<CatalogPolicy, Authorizer>();
   #index = -1;
 
   constructor(options: CatalogAclOptions, dependencies: CatalogTokenResolverDependencies) {
@@ -113,6 +121,15 @@ export class CatalogTokenResolver {
     if (!this.options.enabled) return allowAll;
     const { management, authorizer } = this.resolve(token);
     return management ? allowAll : authorizer;
+  }
+
+  /** Returns the permissions of one policy, without the default policy. Undefined if no such policy is valid here. */
+  policyAuthorizer(state: StateReader, name: string): Authorizer | undefined {
+    const policy = policyByName(state, name);
+    if (!policy || !this.#isHere(policy.Datacenters)) return undefined;
+    const authorizer = this.#compiled.get(policy) ?? compileAuthorizer([this.#read(policy)]);
+    this.#compiled.set(policy, authorizer);
+    return authorizer;
   }
 
   /**

@@ -69,6 +69,12 @@ export class DependencyWatcher {
     return this.#failure;
   }
 
+  /** The error of a dependency whose source currently denies access, if any. */
+  get denial(): AppError | undefined {
+    for (const { error } of this.#watched.values()) if (error?.code === 'denied') return error;
+    return undefined;
+  }
+
   recall(key: string): StoredValue | undefined {
     return this.#watched.get(key)?.known;
   }

@@ -115,6 +115,11 @@ export class TaskRenderer {
     return this.#watcher.failure;
   }
 
+  /** The error of a dependency whose source currently denies access, if any. */
+  get denial(): AppError | undefined {
+    return this.#watcher.denial;
+  }
+
   /** Renders the due templates whose data is known. @throws AppError of the first one that fails. */
   async render(signal: AbortSignal, isDue: (name: string) => boolean = () => true): Promise<void> {
     const due = this.#entries.filter((entry) => isDue(entry.of.name) && this.#canRender(entry));

@@ -220,11 +220,9 @@ export class TaskTemplates {
       await this.#renderer.changed(signal);
       return;
     }
-    const { failure } = this.#renderer;
-    if (failure && failure.error.message !== this.#reported) {
-      this.#reported = failure.error.message;
-      this.#keepFiles(context, failure.error);
-    }
+    const error = this.#renderer.failure?.error ?? this.#renderer.denial;
+    if (error && error.message !== this.#reported) this.#keepFiles(context, error);
+    this.#reported = error?.message ?? '';
     const { names, nextMs } = this.#times.due(this.#renderer.dirty(), clock.monotonicMs());
     if (names.size === 0) {
       await this.#changedWithin(nextMs === undefined ? undefined : nextMs - clock.monotonicMs(), signal);

@@ -6,6 +6,7 @@ import {
   Catalog_ListServices,
   Catalog_NodeServices,
   Catalog_ServiceInstances,
+  CatalogACL_Rights,
   CatalogCheck,
   CatalogInstance,
   CatalogNode,
@@ -20,11 +21,16 @@ import { FakeRpc, VirtualClock } from '#testing';
 import { CatalogSource } from './catalog-source.ts';
 import { readServiceQuery } from './catalog-views.ts';
 
-function scene() {
+function scene(token = 'agent') {
   const rpc = new FakeRpc();
   const source = new CatalogSource(
-    { region: 'global', datacenter: 'dc1', node: () => 'here', blockQueryWaitMs: 1_000 },
-    { clock: new VirtualClock(), rpc, token: () => 'agent' },
+    { namespace: 'red', region: 'global', datacenter: 'dc1', node: () => 'here', blockQueryWaitMs: 1_000 },
+    {
+      clock: new VirtualClock(),
+      rpc,
+      token: () => token,
+      identity: async (_, refresh) => (refresh ? 'renewed' : 'signed'),
+    },
   );
   const first = async (kind: Dependency['kind'], query: string): Promise<SourceReading> => {
     for await (const reading of source.watch({ kind, query } as Dependency, new AbortController().signal))
@@ -103,10 +109,86 @@ test('services by name, and those of this node', async () => {
 test('a refusal and a question that nobody understands say what to do', async () => {
   const { rpc, first } = scene();
   rpc.on(KVS_Read, () => {
-    throw new AppError('denied', 'Permission denied');
+    throw new AppError(
+      'denied',
+      `Permission denied: token with AccessorID 'a' lacks permission 'key:read' on "x"`,
+    );
   });
   await assert.rejects(first('consul.key', 'x'), { code: 'denied', message: /set-agent-token default/ });
   await assert.rejects(first('consul.service', 'a b'), { code: 'invalid', message: /write "name"/ });
   await assert.rejects(first('consul.ca-leaf', 'web'), { code: 'unsupported' });
   assert.throws(() => readServiceQuery('web|good'), /good is not one of any, passing/);
+});
+
+test("a query carries the task's identity, except to another region", async () => {
+  const { rpc, first } = scene();
+  rpc.on(Catalog_ServiceInstances, () => make(Catalog_ServiceInstances.reply, { TaskScoped: true }));
+  rpc.on(Catalog_ListServices, () => make(Catalog_ListServices.reply, { TaskScoped: true }));
+  const sent = async (query: string): Promise<unknown> => {
+    await first('consul.service', query);
+    return (rpc.last(Catalog_ServiceInstances) as { Task: unknown }).Task;
+  };
+  const own = { Identity: 'signed', Namespace: 'red', ServiceNamespace: '' };
+  assert.deepEqual(await sent('db'), own);
+  assert.deepEqual(await sent('v1.db?ns=blue@dc1|any'), { ...own, ServiceNamespace: 'blue' });
+  assert.deepEqual(await sent('db@west'), { ...own, Identity: '' });
+  await first('consul.services', '?ns=blue');
+  assert.deepEqual((rpc.last(Catalog_ListServices) as { Task: unknown }).Task, {
+    ...own,
+    ServiceNamespace: 'blue',
+  });
+  await assert.rejects(first('consul.service', 'db?ns=*'), { code: 'invalid' });
+  await assert.rejects(first('consul.services', '?peer=a'), { code: 'invalid' });
+});
+
+test("a rejected identity is renewed once, and the server's denial reaches the task unchanged", async () => {
+  const { rpc, first } = scene();
+  const message = `Permission denied: the task lacks 'key:read' on "x". To grant it, create a token`;
+  rpc.on(KVS_Read, ({ Key, Task }) => {
+    if (Key === 'x') throw new AppError('denied', message);
+    if (Key === 'stopped' || Task?.Identity !== 'renewed')
+      throw new AppError('denied', 'ACL token not found');
+    return make(KVS_Read.reply, { Index: 2, TaskScoped: true });
+  });
+  assert.deepEqual(await first('consul.key', 'a'), { index: 2, value: null });
+  await assert.rejects(first('consul.key', 'stopped'), { code: 'denied', message: 'ACL token not found' });
+  await assert.rejects(first('consul.key', 'x'), { code: 'denied', message });
+});
+
+test('a new index with the same instances is not a change', async () => {
+  const { rpc, source } = scene();
+  rpc.on(Catalog_ServiceInstances, ({ MinQueryIndex }) => {
+    const Instances = [instance(MinQueryIndex < 3 ? 'a' : 'b', 'passing')];
+    return make(Catalog_ServiceInstances.reply, { Instances, Index: MinQueryIndex + 1, TaskScoped: true });
+  });
+  const indexes: number[] = [];
+  for await (const { index } of source.watch(
+    { kind: 'consul.service', query: 'web' },
+    new AbortController().signal,
+  ))
+    if (indexes.push(index) === 2) break;
+  assert.deepEqual(indexes, [1, 4]);
+});
+
+test('an older server is read with the default token, but a denial or an ignored namespace is an error', async () => {
+  const older = (token: string, anonymous: object) => {
+    const { rpc, first } = scene(token);
+    rpc.on(Catalog_ServiceInstances, () => make(Catalog_ServiceInstances.reply, { Index: 1 }));
+    rpc.on(CatalogACL_Rights, () =>
+      make(CatalogACL_Rights.reply, { Enabled: true, DefaultPolicy: 'deny', ...anonymous }),
+    );
+    return async (query: string) => (await first('consul.service', query)).value;
+  };
+  assert.deepEqual(await older('agent', {})('db'), []);
+  for (const anonymous of [
+    { Enabled: false },
+    { DefaultPolicy: 'allow' },
+    { Rights: [{ name: 'dns', rules: [] }] },
+  ])
+    assert.deepEqual(await older('', anonymous)('db'), []);
+  await assert.rejects(older('', {})('db'), { code: 'denied', message: /upgrade the servers/ });
+  await assert.rejects(older('agent', {})('db?ns=blue'), {
+    code: 'unsupported',
+    message: /upgrade the servers/,
+  });
 });

@@ -91,7 +91,7 @@ interface Attempt {
 }
 
 const upgradeHint = 'upgrade the servers to Serai 0.3.0 or later';
-const defaultTokenHint = `${upgradeHint}, or give this agent a token with read access: \`serai consul acl set-agent-token default <SecretID>\``;
+const defaultTokenHint = `give this agent a token with read access (\`serai consul acl set-agent-token default <SecretID>\`), or ${upgradeHint}`;
 
 /** Watches catalog services, nodes and keys for one task's templates. */
 export class CatalogSource implements TemplateSource {

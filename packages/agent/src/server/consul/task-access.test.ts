@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a task reads in the catalog of a server with ACLs, and what it is denied.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  ACL_Bootstrap,
+  ACL_UpsertPolicies,
+  ACLPolicy,
+  Alloc_SignIdentities,
+  type Allocation,
+  Catalog_ListNodes,
+  Catalog_ListServices,
+  Catalog_NodeServices,
+  Catalog_Register,
+  Catalog_ServiceInstances,
+  CatalogACL_Apply,
+  CatalogNode,
+  CatalogPolicy,
+  CatalogService,
+  type CatalogTask,
+  CatalogToken,
+  JobACL,
+  KVS_Apply,
+  KVS_Read,
+  KvPair,
+  make,
+  Namespace,
+  Namespace_UpsertNamespaces,
+  type ReplyOf,
+  type RpcMethod,
+  ServiceRegistration_Upsert,
+} from '@serai/api';
+import { must } from '#base';
+import { noAcls } from '#server';
+import { updateAllocsFromClient } from '#state';
+import { mockJob, mockRegistration, TestCluster } from '#testing';
+
+const readsAll = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }';
+const denied = (message: RegExp) => ({ code: 'denied', message });
+
+/** A cluster in which the namespaces `red` and `blue` each run a job `app`. */
+async function setUp(t: TestContext, { acls = true } = {}) {
+  const cluster = await TestCluster.start(t, {
+    options: { catalog: true, acl: { ...noAcls, enabled: acls } },
+  });
+  const root = acls ? must((await cluster.call(ACL_Bootstrap, {})).Tokens?.[0], 'token').SecretID : '';
+  const call = <M extends RpcMethod>(method: M, args: object): Promise<ReplyOf<M>> =>
+    cluster.call(method, { AuthToken: root, ...args } as never);
+  const node = must(await cluster.addNode().then(({ id }) => cluster.state.node(id)), 'node');
+
+  const register = async (alloc: Allocation, ServiceName: string, Port: number, tag = alloc.Namespace) => {
+    const Services = [mockRegistration(alloc, { ServiceName, Port, Provider: 'consul', Tags: [tag] })];
+    await call(ServiceRegistration_Upsert, { Services, AuthToken: node.SecretID });
+    await cluster.settle();
+  };
+  const start = async (name: string) => {
+    await call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: name })] });
+    const job = mockJob({ ID: 'app', Namespace: name });
+    const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, Count: 1 }));
+    await cluster.register({ ...job, TaskGroups }, { AuthToken: root });
+    await cluster.settle();
+    const alloc = must(cluster.state.allocsByJob(name, 'app')[0], 'allocation');
+    const WorkloadIdentifier = TaskGroups[0]?.Tasks?.[0]?.Name;
+    const Identities = [{ AllocID: alloc.ID, WorkloadIdentifier, IdentityName: 'default' }];
+    const signed = await call(Alloc_SignIdentities, { Identities, AuthToken: node.SecretID });
+    const Identity = must(signed.SignedIdentities?.[0], 'identity').JWT;
+    /** The fields of a request for this task. */
+    const as = (task: Partial<CatalogTask> = {}, AuthToken = '') => ({
+      AuthToken,
+      Task: { Identity, Namespace: name, ServiceNamespace: '', ...task },
+    });
+    return { alloc, as };
+  };
+  const [red, blue] = [await start('red'), await start('blue')];
+  await register(red.alloc, 'db', 1);
+  await register(blue.alloc, 'db', 2);
+  await register(blue.alloc, 'cache', 3);
+
+  const apply = (object: object, Op = 'set') => call(CatalogACL_Apply, { Op, ...object });
+  const policy = async (Name: string, Rules: string) =>
+    (await apply({ Policy: make(CatalogPolicy, { Name, Rules }) })).Policy;
+  return {
+    ...{ cluster, root, node, call, register, red, blue, apply, policy },
+    token: async (rules: string) => {
+      const Policies = [{ ID: '', Name: must(await policy('agent', rules), 'policy').Name }];
+      return must((await apply({ Token: make(CatalogToken, { Policies }) })).Token, 'token');
+    },
+    ports: async (ServiceName: string, args: object) => {
+      const { Instances } = await call(Catalog_ServiceInstances, { ServiceName, ...args });
+      return (Instances ?? []).map(({ Service }) => Service.Port).sort();
+    },
+    registerOutside: (name: string, Port: number) =>
+      call(Catalog_Register, {
+        Node: make(CatalogNode, { Node: 'outside', Address: '192.0.2.1' }),
+        Service: make(CatalogService, { ID: name, Service: name, Port }),
+      }),
+    put: (Key: string) => call(KVS_Apply, { Op: 'set', Pair: make(KvPair, { Key, Value: 'eA==' }) }),
+    keys: async (Key: string, args: object, Recurse = false) =>
+      ((await call(KVS_Read, { Key, Recurse, ...args })).Pairs ?? []).map((pair) => pair.Key),
+  };
+}
+
+test("a task finds the services of its namespace, and not another namespace's", async (t) => {
+  const { call, ports, red, blue } = await setUp(t);
+  assert.deepEqual(await ports('db', red.as()), [1]);
+  assert.deepEqual(await ports('db', blue.as()), [2]);
+  assert.deepEqual(await ports('cache', red.as()), [], 'as if it did not exist');
+  const { Services, TaskScoped } = await call(Catalog_ListServices, red.as());
+  assert.deepEqual([Services, TaskScoped], [{ db: ['red'] }, true]);
+  assert.deepEqual(await ports('db', {}), [1, 2], 'a token still sees all');
+});
+
+test('the namespace comes from the verified identity, not from the client', async (t) => {
+  const { ports, red, root, node } = await setUp(t);
+  assert.deepEqual(await ports('db', red.as({ Namespace: 'blue' })), [1]);
+  await assert.rejects(ports('db', red.as({ Identity: '' })), denied(/lacks 'service:read' on "db"/));
+  const altered = `${red.as().Task.Identity.slice(0, -8)}AAAAAAAA`;
+  await assert.rejects(ports('db', red.as({ Identity: altered })), denied(/ACL token not found/));
+  for (const Identity of [root, node.SecretID])
+    await assert.rejects(ports('db', red.as({ Identity })), denied(/not a workload identity/));
+});
+
+test('a blocking query follows the service, and ends when its allocation stops', async (t) => {
+  const { cluster, call, register, ports, red, blue, token } = await setUp(t);
+  const { SecretID } = await token(readsAll);
+  const blocking = async (as: object) => {
+    const { Index } = await call(Catalog_ServiceInstances, { ServiceName: 'db', ...as });
+    return { ...as, MinQueryIndex: Index };
+  };
+  const moved = ports('db', await blocking(red.as()));
+  await register(red.alloc, 'db', 9);
+  assert.deepEqual(await moved, [9]);
+
+  const waiting = ports('db', await blocking(red.as({}, SecretID)));
+  const ended = assert.rejects(waiting, denied(/ACL token not found/));
+  // Only the allocation changes, so that nothing but reauthorization can end the query.
+  const other = ports('none', { ...red.as(), MinQueryIndex: cluster.state.index + 1_000 });
+  const otherEnded = assert.rejects(other, denied(/ACL token not found/));
+  await cluster.settle();
+  await cluster.server.context.writes.write('stop', (tx) =>
+    updateAllocsFromClient(tx, { allocs: [{ ...red.alloc, ClientStatus: 'complete' }], nowNs: 1 }),
+  );
+  await cluster.advance(1_000);
+  await Promise.all([ended, otherEnded]);
+  await assert.rejects(ports('db', red.as({}, SecretID)), denied(/ACL token not found/));
+  assert.deepEqual(await ports('db', blue.as()), [2]);
+});
+
+test("a task reads its job's keys, and not those of another job or namespace", async (t) => {
+  const { put, keys, call, red } = await setUp(t);
+  const own = 'serai/jobs/red/app/a';
+  const others = ['serai/jobs/blue/app/a', 'serai/jobs/red/app-admin/a', 'shared/a'];
+  for (const key of others) await put(key);
+  assert.deepEqual(await keys('serai/jobs/red/app', red.as(), true), []);
+  assert.deepEqual(await keys(own, red.as()), []);
+  await put(own);
+  assert.deepEqual(await keys(own, red.as()), [own]);
+  for (const prefix of ['serai/jobs/red/app', ''])
+    assert.deepEqual(await keys(prefix, red.as(), true), [own]);
+  for (const key of others)
+    await assert.rejects(keys(key, red.as()), denied(/lacks 'key:read'.*"serai\/jobs\/red\/app\/"/));
+  for (const prefix of ['shared', 'missing'])
+    await assert.rejects(keys(prefix, red.as(), true), denied(new RegExp(`'key_prefix "${prefix}/" `)));
+  const write = { Op: 'set', Pair: make(KvPair, { Key: own }), AuthToken: red.as().Task.Identity };
+  await assert.rejects(call(KVS_Apply, write), { code: 'denied' });
+});
+
+test("a namespace's task policy grants what a denial names, to that namespace only, until it is deleted", async (t) => {
+  const { cluster, call, apply, policy, put, keys, ports, registerOutside, red, blue } = await setUp(t);
+  await registerOutside('ldap', 389);
+  await put('shared/a');
+  const command =
+    /: serai consul acl policy create -name serai-tasks-red -rules 'service "ldap" \{ policy = "read" \}'$/;
+  await assert.rejects(ports('ldap', red.as()), denied(command));
+  await assert.rejects(call(Catalog_ListNodes, red.as()), denied(/'node_prefix "" /));
+  await assert.rejects(
+    call(Catalog_NodeServices, { Node: 'outside', ...red.as() }),
+    denied(/'node "outside" /),
+  );
+  await assert.rejects(keys("it's", red.as()), denied(/-rules 'key "it'\\''s" /));
+
+  const Policy = await policy('serai-tasks-red', `${readsAll} key_prefix "shared/" { policy = "read" }`);
+  assert.deepEqual(await ports('ldap', red.as()), [389]);
+  assert.deepEqual(await keys('shared', red.as(), true), ['shared/a']);
+  assert.ok((await call(Catalog_ListNodes, red.as())).Nodes?.length);
+  assert.deepEqual(await ports('db', red.as()), [1]);
+  await assert.rejects(ports('db', red.as({ ServiceNamespace: 'blue' })), denied(/read-job/));
+  await assert.rejects(keys('x', red.as()), denied(/policy update -name serai-tasks-red/));
+  await assert.rejects(ports('ldap', blue.as()), denied(/serai-tasks-blue/));
+
+  const waiting = keys('shared/a', { ...red.as(), MinQueryIndex: cluster.state.index });
+  const ended = assert.rejects(waiting, denied(/lacks 'key:read'/));
+  await cluster.settle();
+  await apply({ Policy }, 'delete');
+  await ended;
+});
+
+test("an agent's default token keeps its keys and outside services, without mixing namespaces", async (t) => {
+  const { call, apply, token, put, keys, ports, registerOutside, red, node } = await setUp(t);
+  const Token = await token(`${readsAll} key_prefix "shared/" { policy = "read" }`);
+  const as = red.as({}, Token.SecretID);
+  await registerOutside('db', 5);
+  await put('shared/a');
+  assert.deepEqual(await ports('db', as), [1, 5]);
+  assert.deepEqual(await ports('db', red.as()), [1]);
+  assert.deepEqual(await ports('cache', as), []);
+  assert.equal((await ports('consul', as)).length, 1);
+  assert.deepEqual(await keys('shared/a', as), ['shared/a']);
+  await assert.rejects(keys('private/a', as), denied(/lacks 'key:read'/));
+  const { Services } = await call(Catalog_NodeServices, { Node: node.Name, ...as });
+  assert.deepEqual(
+    Services?.map(({ Port }) => Port),
+    [1],
+  );
+  // A task of another region has only this token.
+  assert.deepEqual(await ports('db', red.as({ Identity: '' }, Token.SecretID)), [1, 5]);
+  assert.deepEqual(await ports('db', red.as({ ServiceNamespace: 'blue' }, Token.SecretID)), [2]);
+
+  await apply({ Token }, 'delete');
+  assert.deepEqual(await ports('db', as), [1]);
+  await assert.rejects(keys('shared/a', as), denied(/lacks 'key:read'/));
+});
+
+test("another namespace's services need read-job there, whether or not they exist", async (t) => {
+  const { call, ports, red, blue } = await setUp(t);
+  const inBlue = red.as({ ServiceNamespace: 'blue' });
+  const fix = denied(
+    /lacks 'read-job' in namespace "blue".* serai acl policy apply -namespace red -job app /,
+  );
+  for (const name of ['db', 'none']) await assert.rejects(ports(name, inBlue), fix);
+  await assert.rejects(call(Catalog_ListServices, inBlue), fix);
+  const Rules = 'namespace "blue" { capabilities = ["read-job"] }';
+  const attached = make(JobACL, { Namespace: 'red', JobID: 'app' });
+  await call(ACL_UpsertPolicies, { Policies: [make(ACLPolicy, { Name: 'p', Rules, JobACL: attached })] });
+  assert.deepEqual(await ports('db', inBlue), [2]);
+  assert.deepEqual((await call(Catalog_ListServices, inBlue)).Services, { cache: ['blue'], db: ['blue'] });
+  assert.deepEqual(await ports('db', red.as()), [1]);
+  await assert.rejects(ports('db', blue.as({ ServiceNamespace: 'red' })), denied(/read-job/));
+});
+
+test('without ACLs, a task reads everything, and names still resolve per namespace', async (t) => {
+  const { ports, put, keys, red } = await setUp(t, { acls: false });
+  await put('shared/a');
+  assert.deepEqual(await ports('db', red.as()), [1]);
+  assert.deepEqual(await ports('db', red.as({ ServiceNamespace: 'blue' })), [2]);
+  assert.deepEqual(await keys('shared/a', red.as()), ['shared/a']);
+});

@@ -178,7 +178,7 @@ test("a namespace's task policy grants what a denial names, to that namespace on
     call(Catalog_NodeServices, { Node: 'outside', ...red.as() }),
     denied(/'node "outside" /),
   );
-  await assert.rejects(keys("it's", red.as()), denied(/-rules 'key "it'\\''s" /));
+  await assert.rejects(keys("it's", red.as()), denied(/on "it's".* -rules 'key "<name>" /));
 
   const Policy = await policy('serai-tasks-red', `${readsAll} key_prefix "shared/" { policy = "read" }`);
   assert.deepEqual(await ports('ldap', red.as()), [389]);

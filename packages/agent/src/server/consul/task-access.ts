@@ -138,7 +138,9 @@ export class TaskAccess {
   #denial(resource: Resource, name: string, { isPrefix = name === '' } = {}): AppError {
     const task = this.#task;
     const missing = `Permission denied: the task lacks '${resource}:read' on ${JSON.stringify(name)}`;
-    const rule = `${resource}${isPrefix ? '_prefix' : ''} ${JSON.stringify(name)} { policy = "read" }`;
+    // A name may come from a secret, which the client would not recognize and redact once its quotes are escaped for a shell.
+    const label = JSON.stringify(name.includes("'") ? '<name>' : name);
+    const rule = `${resource}${isPrefix ? '_prefix' : ''} ${label} { policy = "read" }`;
     if (!task || (resource === 'service' && this.#isExplicit)) {
       const rules = resource === 'service' ? `${rule} node_prefix "" { policy = "read" }` : rule;
       return new AppError(

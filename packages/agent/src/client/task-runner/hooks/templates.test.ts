@@ -313,6 +313,20 @@ test('a source that is away takes nothing from a running task, unless the agent 
   }
 });
 
+test('a running task that loses access keeps its files, and one event reports it', async (t) => {
+  const { vault, told, events, prestart, run, read, pass } = await scene(t, {
+    templates: [{ EmbeddedTmpl: password, DestPath: 'local/a' }],
+  });
+  vault.set('db', 'one');
+  await prestart();
+  run();
+  vault.failure = new AppError('denied', 'lacks a permission');
+  vault.touch();
+  await pass(120_000);
+  assert.equal(events.filter((event) => /keeps its current files: lacks a permission/.test(event)).length, 1);
+  assert.deepEqual([told, await read('local/a')], [[], 'one']);
+});
+
 test('each file keeps its own permissions and owner; rights of the agent are not lent', async (t) => {
   const user = { name: 'app', uid: 12_345, gid: 23_456, groups: [], home: '/' };
   const { path, prestart } = await scene(t, {

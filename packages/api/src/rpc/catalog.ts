@@ -26,7 +26,7 @@ const written = struct('CatalogWriteResponse', { ...writeMeta });
  * all that servers before 0.3.0 look at.
  */
 export const CatalogTask = struct('CatalogTask', {
-  /** The task's workload identity. It is '' in a request to another region, which could not verify it. */
+  /** The task's workload identity. It is '' if there is no valid one, and for another region, which could not verify it. */
   Identity: str,
   /** The task's namespace. It grants nothing, and a verified identity overrides it. */
   Namespace: str,

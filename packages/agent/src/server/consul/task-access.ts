@@ -20,7 +20,7 @@ export interface VerifiedTask extends Required<Pick<Caller, 'namespace' | 'jobId
 /** The credentials of a task's catalog read. */
 export interface TaskCredentials {
   readonly request: CatalogTask;
-  /** Undefined if the region has no ACLs, or the task runs in another region. */
+  /** Undefined if the region has no ACLs, or the request has no identity, as from another region. */
   readonly task: VerifiedTask | undefined;
   /** The permissions of the default token of the task's agent, or of the anonymous token. */
   readonly agent: Authorizer;

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { endProcessesOf } from '../stage/processes.ts';
-import { eventually, patienceMs } from '../stage/program.ts';
+import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Machine, Switch, skipWithoutMachines } from './stage/machine.ts';
 import { Newcomer } from './stage/newcomer.ts';
 
@@ -88,12 +88,14 @@ test("templates find their namespace's services and keys, and a denial names its
   const addTenant = async (name: string) => {
     writeFileSync(join(server.home, `${name}.hcl`), `namespace "${name}" { capabilities = ["submit-job"] }`);
     await server.ok(['namespace', 'apply', name]);
-    await server.ok(['acl', 'policy', 'apply', name, `${name}.hcl`]);
+    await server.ok(['acl', 'policy', 'apply', name, join(server.home, `${name}.hcl`)]);
     await run(['consul', 'kv', 'put', `serai/jobs/${name}/app/name`, `key-of-${name}`], operator);
     const token = await server.ok(['acl', 'token', 'create', `-policy=${name}`, '-t', '{{.SecretID}}']);
     return async (dbNode: string): Promise<void> => {
       writeFileSync(join(server.home, `${name}.nomad.hcl`), job(name, dbNode));
-      await run(['job', 'run', '-detach', `${name}.nomad.hcl`], { NOMAD_TOKEN: token.trim() });
+      await run(['job', 'run', '-detach', join(server.home, `${name}.nomad.hcl`)], {
+        NOMAD_TOKEN: token.trim(),
+      });
     };
   };
   const joinClient = async (): Promise<void> => {
@@ -106,7 +108,7 @@ test("templates find their namespace's services and keys, and a denial names its
   const rendered = (file: string): string[] =>
     globSync(join(client.data, `alloc/*/*/local/${file}`)).map((path) => readFileSync(path, 'utf8'));
   const renders = (file: string, expected: string): Promise<boolean> =>
-    eventually(`${file} is rendered`, patienceMs, () => {
+    eventually(`${file} is rendered`, waitTimeoutMs, () => {
       assert.deepEqual(rendered(file), [expected]);
       return true;
     });
@@ -119,12 +121,14 @@ test("templates find their namespace's services and keys, and a denial names its
   await renders('blue', lookups('blue', client));
   assert.deepEqual(rendered('red'), [lookups('red', server)]);
 
-  const [, policy = '', rules = ''] = await eventually('the denial is reported', patienceMs, async () => {
+  const [, policy = '', rules = ''] = await eventually('the denial is reported', waitTimeoutMs, async () => {
     const allocs = await server.ok(['job', 'allocs', '-namespace=red', '-json', 'app']);
     const fix = /lacks 'key:read' on .*? serai consul acl policy create -name (\S+) -rules '(.*?)'/;
     return fix.exec(allocs.replaceAll('\\"', '"')) ?? undefined;
   });
   assert.deepEqual(rendered('spy'), []);
+  const audit = readFileSync(join(server.data, 'audit/audit.log'), 'utf8').split('\n');
+  assert.match(audit.find((line) => line.includes('KVS.Read')) ?? '', /"red\/app\/spy\/spy"/);
   await run(['consul', 'acl', 'policy', 'create', '-name', policy, '-rules', rules], operator);
   await renders('spy', 'key-of-blue');
 });

@@ -18,10 +18,14 @@ import {
 import { AppError } from '#base';
 import type { Dependency, SourceReading } from '#template';
 import { FakeRpc, VirtualClock } from '#testing';
+import type { IdentityToken } from '../identity-token.ts';
 import { CatalogSource } from './catalog-source.ts';
 import { readServiceQuery } from './catalog-views.ts';
 
-function scene(token = 'agent') {
+function scene(
+  token = 'agent',
+  identity: IdentityToken = async (_, refresh) => (refresh ? 'renewed' : 'signed'),
+) {
   const rpc = new FakeRpc();
   const source = new CatalogSource(
     { namespace: 'red', region: 'global', datacenter: 'dc1', node: () => 'here', blockQueryWaitMs: 1_000 },
@@ -29,7 +33,7 @@ function scene(token = 'agent') {
       clock: new VirtualClock(),
       rpc,
       token: () => token,
-      identity: async (_, refresh) => (refresh ? 'renewed' : 'signed'),
+      identity,
     },
   );
   const first = async (kind: Dependency['kind'], query: string): Promise<SourceReading> => {
@@ -146,13 +150,27 @@ test("a rejected identity is renewed once, and the server's denial reaches the t
   const message = `Permission denied: the task lacks 'key:read' on "x". To grant it, create a token`;
   rpc.on(KVS_Read, ({ Key, Task }) => {
     if (Key === 'x') throw new AppError('denied', message);
-    if (Key === 'stopped' || Task?.Identity !== 'renewed')
-      throw new AppError('denied', 'ACL token not found');
+    if (Task?.Identity !== 'renewed') throw new AppError('denied', 'ACL token not found');
     return make(KVS_Read.reply, { Index: 2, TaskScoped: true });
   });
   assert.deepEqual(await first('consul.key', 'a'), { index: 2, value: null });
-  await assert.rejects(first('consul.key', 'stopped'), { code: 'denied', message: 'ACL token not found' });
   await assert.rejects(first('consul.key', 'x'), { code: 'denied', message });
+});
+
+test('a task without a valid identity reads only what the default token allows', async () => {
+  const unsigned = (): Promise<string> => Promise.reject(new AppError('denied', 'allocation is terminal'));
+  for (const { rpc, first } of [scene(), scene('agent', unsigned)]) {
+    rpc.on(KVS_Read, ({ Key, Task }) => {
+      if (Task?.Identity !== '') throw new AppError('denied', 'ACL token not found');
+      if (Key !== 'shared') throw new AppError('denied', "Permission denied: the task lacks 'key:read'");
+      return make(KVS_Read.reply, { Index: 2, TaskScoped: true });
+    });
+    assert.deepEqual(await first('consul.key', 'shared'), { index: 2, value: null });
+    await assert.rejects(first('consul.key', 'own'), {
+      code: 'denied',
+      message: /identity is not valid.*lacks 'key:read'/,
+    });
+  }
 });
 
 test('a new index with the same instances is not a change', async () => {

@@ -117,26 +117,48 @@ export class CatalogSource implements TemplateSource {
     }
   }
 
-  /** Retries with a new identity if the servers reject it, since it may have expired or its key may be gone. */
   async #read(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     if (!('query' in of)) throw new AppError('invalid', `the catalog source does not support "${of.kind}"`);
-    const attempt = async (refresh: boolean): Promise<SourceReading> => {
-      const identity = await this.#deps.identity(signal, refresh);
-      return await this.#result(of.kind, of.query, { index, identity, signal });
-    };
     try {
-      return await attempt(false).catch((error: unknown) => {
-        if (!hasReason(error, 'token-not-found', 'token-expired')) throw error;
-        return attempt(true);
-      });
+      return await this.#withIdentity(signal, (identity) =>
+        this.#result(of.kind, of.query, { index, identity, signal }),
+      );
     } catch (error) {
-      // Such a denial names no fix. It comes from an older server, or from a region that can't verify the task.
+      // These denials name no fix. They come from an older server, or from one that has only the default token to go by.
       if (!hasReason(error, 'consul-token-denied', 'consul-acl-not-found')) throw error;
       const cause = AppError.from(error);
       throw new AppError('denied', `the catalog denied this agent's default token: ${defaultTokenHint}`, {
         cause,
       });
     }
+  }
+
+  /**
+   * Reads with the task's identity, and once more with a new one if the servers reject it. A task that can't get a valid
+   * one, such as a poststop task of a failed allocation, is left with what the agent's default token allows.
+   */
+  async #withIdentity(
+    signal: AbortSignal,
+    read: (identity: string) => Promise<SourceReading>,
+  ): Promise<SourceReading> {
+    for (const refresh of [false, true]) {
+      const identity = await this.#deps.identity(signal, refresh).catch((error: unknown) => {
+        if (AppError.from(error).code !== 'denied') throw error;
+      });
+      if (identity === undefined) break;
+      try {
+        return await read(identity);
+      } catch (error) {
+        if (!hasReason(error, 'token-not-found', 'token-expired')) throw error;
+      }
+    }
+    return await read('').catch((error: unknown) => {
+      const cause = AppError.from(error);
+      if (cause.code !== 'denied') throw error;
+      const why =
+        "the task's workload identity is not valid, because its allocation has stopped or its audience was changed";
+      throw new AppError('denied', `${why}. ${cause.message}`, { cause });
+    });
   }
 
   async #result(kind: string, query: string, attempt: Attempt): Promise<SourceReading> {

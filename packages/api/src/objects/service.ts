@@ -27,6 +27,12 @@ export const ServiceRegistration = struct('ServiceRegistration', {
   Tags: list(str),
   Address: str,
   Port: int,
+  /** Serai extension: the service's `meta`, or a canary's `canary_meta`. Absent if it is empty. */
+  Meta: opt(map(str)),
+  /** Serai extension: the weights of DNS SRV records. Absent if the job sets none. */
+  Weights: opt(struct('RegistrationWeights', { Passing: int, Warning: int })),
+  /** Serai extension: the service's `tagged_addresses`. Absent if there are none. */
+  TaggedAddresses: opt(map(struct('RegistrationAddress', { Address: str, Port: int }))),
   /** Serai extension: `consul` for a catalog-only service. Absent if Nomad's service API lists it too. */
   Provider: opt(str),
   /** Serai extension: only set when a client sends the registration to the servers. */

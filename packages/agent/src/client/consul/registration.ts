@@ -28,36 +28,20 @@ export interface ConsulRegistration {
 export const checkIdOf = ({ id }: Pick<PlannedCheck, 'id'>): string => `_nomad-check-${id}`;
 
 /** Converts a service and its checks to a Consul registration. */
-export function consulRegistration({
-  registration,
-  service,
-  checks,
-  canary,
-}: PlannedService): ConsulRegistration {
-  const { ID, ServiceName, Tags, Address, Port } = registration;
-  const canaryMeta = Object.keys(service.CanaryMeta ?? {}).length > 0;
-  const tagged = Object.entries(service.TaggedAddresses ?? {});
+export function consulRegistration({ registration, service, checks }: PlannedService): ConsulRegistration {
+  const { ID, ServiceName, Tags, Address, Port, Meta, Weights, TaggedAddresses } = registration;
   return {
     ID,
     Name: ServiceName,
     Tags: Tags ?? [],
     Address,
     Port,
-    Meta: { ...(canary && canaryMeta ? service.CanaryMeta : service.Meta), 'external-source': 'nomad' },
+    Meta: { ...Meta, 'external-source': 'nomad' },
     EnableTagOverride: service.EnableTagOverride,
-    ...(tagged.length > 0
-      ? { TaggedAddresses: Object.fromEntries(tagged.map(([tag, text]) => [tag, taggedAddress(text, Port)])) }
-      : {}),
-    ...(service.Weights ? { Weights: service.Weights } : {}),
+    ...(TaggedAddresses ? { TaggedAddresses } : {}),
+    ...(Weights ? { Weights } : {}),
     Checks: checks.map(consulCheck),
   };
-}
-
-function taggedAddress(text: string, port: number): { readonly Address: string; readonly Port: number } {
-  const match = /^\[?(.*?)\]?:(\d+)$/.exec(text);
-  return match && !/:.*:/.test(text.replace(/^\[.*\]/, ''))
-    ? { Address: match[1] ?? '', Port: Number(match[2]) }
-    : { Address: text, Port: port };
 }
 
 /** Converts a check. Consul runs network checks itself, while script checks become TTL checks that the client updates. */

@@ -105,3 +105,21 @@ test('the id of a check changes with anything in it, and with nothing else', () 
   const ids = new Set([base, ...others.map((other) => checkOf(other)?.id)]);
   assert.equal(ids.size, others.length + 1);
 });
+
+test('meta, weights and tagged addresses are registered, interpolated and with their defaults', () => {
+  const full = service({
+    Meta: { arch: '${attr.cpu.arch}' },
+    CanaryMeta: { canary: 'yes' },
+    Weights: { Passing: 10, Warning: 0 },
+    TaggedAddresses: { public: '198.51.100.7', wan: '[2001:db8::1]:443' },
+  });
+  const { Meta, Weights, TaggedAddresses } = only({ group: [full] }).registration;
+  assert.deepEqual([Meta, Weights], [{ arch: 'arm64' }, { Passing: 10, Warning: 1 }]);
+  assert.deepEqual(TaggedAddresses, {
+    public: { Address: '198.51.100.7', Port: 8080 },
+    wan: { Address: '2001:db8::1', Port: 443 },
+  });
+  assert.deepEqual(only({ group: [full], canary: true }).registration.Meta, { canary: 'yes' });
+  const plain = JSON.stringify(only({ group: [service()] }).registration);
+  assert.doesNotMatch(plain, /Meta|Weights|TaggedAddresses/);
+});

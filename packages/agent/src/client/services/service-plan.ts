@@ -24,8 +24,6 @@ export interface PlannedService {
   readonly registration: ServiceRegistration;
   /** The job's service block, interpolated. */
   readonly service: Service;
-  /** Whether the allocation is an unpromoted canary. */
-  readonly canary: boolean;
   /** The task that must be running for it to be registered. Undefined for the whole group. */
   readonly task: string | undefined;
   readonly checks: readonly PlannedCheck[];
@@ -118,7 +116,6 @@ function planOne(input: ServicePlanInput, service: Service, task: Task | undefin
   return {
     registration: registrationOf(input, of),
     service,
-    canary: isCanary(input.alloc),
     task: task?.Name ?? (service.TaskName === '' ? undefined : service.TaskName),
     checks: checks.map((check) => planCheck(input, { ...of, check })),
     obstacle:
@@ -166,6 +163,7 @@ function registrationOf(
     Tags: tagsOf(service, alloc),
     Address: address,
     Port: port,
+    ...catalogFieldsOf(service, { canary: isCanary(alloc), port }),
     ...(service.Provider === 'consul' ? { Provider: 'consul' } : {}),
   });
 }
@@ -176,6 +174,33 @@ const isCanary = (alloc: Allocation): boolean => alloc.DeploymentStatus?.Canary 
 function tagsOf(service: Service, alloc: Allocation): readonly string[] {
   const canaryTags = service.CanaryTags ?? [];
   return isCanary(alloc) && canaryTags.length > 0 ? canaryTags : (service.Tags ?? []);
+}
+
+/** Returns a service's metadata, weights and tagged addresses. Those that the job does not set are omitted. */
+function catalogFieldsOf(
+  { Meta, CanaryMeta, Weights, TaggedAddresses }: Service,
+  { canary, port }: { readonly canary: boolean; readonly port: number },
+): Pick<ServiceRegistration, 'Meta' | 'Weights' | 'TaggedAddresses'> {
+  const meta = canary && Object.keys(CanaryMeta ?? {}).length > 0 ? CanaryMeta : Meta;
+  const tagged = Object.entries(TaggedAddresses ?? {}).map(
+    ([tag, text]) => [tag, taggedAddress(text, port)] as const,
+  );
+  return {
+    ...(Object.keys(meta ?? {}).length > 0 ? { Meta: meta } : {}),
+    // A weight that the block leaves out is 1.
+    ...(Weights
+      ? { Weights: { Passing: Math.max(1, Weights.Passing), Warning: Math.max(1, Weights.Warning) } }
+      : {}),
+    ...(tagged.length > 0 ? { TaggedAddresses: Object.fromEntries(tagged) } : {}),
+  };
+}
+
+/** Parses `host` or `host:port`. The port defaults to the service's. */
+function taggedAddress(text: string, port: number): { readonly Address: string; readonly Port: number } {
+  const match = /^\[?(.*?)\]?:(\d+)$/.exec(text);
+  return match && !/:.*:/.test(text.replace(/^\[.*\]/, ''))
+    ? { Address: match[1] ?? '', Port: Number(match[2]) }
+    : { Address: text, Port: port };
 }
 
 /** Returns a node's primary IP address, or ''. */

@@ -20,6 +20,7 @@ import {
   Node_Register,
   Node_UpdateStatus,
   type RequestOf,
+  ServiceRegistration_GetService,
   ServiceRegistration_Upsert,
   Session_Apply,
   Session_List,
@@ -95,6 +96,45 @@ test('a service of a job is in the catalog with its checks, and goes with its no
     critical?.map(({ CheckID }) => CheckID),
     ['serfHealth'],
   );
+});
+
+test("a job service's meta, weights and tagged addresses reach the catalog and Nomad's service API", async (t) => {
+  const { server, rpc, instances } = await stage(t);
+  const node = mockNode();
+  await rpc.call(Node_Register, make(Node_Register.request, { ...region, Node: node }));
+  const alloc = mockAlloc({ NodeID: node.ID, ClientStatus: 'running' });
+  await server.context.writes.write('alloc', (tx) => tx.put('allocs', make(Allocation, alloc)));
+  const Weights = { Passing: 10, Warning: 2 };
+  const TaggedAddresses = { public: { Address: '198.51.100.7', Port: 80 } };
+  const upsert = (version: string) => {
+    const Services = [
+      mockRegistration(alloc, { ServiceName: 'web', Meta: { version }, Weights, TaggedAddresses }),
+    ];
+    return rpc.call(
+      ServiceRegistration_Upsert,
+      make(ServiceRegistration_Upsert.request, { ...region, Services }),
+    );
+  };
+  const listed = async () => (await instances('web')).Instances?.[0]?.Service;
+  for (const version of ['6', '7']) {
+    await upsert(version);
+    await until(async () => (await listed())?.Meta?.['version'] === version);
+  }
+  const service = await listed();
+  assert.deepEqual(
+    [service?.Meta, service?.Weights, service?.TaggedAddresses],
+    [{ version: '7', 'external-source': 'nomad' }, Weights, TaggedAddresses],
+  );
+  const query = { ...region, ServiceName: 'web', Filter: 'Meta.version == "7"' };
+  const { Services } = await rpc.call(
+    ServiceRegistration_GetService,
+    make(ServiceRegistration_GetService.request, query),
+  );
+  assert.deepEqual(
+    Services?.map(({ Meta }) => Meta),
+    [{ version: '7' }],
+  );
+  await assert.rejects(upsert('x'.repeat(300_000)), /meta and tagged_addresses must have at most/);
 });
 
 test('a server that runs a client has one address, whoever tells of it last', async (t) => {

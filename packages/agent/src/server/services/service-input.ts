@@ -12,6 +12,8 @@ export const maxServiceTextLength = 1_024;
 export const maxServiceTagLength = 8 * 1_024;
 /** Maximum number of tags of one service registration. */
 export const maxServiceTags = 1_000;
+/** Maximum number of characters in a service registration's metadata and tagged addresses together, as JSON. */
+export const maxServiceMetaLength = 256 * 1_024;
 
 /** Validates a client's service registrations and returns them. @throws AppError naming the invalid one */
 export function checkRegistrations(services: readonly ServiceRegistration[]): readonly ServiceRegistration[] {
@@ -41,5 +43,7 @@ function checkRegistration(service: ServiceRegistration): void {
   if (tags.length > maxServiceTags) refuse(`more than ${maxServiceTags} tags`);
   if (tags.some((tag) => tag.length > maxServiceTagLength))
     refuse(`a tag must have at most ${maxServiceTagLength} characters`);
+  if (JSON.stringify([service.Meta, service.TaggedAddresses]).length > maxServiceMetaLength)
+    refuse(`meta and tagged_addresses must have at most ${maxServiceMetaLength} characters together`);
   if (service.Port < 0 || service.Port > 65_535) refuse(`port ${service.Port} is out of range 0 to 65535`);
 }

@@ -169,7 +169,12 @@ function followChecks(
     putCheck(tx, { ...noCheck, Node: node, CheckID, Name, Type, Status, Output, ServiceID: id }, { nowMs });
 }
 
-function ofJob({ ID, ServiceName, Address, Port, Tags }: ServiceRegistration): CatalogService {
-  const meta = { 'external-source': 'nomad' };
-  return serviceOf({ id: ID, name: ServiceName, port: Port, address: Address, tags: Tags ?? [], meta });
+function ofJob(registration: ServiceRegistration): CatalogService {
+  const { ID, ServiceName, Address, Port, Tags, Meta, Weights, TaggedAddresses } = registration;
+  const meta = { ...Meta, 'external-source': 'nomad' };
+  return {
+    ...serviceOf({ id: ID, name: ServiceName, port: Port, address: Address, tags: Tags ?? [], meta }),
+    ...(Weights ? { Weights } : {}),
+    ...(TaggedAddresses ? { TaggedAddresses } : {}),
+  };
 }

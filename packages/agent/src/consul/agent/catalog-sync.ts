@@ -119,6 +119,7 @@ export class CatalogSync {
   async #loop(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#deps;
     let fullAtMs = 0;
+    let lastFailure = '';
     while (!signal.aborted) {
       let pauseMs = fullSyncIntervalMs;
       try {
@@ -130,9 +131,13 @@ export class CatalogSync {
         for (const done of this.#waiting.splice(0)) done();
       } catch (error) {
         if (signal.aborted) return;
-        log.debug('failed to sync the services of this agent to the servers', {
-          error: AppError.from(error).message,
+        const { code, message } = AppError.from(error);
+        // An outage is reported elsewhere. A rejection, such as a node name in use, is logged once.
+        const isNews = code !== 'unavailable' && code !== 'timeout' && message !== lastFailure;
+        log[isNews ? 'warn' : 'debug']('failed to sync the services of this agent to the servers', {
+          error: message,
         });
+        lastFailure = message;
         pauseMs = retryMs;
       } finally {
         this.#busy = false;

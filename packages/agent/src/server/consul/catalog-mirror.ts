@@ -7,8 +7,9 @@ import type { TaskSet } from '#base';
 import {
   type CatalogMember,
   deleteExpiredTombstones,
-  followNode,
+  followNodes,
   followService,
+  isNodeAlive,
   type OwnService,
   putMember,
   type RowChange,
@@ -96,7 +97,9 @@ export class CatalogMirror {
   /** Lists the servers as catalog members. One that also runs a client uses that node's ID. */
   #servers(): CatalogMember[] {
     const { options, store } = this.#context;
-    const byName = new Map([...store.snapshot().nodes()].map((node) => [node.Name, node.ID]));
+    const byName = new Map<string, string>();
+    for (const node of store.snapshot().nodes())
+      if (isNodeAlive(node) || !byName.has(node.Name)) byName.set(node.Name, node.ID);
     return serverEntries(this.#context).map((entry) => {
       const name = entry.name.slice(0, -(options.region.length + 1));
       const at = entry.address.lastIndexOf(':');
@@ -129,7 +132,7 @@ export class CatalogMirror {
     for (const { id } of services) this.#services.delete(id);
     const nowMs = clock.nowMs();
     await writes.write('catalog of the region', (tx) => {
-      for (const id of nodes) followNode(tx, id, nowMs);
+      followNodes(tx, nodes, nowMs);
       for (const service of services) followService(tx, service, nowMs);
     });
   }

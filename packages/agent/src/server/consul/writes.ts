@@ -13,6 +13,7 @@ import {
 } from '#consul';
 import {
   catalogKey,
+  checkAgentOwnsName,
   mirroredEntryError,
   registerInCatalog,
   removeCheck,
@@ -22,6 +23,7 @@ import {
   type StateReader,
   TxnRolledBackError,
 } from '#state';
+import { serverEntries } from '../cluster/server-list.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import type { CatalogContext } from './context.ts';
 import { authorizerOf } from './permissions.ts';
@@ -37,9 +39,12 @@ export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoin
       authorizeRegistration(context.store.snapshot(), args, authorizerOf(context, args));
       const registration = { node, service, checks: args.Checks ?? [], skipNodeUpdate: args.SkipNodeUpdate };
       const nowMs = context.clock.nowMs();
-      const { index } = await context.writes.write('catalog registration', (tx) =>
-        registerInCatalog(tx, registration, { nowMs }),
-      );
+      const { index } = await context.writes.write('catalog registration', (tx) => {
+        // A server shares its catalog node with a client of the same name.
+        if (args.SkipNodeUpdate && !serverEntries(context).some(({ id }) => id === node.ID))
+          checkAgentOwnsName(tx, node);
+        registerInCatalog(tx, registration, { nowMs });
+      });
       return { Index: index };
     }),
     endpoint(Catalog_Deregister, async (args) => {

@@ -2,6 +2,8 @@
 // Mirrors the region's own nodes, servers and job services into the catalog.
 
 import type { CatalogCheck, CatalogNode, CatalogService, Node, ServiceRegistration } from '@serai/api';
+import { AppError } from '#base';
+import type { CatalogNodeRow } from '../../tables/consul-rows.ts';
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { removeCheck, removeNode, removeService } from './deregister.ts';
@@ -40,23 +42,68 @@ const noCheck = {
   ModifyIndex: 0,
 };
 
-/** Returns a member's catalog name, with a suffix if it is taken. Node names may repeat, but catalog names can't. */
-function nameOf(tx: Tx, { id, name }: CatalogMember): string {
-  const known = tx.byIndex('catalogNodes', 'id', id.toLowerCase())[0];
-  if (known) return known.Node.Node;
+const entryOf = (tx: Tx, id: string): CatalogNodeRow | undefined =>
+  tx.byIndex('catalogNodes', 'id', id.toLowerCase())[0];
+
+/** Whether a client node counts as alive in the catalog. */
+export const isNodeAlive = ({ Status }: Node): boolean => Status !== 'down' && Status !== 'disconnected';
+
+function isDead(tx: Tx, { ID, Node: name }: CatalogNode): boolean {
+  const client = tx.node(ID);
+  if (client) return !isNodeAlive(client);
+  return tx.get('catalogChecks', catalogKey(name, serfHealth))?.Status === 'critical';
+}
+
+/**
+ * Returns a member's catalog name, and the dead node that must give it up, if any. Node names may repeat, but catalog
+ * names can't, so a member whose name is in use gets a suffix.
+ */
+function chooseName(
+  tx: Tx,
+  { id, name, isAlive }: CatalogMember,
+): { readonly name: string; readonly displaced?: CatalogNode } {
   const holder = tx.get('catalogNodes', catalogNodeKey(name));
+  if (!holder || holder.Node.ID === '' || holder.Node.ID.toLowerCase() === id.toLowerCase()) return { name };
+  if (isAlive && isDead(tx, holder.Node)) return { name, displaced: holder.Node };
   // A server whose client registers only now.
-  const isFree = !holder || holder.Node.ID === '' || (holder.Own && !tx.node(holder.Node.ID));
-  return isFree ? name : `${name}-${id.slice(0, 8)}`;
+  const isServer = holder.Own && !tx.node(holder.Node.ID);
+  return { name: isServer && !entryOf(tx, id) ? name : `${name}-${id.slice(0, 8)}` };
+}
+
+/**
+ * Rejects an agent's registration while its name belongs to another client or to a dead member. Its services would be
+ * listed with that node's address and health. @throws AppError `conflict`
+ */
+export function checkAgentOwnsName(tx: Tx, { ID, Node: name }: CatalogNode): void {
+  const row = tx.get('catalogNodes', catalogNodeKey(name));
+  if (!row?.Own || ID === '' || row.Node.ID.toLowerCase() === ID.toLowerCase()) return;
+  const holder = row.Node;
+  if (!tx.node(holder.ID) && !isDead(tx, holder)) return;
+  throw new AppError(
+    'conflict',
+    `Node name ${name} is reserved by node ${holder.ID} with name ${holder.Node} (${holder.Address}): give each agent its own name, or wait until that node is down`,
+    { status: 500 },
+  );
 }
 
 /** Registers a server or client in the catalog with its `serfHealth` check, and a server's `consul` service. */
 export function putMember(tx: Tx, member: CatalogMember, nowMs: number): void {
-  const { id, datacenter, isAlive, serverPort } = member;
+  const { name, displaced } = chooseName(tx, member);
+  // What was registered at the dead node's agent must not become healthy again under the new one.
+  if (displaced) removeNode(tx, name, nowMs);
+  const before = entryOf(tx, member.id)?.Node.Node;
+  putEntry(tx, { ...member, name }, nowMs);
+  if (before !== name)
+    for (const { ID: id } of tx.servicesByNode(member.id))
+      followService(tx, { id, nodeId: member.id }, nowMs);
+  if (displaced) followNode(tx, displaced.ID, nowMs);
+}
+
+function putEntry(tx: Tx, member: CatalogMember, nowMs: number): void {
+  const { id, name, datacenter, isAlive, serverPort } = member;
   // A server that runs a client, too, has one address here: that of its tasks.
   const client = tx.node(id);
   const address = client ? addressOf(client) : member.address;
-  const name = nameOf(tx, member);
   const family = address.includes(':') ? 'ipv6' : 'ipv4';
   const tagged = { lan: address, [`lan_${family}`]: address, wan: address, [`wan_${family}`]: address };
   // A server says itself what is to stand here.
@@ -110,14 +157,29 @@ function serviceOf(of: {
   };
 }
 
+/** Syncs client nodes to the catalog. The name of one that died or was removed passes to a live node with the same name. */
+export function followNodes(tx: Tx, ids: readonly string[], nowMs: number): void {
+  const released = new Set<string>();
+  for (const id of ids) {
+    const before = entryOf(tx, id)?.Node.Node;
+    followNode(tx, id, nowMs);
+    const after = entryOf(tx, id)?.Node;
+    if (before !== undefined && (after?.Node !== before || isDead(tx, after)))
+      released.add(catalogNodeKey(before));
+  }
+  if (released.size === 0) return;
+  for (const node of [...tx.nodes()])
+    if (released.has(catalogNodeKey(node.Name)) && isNodeAlive(node)) followNode(tx, node.ID, nowMs);
+}
+
 /** Syncs a client node to the catalog, or cleans up its catalog entry if the node no longer exists. */
-export function followNode(tx: Tx, id: string, nowMs: number): void {
+function followNode(tx: Tx, id: string, nowMs: number): void {
   const node = tx.node(id);
   if (node) {
     putMember(tx, memberOf(node), nowMs);
     return;
   }
-  const known = tx.byIndex('catalogNodes', 'id', id.toLowerCase())[0];
+  const known = entryOf(tx, id);
   if (known?.Own) removeNode(tx, known.Node.Node, nowMs);
 }
 
@@ -126,7 +188,7 @@ const addressOf = (node: Node): string =>
 
 function memberOf(node: Node): CatalogMember {
   const address = addressOf(node);
-  const isAlive = node.Status !== 'down' && node.Status !== 'disconnected';
+  const isAlive = isNodeAlive(node);
   // Nomad's own settings for its proxies are no matter of the catalog.
   const own = Object.entries(node.Meta ?? {}).filter(([key]) => !key.startsWith('connect.'));
   const meta = Object.fromEntries(own);
@@ -146,7 +208,7 @@ export interface OwnService {
 
 /** Syncs a job's service registration to the catalog, or removes it there if it no longer exists. */
 export function followService(tx: Tx, { id, nodeId }: OwnService, nowMs: number): void {
-  const node = tx.byIndex('catalogNodes', 'id', nodeId.toLowerCase())[0]?.Node.Node;
+  const node = entryOf(tx, nodeId)?.Node.Node;
   if (node === undefined) return;
   const registration = tx.serviceRegistration(id);
   // Checked here, not only at admission: a service name can be interpolated on the client.

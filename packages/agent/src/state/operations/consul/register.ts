@@ -60,12 +60,15 @@ export const mirroredEntryError = (what: string): AppError =>
 
 /** Creates or updates a catalog node. A known ID with a new name replaces the old entry. */
 export function putNode(tx: Tx, node: CatalogNode, stamp: CatalogStamp): CatalogNode {
-  const renamed =
-    node.ID === '' ? undefined : tx.byIndex('catalogNodes', 'id', node.ID.toLowerCase())[0]?.Node;
+  const known = node.ID === '' ? undefined : tx.byIndex('catalogNodes', 'id', node.ID.toLowerCase())[0];
   const key = catalogNodeKey(node.Node);
   const existing = tx.get('catalogNodes', key);
   if (!stamp.own) checkNameIsFree(tx, node, existing?.Node);
-  if (renamed && catalogNodeKey(renamed.Node) !== key) removeNode(tx, renamed.Node, stamp.nowMs);
+  if (known && catalogNodeKey(known.Node.Node) !== key) {
+    // Renaming removes the node's services, including those of its running jobs.
+    if (known.Own && !stamp.own) throw mirroredEntryError(`node ${JSON.stringify(known.Node.Node)}`);
+    removeNode(tx, known.Node.Node, stamp.nowMs);
+  }
   const own = stamp.own ?? existing?.Own ?? false;
   const row = {
     Node: {

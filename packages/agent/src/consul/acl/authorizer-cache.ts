@@ -5,6 +5,7 @@
 import { CatalogACL_Rights } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
+import { CacheRefresher, isOutage } from '../catalog/cache-refresher.ts';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileAuthorizer } from './compile-permissions.ts';
 import { anonymousId } from './require-permission.ts';
@@ -19,6 +20,8 @@ const maxAgeMs = 1_000;
 export const maxCachedAuthorizers = 1_000;
 /** Timeout in milliseconds for fetching a token's catalog permissions from the servers. After it, the call fails. */
 const callTimeoutMs = 10_000;
+/** Timeout in milliseconds for refreshing a token's cached catalog permissions. After it, the cached ones apply. */
+const refreshTimeoutMs = 1_000;
 
 export interface AuthorizerCacheOptions {
   readonly region: string;
@@ -40,6 +43,7 @@ export class AuthorizerCache {
   readonly #options: AuthorizerCacheOptions;
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
+  readonly #refresher: CacheRefresher;
   readonly #known = new Map<string, Known>();
 
   constructor(
@@ -49,6 +53,7 @@ export class AuthorizerCache {
     this.#options = options;
     this.#rpc = dependencies.rpc;
     this.#clock = dependencies.clock;
+    this.#refresher = new CacheRefresher(refreshTimeoutMs, dependencies.clock);
   }
 
   /** Returns a token's authorizer. Rejects with an AppError `denied` for an unknown token. */
@@ -56,20 +61,32 @@ export class AuthorizerCache {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#known.get(token);
     if (known && nowMs - known.atMs < maxAgeMs) return known.authorizer;
+    const { downPolicy } = this.#options;
+    const isFixed = downPolicy === 'allow' || downPolicy === 'deny';
+    if (known && !isFixed) {
+      await this.#refresher.refresh(known, () => this.#update(token));
+      return (this.#known.get(token) ?? known).authorizer;
+    }
+    try {
+      return await this.#update(token);
+    } catch (error) {
+      if (!isFixed || !isOutage(error)) throw error;
+      return downPolicy === 'allow' ? allowAll : denyAll;
+    }
+  }
+
+  /** Fetches a token's permissions and caches them. A token that the servers reject is forgotten. */
+  async #update(token: string): Promise<Authorizer> {
+    const atMs = this.#clock.monotonicMs();
     try {
       const { authorizer, explicit } = await this.#ask(token);
       this.#known.delete(token);
-      this.#known.set(token, { authorizer, explicit, atMs: nowMs });
+      this.#known.set(token, { authorizer, explicit, atMs });
       const oldest = this.#known.size > maxCachedAuthorizers ? this.#known.keys().next().value : undefined;
       if (oldest !== undefined) this.#known.delete(oldest);
       return authorizer;
     } catch (error) {
-      const { code } = AppError.from(error);
-      if (code === 'denied') this.#known.delete(token);
-      if (code !== 'unavailable' && code !== 'timeout') throw error;
-      if (this.#options.downPolicy === 'allow') return allowAll;
-      if (this.#options.downPolicy === 'deny') return denyAll;
-      if (known) return known.authorizer;
+      if (AppError.from(error).code === 'denied') this.#known.delete(token);
       throw error;
     }
   }

@@ -65,6 +65,8 @@ export class CatalogSync {
   readonly #rejected = new Map<string, string>();
   /** Whether a sync is in progress. */
   #busy = false;
+  /** Whether a caller has already waited in vain for the pending changes. */
+  #overdue = false;
   #waiting: (() => void)[] = [];
   #wake: () => void = () => {};
 
@@ -104,11 +106,16 @@ export class CatalogSync {
     this.#wake();
   }
 
-  /** Resolves when all changes are synced, or after `maxMs`. */
+  /** Resolves when all changes are synced, or after `maxMs`. During an outage, only the first caller waits. */
   async settled(maxMs: number): Promise<void> {
     if (!this.#busy && this.#dirty.size + this.#removed.size === 0) return;
+    if (this.#overdue) return;
     await new Promise<void>((resolve) => {
-      const timer = this.#deps.clock.after(maxMs, resolve, { unref: true });
+      const giveUp = (): void => {
+        this.#overdue = true;
+        resolve();
+      };
+      const timer = this.#deps.clock.after(maxMs, giveUp, { unref: true });
       this.#waiting.push(() => {
         timer.cancel();
         resolve();
@@ -127,6 +134,7 @@ export class CatalogSync {
         this.#busy = true;
         await this.#sync(isFull, signal);
         if (isFull) fullAtMs = clock.monotonicMs() + fullSyncIntervalMs;
+        this.#overdue = false;
         if (this.#dirty.size + this.#removed.size > 0) continue;
         for (const done of this.#waiting.splice(0)) done();
       } catch (error) {

@@ -203,3 +203,12 @@ test('maintenance is a critical check', async (t) => {
   await until(() => !known.has('_service_maintenance:web'));
   await off;
 });
+
+test('during an outage, TTL reports do not wait for the servers', async (t) => {
+  const { failures, local, register } = await stage(t);
+  failures.push(...Array.from({ length: 10 }, () => new AppError('unavailable', 'no servers')));
+  await register({ Name: 'web', Check: ttl() });
+  // The virtual clock stands still, so a wait would never end.
+  await local.report('service:web', { status: 'passing', output: '' });
+  assert.equal(local.check('service:web')?.Status, 'passing');
+});

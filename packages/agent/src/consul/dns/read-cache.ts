@@ -4,6 +4,7 @@
 
 import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';
+import { CacheRefresher, isOutage } from '../catalog/cache-refresher.ts';
 import type { CatalogSource, InstanceQuery, QueryCall, ReadOptions, ReadResult } from '../catalog/source.ts';
 
 /** The number of reads, each within `idleMs` of the last, after which a result is kept current by a blocking query. */
@@ -23,6 +24,8 @@ export const maxCachedResults = 5_000;
 /** The minimum delay in milliseconds between two blocking queries for the same result. */
 const pauseMs = 20;
 const retryMs = 1_000;
+/** Timeout in milliseconds for refreshing a cached DNS result. After it, the query is answered from the cache. */
+const refreshTimeoutMs = 500;
 
 type Source = Pick<CatalogSource, 'node' | 'instances' | 'execute'>;
 
@@ -43,12 +46,14 @@ export class CatalogReadCache {
   readonly #source: Source;
   readonly #clock: Clock;
   readonly #work: TaskSet;
+  readonly #refresher: CacheRefresher;
   readonly #kept = new Map<string, CachedRead>();
   #followed = 0;
 
   constructor(source: Source, dependencies: { readonly clock: Clock; readonly log: Logger }) {
     this.#source = source;
     this.#clock = dependencies.clock;
+    this.#refresher = new CacheRefresher(refreshTimeoutMs, dependencies.clock);
     this.#work = new TaskSet(dependencies.log);
   }
 
@@ -93,14 +98,29 @@ export class CatalogReadCache {
       known.readMs = nowMs;
       if (known.live) return known;
     }
+    const update = (): Promise<CachedRead> => this.#update(key, options, call);
+    const isUsable = known && options.stale && nowMs - known.atMs <= (options.maxStaleMs ?? 0);
+    if (!isUsable) return await update();
+    await this.#refresher.refresh(known, update);
+    return this.#kept.get(key) ?? known;
+  }
+
+  /** Reads a result from the servers and caches it. */
+  async #update(
+    key: string,
+    options: ReadOptions,
+    call: (options: ReadOptions) => Promise<ReadResult<unknown>>,
+  ): Promise<CachedRead> {
+    const nowMs = this.#clock.monotonicMs();
     let answer: ReadResult<unknown>;
     try {
       answer = await call(options);
     } catch (error) {
-      const isOldEnough = known && options.stale && nowMs - known.atMs <= (options.maxStaleMs ?? 0);
-      if (isOldEnough && isOutage(error)) return known;
+      // A denial that arrives late must not leave the old result in use.
+      if (!isOutage(error)) this.#kept.delete(key);
       throw error;
     }
+    const known = this.#kept.get(key);
     const kept = known ?? { answer, atMs: nowMs, readMs: nowMs, reads: 1, live: false, followed: false };
     if (!kept.live) Object.assign(kept, { answer, atMs: nowMs });
     this.#keep(key, kept);
@@ -151,10 +171,4 @@ export class CatalogReadCache {
       this.version += 1;
     }
   }
-}
-
-/** Whether an error means that no server responded. */
-function isOutage(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  return code === 'unavailable' || code === 'timeout';
 }

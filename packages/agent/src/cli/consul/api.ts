@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
 import { type FlagSpecs, type Flags, parseGoBool } from '../flags.ts';
+import { connectWithContext } from './context-connection.ts';
 
 const text = (hint: string, help: string): FlagSpecs[string] => ({ kind: 'text', hint, help });
 
@@ -15,7 +16,10 @@ export const consulFlags: FlagSpecs = {
     'address',
     'Address of an agent with the catalog. Default: CONSUL_HTTP_ADDR, else http://127.0.0.1:8500.',
   ),
-  token: text('secret', 'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else the agent’s default token.'),
+  token: text(
+    'secret',
+    'Secret ID of a token. Default: CONSUL_HTTP_TOKEN, else that of the saved context, else the agent’s default token.',
+  ),
   'token-file': text('path', 'File with the secret ID, instead of -token. Default: CONSUL_HTTP_TOKEN_FILE.'),
   datacenter: text('name', 'Datacenter to query. Default: the agent’s datacenter.'),
   stale: { kind: 'bool', help: 'Allow any server to respond, even without a leader.' },
@@ -180,13 +184,13 @@ export function consulCommand({ flags = {}, run, ...command }: ConsulCommand): C
         context,
         flags: given,
         args,
-        api: apiOf(context, given),
+        api: await apiOf(context, given),
         print: (line) => context.ui.output(line),
       }),
   };
 }
 
-function apiOf(context: CommandContext, flags: Flags): ConsulApi {
+async function apiOf(context: CommandContext, flags: Flags): Promise<ConsulApi> {
   const { env } = context;
   const pick = (flag: string, variable: string): string =>
     flags.has(flag) ? flags.text(flag) : (env[variable] ?? '');
@@ -204,7 +208,20 @@ function apiOf(context: CommandContext, flags: Flags): ConsulApi {
     serverName: pick('tls-server-name', 'CONSUL_TLS_SERVER_NAME'),
     skipVerify: !truth('CONSUL_HTTP_SSL_VERIFY', true),
   };
-  const address = addressOf(pick('http-addr', 'CONSUL_HTTP_ADDR'), truth('CONSUL_HTTP_SSL', false));
+  const [setAddress, secure] = [pick('http-addr', 'CONSUL_HTTP_ADDR'), truth('CONSUL_HTTP_SSL', false)];
+  const address = addressOf(setAddress, secure);
+  const httpAuth = env['CONSUL_HTTP_AUTH'] ?? '';
+  const tokenFile = pick('token-file', 'CONSUL_HTTP_TOKEN_FILE');
+  const setToken = pick('token', 'CONSUL_HTTP_TOKEN');
+  const always = { dc: flags.text('datacenter'), stale: flags.bool('stale') };
+  const hasCredentials =
+    flags.has('token') || [setToken, tokenFile, httpAuth, ...Object.values(tls)].some(Boolean);
+  const saved =
+    hasCredentials || context.transport
+      ? undefined
+      : await connectWithContext(context, setAddress === '' && !secure ? undefined : address);
+  if (saved)
+    return new ConsulApi({ token: async () => saved.token, always, signal: context.signal }, saved.send);
   const transport =
     context.transport ??
     nodeTransport({
@@ -213,15 +230,13 @@ function apiOf(context: CommandContext, flags: Flags): ConsulApi {
       region: '',
       namespace: '',
       token: '',
-      httpAuth: env['CONSUL_HTTP_AUTH'] ?? '',
+      httpAuth,
       tls,
     }).send;
   const token = async (): Promise<string> => {
-    const file = pick('token-file', 'CONSUL_HTTP_TOKEN_FILE');
-    if (flags.has('token') || file === '') return pick('token', 'CONSUL_HTTP_TOKEN');
-    return (await context.readInput(file, 4_096)).trim();
+    if (flags.has('token') || tokenFile === '') return setToken;
+    return (await context.readInput(tokenFile, 4_096)).trim();
   };
-  const always = { dc: flags.text('datacenter'), stale: flags.bool('stale') };
   return new ConsulApi({ token, always, signal: context.signal }, transport);
 }
 

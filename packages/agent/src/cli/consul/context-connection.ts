@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MPL-2.0
+// Connects `consul` commands through the context that "serai up" saved. Its token goes only to the catalog's HTTPS port,
+// after the agent has shown a certificate of the context's cluster: anything may listen on the plain HTTP port.
+
+import type { ApiTransport } from '@serai/api';
+import type { CommandContext } from '../command.ts';
+import { nodeTransport } from '../connection/api.ts';
+import { isSameLocalEndpoint } from '../connection/local-endpoint.ts';
+import { readContextIfValid, type SavedContext } from '../context/saved-context.ts';
+
+/** The catalog's default HTTPS port on this machine. */
+const localHttpsAddress = 'https://127.0.0.1:8501';
+/** Timeout in milliseconds for verifying the agent of the saved context. After it, the context is not used. */
+const verifyTimeoutMs = 10_000;
+
+/** A transport to a Consul-compatible agent, and the token to send over it. */
+export interface ConsulConnection {
+  readonly send: ApiTransport;
+  readonly token: string;
+}
+
+/**
+ * Connects with the saved context's certificate and token. Returns undefined if there is no such context, or if its
+ * agent is not what responds at the address.
+ * @param address the URL that the user set, or undefined for this machine's catalog
+ */
+export async function connectWithContext(
+  context: Pick<CommandContext, 'env' | 'clock' | 'ui' | 'signal'>,
+  address: string = localHttpsAddress,
+): Promise<ConsulConnection | undefined> {
+  const saved = address.startsWith('https://') ? readContextIfValid(context.env) : undefined;
+  if (!saved?.token || (address !== localHttpsAddress && !isHostOf(saved, address))) return undefined;
+  const { caCert, clientCert, clientKey, serverName } = saved;
+  const tls = { caCert, caPath: '', clientCert, clientKey, serverName, skipVerify: false };
+  const settings = {
+    address,
+    anyServer: false,
+    region: '',
+    namespace: '',
+    token: '',
+    httpAuth: '',
+    tls,
+    saved,
+  };
+  const transport = nodeTransport(settings, context);
+  try {
+    const signal = AbortSignal.any([context.signal, AbortSignal.timeout(verifyTimeoutMs)]);
+    await (await transport.send({ method: 'GET', path: '/', headers: {}, signal })).text();
+  } catch {
+    transport.close();
+    return undefined;
+  }
+  return { send: transport.send, token: saved.token.reveal() };
+}
+
+/** Whether a URL names the machine of the context's agent, on any port. */
+function isHostOf(saved: SavedContext, address: string): boolean {
+  if (!URL.canParse(address) || !URL.canParse(saved.address)) return false;
+  const [own, other] = [new URL(saved.address), new URL(address)];
+  other.port = own.port;
+  return own.host === other.host || isSameLocalEndpoint(own.href, other.href);
+}

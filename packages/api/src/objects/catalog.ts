@@ -181,3 +181,6 @@ export const UserEvent = struct('UserEvent', {
   LTime: uint,
 });
 export interface UserEvent extends Static<typeof UserEvent> {}
+
+/** The Consul version that the catalog reports. Clients and job constraints check it before they use newer features. */
+export const consulVersion = '1.16.0';

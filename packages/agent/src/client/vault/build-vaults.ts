@@ -12,6 +12,7 @@ import {
   VaultSource,
 } from '#vault';
 import { deviceFingerprinters } from '../devices/fingerprinter.ts';
+import { catalogFingerprinter } from '../fingerprint/detectors/consul.ts';
 import { fingerprinters } from '../fingerprint/detectors/list.ts';
 import { vaultFingerprinter } from '../fingerprint/detectors/vault.ts';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
@@ -73,12 +74,11 @@ export function clientFingerprinters(
   dependencies: Dependencies,
 ): readonly Fingerprinter[] {
   const connect = connector(dependencies, []);
-  const consul = dependencies.consul ? [dependencies.consul.fingerprinter] : [];
   return [
     ...fingerprinters,
     ...deviceFingerprinters(dependencies.devices),
     vaultFingerprinter({ ...dependencies, vaults, connect }),
-    ...consul,
+    dependencies.consul?.fingerprinter ?? catalogFingerprinter,
   ];
 }
 

@@ -2,6 +2,7 @@
 // Fingerprints the local Consul agent. It is not dropped during a temporary outage, and services are registered when it
 // returns.
 
+import { consulVersion } from '@serai/api';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** Interval in milliseconds between fingerprints. */
@@ -38,6 +39,24 @@ export function consulFingerprinter(consul: Agent): Fingerprinter {
     },
   };
 }
+
+/**
+ * Advertises the built-in catalog as this node's Consul. Jobs exported from Nomad have a constraint on `consul.version`.
+ */
+export const catalogFingerprinter: Fingerprinter = {
+  name: 'consul',
+  periodMs: 0,
+  detect: async ({ options: { catalog, datacenter } }) =>
+    catalog
+      ? {
+          attributes: {
+            'consul.version': consulVersion,
+            'consul.datacenter': datacenter,
+            'consul.builtin': 'true',
+          },
+        }
+      : {},
+};
 
 function attributesOf({ Config, DebugConfig, Member }: Self): Readonly<Record<string, string>> {
   const all = {

@@ -6,6 +6,7 @@ import {
   Catalog_ListNodes,
   Catalog_ServiceInstances,
   type CatalogNode,
+  consulVersion,
 } from '@serai/api';
 import { AppError } from '#base';
 import { allows, requirePermission } from '#consul';
@@ -19,9 +20,6 @@ import type { Outcome } from '../../response/outcome.ts';
 import { authorizerOf, enableOf } from './agent-services.ts';
 import { get, put, requiredParam } from './entry.ts';
 import { agentOf, done, json, readArgs } from './rpc-call.ts';
-
-/** The Consul version that the agent reports. Clients check it before they use newer features. */
-export const consulVersion = '1.16.0';
 
 async function mayRead(call: Call, needed: 'read' | 'write' = 'read'): Promise<void> {
   requirePermission(await authorizerOf(call), `agent:${needed}`, agentOf(call).local.options.node);

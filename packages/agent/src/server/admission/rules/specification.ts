@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-import type { Job } from '@serai/api';
+import type { Job, Node } from '@serai/api';
 import { validateInSlices } from '#model';
 import type { StateReader } from '#state';
 import type { AdmissionRule } from '../rule.ts';
@@ -20,10 +20,12 @@ export const specificationRule: AdmissionRule = {
 function hasConsul(state: StateReader, { TaskGroups: groups }: Job): boolean {
   const owners = (groups ?? []).flatMap((group) => [group, ...(group.Tasks ?? [])]);
   const isWanted = owners.some(({ Services }) => Services?.some(({ Provider }) => Provider !== 'nomad'));
-  return (
-    isWanted && [...state.nodes()].some(({ Attributes }) => Attributes?.['consul.version'] !== undefined)
-  );
+  return isWanted && [...state.nodes()].some(hasExternalConsul);
 }
+
+/** A client's built-in catalog does not count, since it works only if the servers have it too. */
+const hasExternalConsul = ({ Attributes }: Node): boolean =>
+  Attributes?.['consul.version'] !== undefined && Attributes['consul.builtin'] === undefined;
 
 /** Whether `memory_max` takes effect in this node pool. */
 function allowsOversubscription(state: StateReader, pool: string): boolean {

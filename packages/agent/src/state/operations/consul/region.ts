@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Mirrors the region's own nodes, servers and job services into the catalog.
 
-import type { CatalogCheck, CatalogNode, CatalogService, Node, ServiceRegistration } from '@serai/api';
+import {
+  type CatalogCheck,
+  type CatalogNode,
+  type CatalogService,
+  consulVersion,
+  type Node,
+  type ServiceRegistration,
+} from '@serai/api';
 import { AppError } from '#base';
 import type { CatalogNodeRow } from '../../tables/consul-rows.ts';
 import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
@@ -21,8 +28,6 @@ export interface CatalogMember {
   readonly serverPort?: number | undefined;
 }
 
-/** The Consul version in node metadata. Clients check it before they use newer features. */
-const catalogVersion = '1.16.0';
 /** The ID of the built-in check that reflects whether a node's agent is alive. */
 export const serfHealth = 'serfHealth';
 /** The catalog service name under which the servers are registered. */
@@ -114,7 +119,7 @@ function putEntry(tx: Tx, member: CatalogMember, nowMs: number): void {
     Address: address,
     Datacenter: datacenter,
     TaggedAddresses: tagged,
-    Meta: { ...(member.meta ?? known), 'consul-network-segment': '', 'consul-version': catalogVersion },
+    Meta: { ...(member.meta ?? known), 'consul-network-segment': '', 'consul-version': consulVersion },
     CreateIndex: 0,
     ModifyIndex: 0,
   };

@@ -155,6 +155,7 @@ export class CatalogSync {
   }
 
   async #pause(ms: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return;
     await new Promise<void>((resolve) => {
       const timer = this.#deps.clock.after(ms, resolve, { unref: true });
       this.#wake = () => {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -15,13 +15,16 @@ import { LocalCatalog, minReapAfterMs, reapMs } from './local-catalog.ts';
 const second = 1e9;
 
 interface Stage {
+  readonly clock?: VirtualClock;
   readonly path?: string;
   readonly scripts?: boolean;
   readonly localScripts?: boolean;
 }
 
-async function stage(t: TestContext, { path, scripts = false, localScripts = false }: Stage = {}) {
-  const clock = new VirtualClock();
+async function stage(
+  t: TestContext,
+  { clock = new VirtualClock(), path, scripts = false, localScripts = false }: Stage = {},
+) {
   const known = new Map<string, string>();
   const failures: AppError[] = [];
   const ran: string[] = [];
@@ -211,4 +214,26 @@ test('during an outage, TTL reports do not wait for the servers', async (t) => {
   // The virtual clock stands still, so a wait would never end.
   await local.report('service:web', { status: 'passing', output: '' });
   assert.equal(local.check('service:web')?.Status, 'passing');
+});
+
+test('a TTL that runs out while the agent is off is critical after the start', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'catalog-ttl-'));
+  const path = join(directory, 'registrations.json');
+  const { clock, local, register } = await stage(t, { path });
+  const Checks = [ttl({ CheckID: 'short', TTL: 2 * second }), ttl({ CheckID: 'long', TTL: 600 * second })];
+  await register({ Name: 'web', Checks });
+  for (const id of ['short', 'long']) await local.report(id, { status: 'passing', output: 'fine' });
+  await local.stop();
+  const stored = readFileSync(path, 'utf8');
+  await clock.advance(3_000);
+  const restart = async (text: string) => {
+    writeFileSync(path, text);
+    const again = (await stage(t, { path, clock })).local;
+    await again.stop();
+    return again.checks().map(({ Status, Output }) => `${Status}: ${Output}`);
+  };
+  assert.deepEqual(await restart(stored), ['critical: TTL expired', 'passing: fine']);
+  const ofRelease = stored.replaceAll(/"expiresAtMs":\d+,/g, '');
+  assert.deepEqual(await restart(ofRelease), ['passing: fine', 'passing: fine']);
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
 });

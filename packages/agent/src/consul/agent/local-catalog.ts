@@ -53,11 +53,14 @@ interface LocalCheck {
   check: CatalogCheck;
   /** In monotonic milliseconds. Undefined while the check is not critical. */
   criticalSinceMs: number | undefined;
+  /** When a TTL check's last reported status expires, in Unix milliseconds. */
+  expiresAtMs: number | undefined;
   stop: () => void;
 }
 
 const maintenanceText = (what: string): string =>
   `Maintenance mode is enabled for this ${what}, but no reason was provided. This is a default message.`;
+const ttlExpired: CheckOutcome = { status: 'critical', output: 'TTL expired' };
 const nodeMaintenance = '_node_maintenance';
 const serviceMaintenance = '_service_maintenance:';
 
@@ -93,10 +96,13 @@ export class LocalCatalog implements Startable {
     const stored = await this.#store?.read();
     this.#configured = new Set(stored?.configured);
     for (const definition of stored?.services ?? []) this.#putService(definition);
-    for (const { definition, status, output } of stored?.checks ?? []) {
+    for (const { definition, status, output, expiresAtMs } of stored?.checks ?? []) {
       this.#putCheck(definition);
       const local = this.#checks.get(idOf(definition));
-      if (local) local.check = { ...local.check, Status: status, Output: output };
+      if (!local) continue;
+      local.expiresAtMs = expiresAtMs ?? local.expiresAtMs;
+      const isExpired = expiresAtMs !== undefined && expiresAtMs <= this.#deps.clock.nowMs();
+      this.#take(local.check.CheckID, isExpired ? ttlExpired : { status: worstOf([status]), output });
     }
     this.#sync.start(stored?.removed ?? []);
     this.#reaping = this.#deps.clock.every(reapMs, () => this.#reap(), { unref: true });
@@ -255,6 +261,7 @@ export class LocalCatalog implements Startable {
       throw new AppError('invalid', `CheckID ${JSON.stringify(id)} does not have associated TTL`, {
         status: 500,
       });
+    local.expiresAtMs = this.#expiryOf(local.definition);
     this.#expect(local);
     this.#take(id, found);
     await this.#changed();
@@ -302,7 +309,8 @@ export class LocalCatalog implements Startable {
     const fresh = isMaintenance ? { ...row, Type: 'maintenance' } : row;
     // The previous result stands until the check runs again.
     const check = known ? { ...fresh, Status: known.check.Status, Output: known.check.Output } : fresh;
-    const local: LocalCheck = { definition, check, criticalSinceMs: undefined, stop: () => {} };
+    const expiresAtMs = check.Type === 'ttl' ? (known?.expiresAtMs ?? this.#expiryOf(definition)) : undefined;
+    const local: LocalCheck = { definition, check, criticalSinceMs: undefined, expiresAtMs, stop: () => {} };
     this.#checks.set(id, local);
     if (check.Status === 'critical') local.criticalSinceMs = this.#deps.clock.monotonicMs();
     if (!isMaintenance) this.#begin(local);
@@ -336,15 +344,17 @@ export class LocalCatalog implements Startable {
     });
   }
 
+  #expiryOf({ TTL }: CheckDefinition): number {
+    return Math.ceil(this.#deps.clock.nowMs() + TTL / 1e6);
+  }
+
   /** Restarts a TTL check's timer, which marks it critical on expiry. */
   #expect(local: LocalCheck): void {
     const { TTL } = local.definition;
     local.stop();
-    const timer = this.#deps.clock.after(
-      TTL / 1e6,
-      () => this.#take(local.check.CheckID, { status: 'critical', output: 'TTL expired' }),
-      { unref: true },
-    );
+    const timer = this.#deps.clock.after(TTL / 1e6, () => this.#take(local.check.CheckID, ttlExpired), {
+      unref: true,
+    });
     local.stop = () => timer.cancel();
   }
 
@@ -412,8 +422,9 @@ export class LocalCatalog implements Startable {
   async #save(): Promise<void> {
     await this.#store?.write({
       services: [...this.#services.values()].map(({ definition }) => definition),
-      checks: [...this.#checks.values()].map(({ definition, check }) => ({
+      checks: [...this.#checks.values()].map(({ definition, check, expiresAtMs }) => ({
         definition,
+        expiresAtMs,
         status: check.Status,
         output: check.Output,
       })),

@@ -3,7 +3,7 @@
 // user may read them.
 
 import { readFile } from 'node:fs/promises';
-import { decode, list, str, struct } from '@serai/api';
+import { decode, int, list, opt, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 
@@ -12,6 +12,8 @@ export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;
   readonly output: string;
+  /** When a TTL check's status expires, in Unix milliseconds. Files of 0.2.0 lack it. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** The contents of the file that persists an agent's services and checks. */
@@ -28,7 +30,9 @@ const nothing: StoredRegistrations = { services: [], checks: [], removed: [] };
 
 const fileSchema = struct('StoredRegistrations', {
   services: list(ServiceDefinition),
-  checks: list(struct('StoredCheck', { definition: CheckDefinition, status: str, output: str })),
+  checks: list(
+    struct('StoredCheck', { definition: CheckDefinition, status: str, output: str, expiresAtMs: opt(int) }),
+  ),
   removed: list(str),
   configured: list(str),
 });

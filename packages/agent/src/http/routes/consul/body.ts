@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { decodeStrict } from '#consul';
 import type { Call } from '../../request/call.ts';
 import { maxValueBytes } from './entry.ts';
+import { checkBodyScope } from './scope.ts';
 
 /** Which setting of Consul a limit is known as. */
 type Limit = 'kv_max_value_size' | 'txn_max_req_len';
@@ -32,7 +33,7 @@ export async function rawBody(call: Call, limit: Limit = 'kv_max_value_size'): P
 
 /** Decodes a Consul API request's JSON body, rejecting unknown fields. `what` starts the error message. */
 export async function jsonBody<S extends Schema>(call: Call, schema: S, what?: string): Promise<Static<S>> {
-  return decodeStrict(schema, await rawBody(call, 'txn_max_req_len'), what);
+  return checkBodyScope(decodeStrict(schema, await rawBody(call, 'txn_max_req_len'), what));
 }
 
 /**
@@ -42,5 +43,5 @@ export async function jsonBody<S extends Schema>(call: Call, schema: S, what?: s
 export async function optionalBody<S extends Schema>(call: Call, schema: S): Promise<Static<S> | undefined> {
   const bytes = await rawBody(call);
   if (bytes.length === 0) return undefined;
-  return decode(schema, decodeStrict(any, bytes));
+  return checkBodyScope(decode(schema, decodeStrict(any, bytes)));
 }

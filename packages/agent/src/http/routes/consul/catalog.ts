@@ -32,7 +32,7 @@ import { get, put, requiredParam } from './entry.ts';
 import { agentOf, json, read, readResponse, writeArgs } from './rpc-call.ts';
 import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 
-/** Fields of later or Enterprise versions, which are accepted and ignored. */
+/** Fields of later or Enterprise versions, which are accepted with their default values. */
 const beyond = { Namespace: str, Partition: str, PeerName: str, Locality: any } as const;
 const address = struct('ServiceAddress', { Address: str, Port: int });
 

@@ -8,6 +8,7 @@ import { type ConsulPermission, requirePermission, sensitivePermission } from '#
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './rpc-call.ts';
+import { scopeCheck } from './scope.ts';
 
 /** Maximum size in bytes of a KV value or a whole transaction. Larger requests get a 413. */
 export const maxValueBytes = 512 * 1024;
@@ -64,9 +65,11 @@ function entries(
     },
   };
   const right = sensitivePermission(path, !reads);
+  const checkScope = scopeCheck(path);
   const checked: ConsulHandler = (call) => {
     agentOf(call).admit({ path, writes: !reads, from: call.head.remoteAddress });
     checkPath(call);
+    checkScope(call);
     return right ? requireExplicitPermission(call, right).then(() => handle(call)) : handle(call);
   };
   const bare = /^(.*\/):\w+$/.exec(path)?.[1];

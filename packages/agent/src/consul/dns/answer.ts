@@ -116,6 +116,8 @@ class QueryResolver {
         return undefined;
       case 'empty':
         return { answers: [] };
+      case 'datacenter':
+        return await this.#datacenter(lookup.datacenter);
       case 'domain':
         return await this.#ofDomain();
       case 'address': {
@@ -127,10 +129,23 @@ class QueryResolver {
       case 'node':
         return await this.#node(lookup);
       case 'service':
-        return await this.#service(lookup);
+        return (await this.#service(lookup)) ?? parentOfSrvNames(lookup.service, lookup.tag);
       case 'query':
-        return await this.#query(lookup);
+        return lookup.query === '_tcp' ? { answers: [] } : await this.#query(lookup);
     }
+  }
+
+  /** Returns undefined if there is no such datacenter. */
+  async #datacenter(datacenter: string): Promise<LookupResult | undefined> {
+    const { settings, source } = this.#deps;
+    try {
+      if (datacenter !== settings.datacenter)
+        await this.#read((options) => source.instances({ service: 'consul' }, options), datacenter);
+    } catch (error) {
+      if (hasReason(error, 'no-path-to-region')) return undefined;
+      throw error;
+    }
+    return { answers: [] };
   }
 
   async #node(lookup: Extract<Lookup, { kind: 'node' }>): Promise<LookupResult | undefined> {
@@ -278,6 +293,11 @@ class QueryResolver {
       numbers: [Math.floor(this.#deps.nowMs() / 1_000), refresh, retry, expire, minTtl],
     };
   }
+}
+
+/** `_tcp.service.consul` and `_<tag>.service.consul` have SRV names below them, so they must not get NXDOMAIN. */
+function parentOfSrvNames(service: string, tag: string): LookupResult | undefined {
+  return tag === '' && service.startsWith('_') ? { answers: [] } : undefined;
 }
 
 function shuffled<T>(items: readonly T[], random: Pick<Random, 'float'>): T[] {

@@ -19,6 +19,8 @@ export type Lookup =
   | { readonly kind: 'address'; readonly address: Uint8Array }
   /** The domain itself. */
   | { readonly kind: 'domain' }
+  /** `dc1.consul`: an empty non-terminal if that datacenter exists. */
+  | { readonly kind: 'datacenter'; readonly datacenter: string }
   /** An empty non-terminal: it has no records, but must not get NXDOMAIN (RFC 8020). */
   | { readonly kind: 'empty' }
   /** A name in the catalog's domain that has no valid form. */
@@ -73,7 +75,16 @@ function inDomain(labels: readonly string[], type: number): Lookup {
       return datacenter === undefined ? none : service(labels.slice(0, at + 1), datacenter, false);
     }
   }
-  return none;
+  return withoutKind(labels);
+}
+
+/** Parses a name without a label such as `service`. It has no records of this type, but names at or below it may. */
+function withoutKind(labels: readonly string[]): Lookup {
+  // `_web._tcp.consul` has SRV records, and a resolver that minimizes names asks for its A records first.
+  const marked = labels.slice(0, 2).findLastIndex((label) => label.startsWith('_')) + 1;
+  const datacenter = datacenterOf(labels.slice(marked));
+  if (datacenter === undefined) return none;
+  return datacenter === '' || datacenter === 'dc' ? { kind: 'empty' } : { kind: 'datacenter', datacenter };
 }
 
 /** `dc1` or, newer, `dc1.dc`; undefined: a place that we know nothing of, such as a partition. */

@@ -25,6 +25,7 @@ export {
 } from './catalog/input/configured-registrations.ts';
 export * from './catalog/input/decode.ts';
 export * from './catalog/input/definitions.ts';
+export { serviceMetaProblem } from './catalog/input/service-limits.ts';
 export * from './catalog/query-template.ts';
 export { rpcSource } from './catalog/rpc-source.ts';
 export type * from './catalog/source.ts';

@@ -6,7 +6,18 @@ import { CatalogCheck, CatalogNode, CatalogService, KvPair } from './catalog.ts'
 
 /** One operation of a Consul transaction, on a key, node, service or check. */
 export const TxnOp = struct('TxnOp', {
-  KV: ptr(struct('TxnKVOp', { Verb: str, Key: str, Value: bytes, Flags: uint, Index: uint, Session: str })),
+  KV: ptr(
+    struct('TxnKVOp', {
+      Verb: str,
+      Key: str,
+      Value: bytes,
+      Flags: uint,
+      /** The digits of flags above 2^53. */
+      LongFlags: opt(str),
+      Index: uint,
+      Session: str,
+    }),
+  ),
   Node: ptr(struct('TxnNodeOp', { Verb: str, Node: CatalogNode })),
   Service: ptr(struct('TxnServiceOp', { Verb: str, Node: str, Service: CatalogService })),
   Check: ptr(struct('TxnCheckOp', { Verb: str, Check: CatalogCheck })),

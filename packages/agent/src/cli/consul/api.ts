@@ -65,7 +65,7 @@ function hintFor(error: ApiError): string {
     return 'ACLs are already bootstrapped. If the token is lost, see "serai consul acl bootstrap -help" for how to reset.';
   if (hasApiReason(error, 'consul-not-bootstrapped'))
     return 'There is no token yet: "consul acl bootstrap" creates the first one.';
-  if (hasApiReason(error, 'consul-token-not-found'))
+  if (error.status !== 404 && hasApiReason(error, 'consul-token-not-found'))
     return 'The catalog does not know the token in -token or CONSUL_HTTP_TOKEN.';
   if (error.status === 403)
     return 'Pass a token with the required permissions in -token or CONSUL_HTTP_TOKEN.';

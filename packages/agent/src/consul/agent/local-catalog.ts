@@ -15,6 +15,7 @@ import {
 } from '../catalog/input/check-rules.ts';
 import type { ConfiguredRegistrations } from '../catalog/input/configured-registrations.ts';
 import { CheckDefinition, type ServiceDefinition } from '../catalog/input/definitions.ts';
+import { validateWeightsAndMeta } from '../catalog/input/service-limits.ts';
 import { type AgentIdentity, CatalogSync, type CatalogSyncDependencies } from './catalog-sync.ts';
 import { type RunnerDependencies, runCheck } from './check-runner.ts';
 import { LocalStore } from './local-store.ts';
@@ -181,6 +182,7 @@ export class LocalCatalog implements Startable {
     definition: ServiceDefinition,
     { replaceChecks = false }: { readonly replaceChecks?: boolean } = {},
   ): Promise<void> {
+    validateWeightsAndMeta(definition);
     this.#addService(definition, replaceChecks);
     await this.#changed();
   }

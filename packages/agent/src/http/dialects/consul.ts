@@ -16,6 +16,11 @@ export const consulDialect: Dialect = {
   failure: describe,
   withWarnings: (value) => value,
   unknownPath,
+  missingSlash: (path, search) => ({
+    status: 301,
+    text: '',
+    headers: ['Location', `${encodeURI(path)}/${search === '' ? '' : `?${search}`}`],
+  }),
   wrongMethod: (method, methods) => {
     const headers = ['Allow', ['OPTIONS', ...methods].join(',')];
     if (method === 'OPTIONS') return { status: 200, text: '', headers };

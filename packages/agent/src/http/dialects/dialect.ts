@@ -28,6 +28,8 @@ export interface Dialect {
   readonly withWarnings: (value: unknown, warnings: readonly string[]) => unknown;
   /** Responds to an unknown path. Default: the web UI, or a 404. */
   readonly unknownPath?: (path: string) => PlainResponse;
+  /** Responds to a path that is known only with a trailing slash. Default: as to an unknown path. */
+  readonly missingSlash?: (path: string, search: string) => PlainResponse;
   /** Responds to an unsupported method on a known path. Default: as Nomad does. */
   readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainResponse;
 }

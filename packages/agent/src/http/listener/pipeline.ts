@@ -255,6 +255,8 @@ export class Pipeline {
   /** Serves a path that matches no route: the web UI, or a 404. */
   async #unknownPath({ request, response, target }: Exchange): Promise<void> {
     const { writer, ui, api } = this.#parts;
+    if (api.dialect.missingSlash && this.#table.find(`${target.path}/`))
+      return writer.plain(response, api.dialect.missingSlash(target.path, target.search));
     if (api.dialect.unknownPath) return writer.plain(response, api.dialect.unknownPath(target.path));
     const method = effectiveMethod(request.method);
     if (target.path === '/' || target.path === '/ui') {

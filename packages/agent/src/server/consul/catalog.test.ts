@@ -203,6 +203,23 @@ test('a lock is lost with its session, and nobody gets it before the delay is ov
   await assert.rejects(lock(other, 'another'), /invalid session/);
 });
 
+test('a lock delay above a minute lasts a minute', async (t) => {
+  const { server, rpc, register } = await stage(t);
+  await register('web');
+  const apply = (Op: string, fields: Partial<CatalogSession>) =>
+    rpc.call(
+      Session_Apply,
+      make(Session_Apply.request, { ...region, Op, Session: make(CatalogSession, fields) }),
+    );
+  const { ID } = await apply('create', { Node: 'outside', Behavior: 'release', LockDelay: 90e9 });
+  const Pair = make(KvPair, { Key: 'leader', Session: ID });
+  await rpc.call(KVS_Apply, make(KVS_Apply.request, { ...region, Op: 'lock', Pair }));
+  await apply('destroy', { ID });
+  const { store, clock } = server.context;
+  const leftMs = (store.snapshot().get('kvTraces', 'leader')?.DelayUntil ?? 0) - clock.nowMs();
+  assert.ok(leftMs > 30_000 && leftMs <= 60_000, `${leftMs} ms`);
+});
+
 test('a session ends with its node, one without checks only by its time', async (t) => {
   const { rpc } = await stage(t);
   const node = mockNode({ Name: 'one' });

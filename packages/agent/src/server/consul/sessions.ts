@@ -14,8 +14,6 @@ import { authorizerOf, visible } from './permissions.ts';
 export const minSessionTtlMs = 10_000;
 /** Maximum TTL in milliseconds of a Consul session. Longer ones are rejected. */
 export const maxSessionTtlMs = 24 * 3_600_000;
-/** Maximum lock delay in milliseconds, during which a lost lock can't be acquired. Longer ones are rejected. */
-export const maxLockDelayMs = 60_000;
 
 const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
@@ -57,8 +55,7 @@ function checkSession({ Node: node, Behavior: behavior, TTL, LockDelay: delay }:
   if (node === '') throw invalidRequest('Must provide Node');
   if (behavior !== 'release' && behavior !== 'delete')
     throw invalidRequest(`Invalid Behavior setting '${behavior}'`);
-  if (delay < 0 || delay / 1e6 > maxLockDelayMs)
-    throw invalidRequest(`Invalid LockDelay: it must be between 0s and ${maxLockDelayMs / 1000}s`);
+  if (delay < 0) throw invalidRequest('Invalid LockDelay: it must not be negative');
   if (TTL === '') return;
   const ttl = parseDuration(TTL);
   if (ttl === undefined) throw invalidRequest(`Session TTL '${TTL}' invalid: time: invalid duration ${TTL}`);

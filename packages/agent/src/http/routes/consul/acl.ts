@@ -79,8 +79,10 @@ async function find(
 ): Promise<Outcome> {
   const found = await read(call, CatalogACL_Read, { Kind: kind.kind, ID: '', Name: '', ...by });
   const object = found.reply[kind.object];
-  if (!object) throw new AppError('denied', 'ACL not found');
-  return readResponse(object, found);
+  if (object) return readResponse(object, found);
+  // Consul responds with 403 for a missing policy or token, and with 404 for the other kinds.
+  if (kind.object === 'Policy' || kind.object === 'Token') throw new AppError('denied', 'ACL not found');
+  throw new AppError('not-found', `Requested ${kind.what} does not exist: ACL not found`);
 }
 
 async function list(call: Call, kind: string, of: Kind['list']): Promise<Outcome> {

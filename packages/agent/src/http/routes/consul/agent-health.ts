@@ -38,8 +38,14 @@ function readResponse(
   of: { readonly status: Status; readonly code: number; readonly reason: string; readonly value: unknown },
 ): Outcome {
   const headers = { 'X-Consul-Reason': encodeURI(of.reason).replaceAll('%20', ' ') };
-  if (call.search.get('format') === 'text')
-    return { kind: 'text', text: of.status, contentType: 'text/plain', status: of.code, headers };
+  if (call.search.get('format') === 'text' || call.head.headers.accept?.startsWith('text/plain'))
+    return {
+      kind: 'text',
+      text: of.code === 404 ? of.reason : of.status,
+      contentType: 'text/plain',
+      status: of.code,
+      headers,
+    };
   return { kind: 'json', value: of.value, status: of.code, headers };
 }
 

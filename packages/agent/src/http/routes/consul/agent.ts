@@ -7,6 +7,8 @@ import {
   Catalog_ServiceInstances,
   type CatalogNode,
   consulVersion,
+  make,
+  Status_Leader,
 } from '@serai/api';
 import { AppError } from '#base';
 import { allows, requirePermission } from '#consul';
@@ -61,10 +63,20 @@ async function self(call: Call): Promise<Outcome> {
         services: String(local.services().length),
       },
       build: { prerelease: '', revision: '', version: consulVersion, version_metadata: '' },
-      consul: { server: String(isServer) },
+      consul: { server: String(isServer), ...(isServer ? await leaderStats(call, stats) : {}) },
     },
     Meta: { 'consul-network-segment': '' },
   });
+}
+
+/** Returns a server's view of the leader. The address is '' if there is none. */
+async function leaderStats(
+  call: Call,
+  stats: Readonly<Record<string, Readonly<Record<string, string>> | null>> | null,
+): Promise<Readonly<Record<string, string>>> {
+  const args = make(Status_Leader.request, { Region: agentOf(call).local.options.region, AllowStale: true });
+  const address = await call.services.rpc.call(Status_Leader, args, call).catch(() => '');
+  return { leader: stats?.['nomad']?.['leader'] ?? 'false', leader_addr: address };
 }
 
 interface MemberInfo {

@@ -25,6 +25,8 @@ import {
   struct,
   uint,
 } from '@serai/api';
+import { AppError } from '#base';
+import { serviceMetaProblem } from '#consul';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
@@ -174,6 +176,13 @@ async function register(call: Call): Promise<Outcome> {
     checkFrom(check, name),
   );
   const Service = body.Service && serviceFrom(body.Service);
+  const problem = Service && serviceMetaProblem(Service.Meta);
+  if (problem)
+    throw new AppError(
+      'invalid',
+      `failed inserting service: Invalid Service Meta for node ${name} and serviceID ${Service.ID}: ${problem}`,
+      { status: 500 },
+    );
   const args = { ...writeArgs(call, body.Datacenter), Node, SkipNodeUpdate, Service, Checks };
   await call.services.rpc.call(Catalog_Register, args, call);
   return json(true);
@@ -278,7 +287,7 @@ const instancesOf =
   async (call: Call): Promise<Outcome> => {
     const ServiceName = requiredParam(call, 'Missing service name');
     filterOf(call, flat);
-    const Tags = call.search.getAll('tag').filter((tag) => tag !== '');
+    const Tags = call.search.getAll('tag');
     const own = { ServiceName, Tags, Passing: false, Connect };
     const found = await read(call, Catalog_ServiceInstances, own, { cacheable: true });
     const all = found.reply.Instances ?? [];

@@ -37,7 +37,7 @@ const instancesOf =
   async (call: Call): Promise<Outcome> => {
     const ServiceName = requiredParam(call, 'Missing service name');
     filterOf(call, CatalogInstance);
-    const Tags = call.search.getAll('tag').filter((tag) => tag !== '');
+    const Tags = call.search.getAll('tag');
     const own = { ServiceName, Tags, Passing: passingOf(call), Connect };
     const found = await read(call, Catalog_ServiceInstances, own, { cacheable: true });
     const all = found.reply.Instances ?? [];

@@ -22,6 +22,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { Call, Entry } from '../../request/call.ts';
+import { quoted } from '../../request/target.ts';
 import { textType } from '../../response/headers.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody, rawBody } from './body.ts';
@@ -51,12 +52,27 @@ function numberIn(call: Call, name: string): number {
 }
 
 /** 64 bits, of which a double holds 53. */
-function flagsOf(call: Call): Pick<KvPair, 'Flags' | 'LongFlags'> {
-  const Flags = numberIn(call, 'flags');
-  const text = call.search.get('flags') ?? '';
+function exactFlags(text: string): Pick<KvPair, 'Flags' | 'LongFlags'> {
+  const Flags = Number(text);
   if (Number.isSafeInteger(Flags)) return { Flags };
   if (BigInt(text) >= 2n ** 64n) throw new AppError('invalid', `flags ${text} have more than 64 bits`);
   return { Flags, LongFlags: BigInt(text).toString() };
+}
+
+function flagsOf(call: Call): Pick<KvPair, 'Flags' | 'LongFlags'> {
+  return numberIn(call, 'flags') === 0 ? { Flags: 0 } : exactFlags(call.search.get('flags') ?? '');
+}
+
+/** Parses the flags of a transaction's operation. The JSON decoder passes a number that it would round as a string. */
+function txnFlags(value: unknown): Pick<KvPair, 'Flags' | 'LongFlags'> {
+  const text =
+    typeof value === 'number' || typeof value === 'string' ? String(value) : JSON.stringify(value ?? 0);
+  if (!/^\d{1,20}$/.test(text))
+    throw new AppError(
+      'invalid',
+      `Failed to parse body: Flags must be an unsigned 64-bit integer, not ${quoted(text)}`,
+    );
+  return exactFlags(text);
 }
 
 interface ExactJson {
@@ -149,7 +165,7 @@ const txnBody = list(
   struct('TxnOp', {
     KV: ptr(
       struct('KVTxnOp', {
-        ...{ Verb: str, Key: str, Value: base64, Flags: uint, Index: uint, Session: str },
+        ...{ Verb: str, Key: str, Value: base64, Flags: any, Index: uint, Session: str },
         ...{ Namespace: str, Partition: str },
       }),
     ),
@@ -172,7 +188,7 @@ async function transaction(call: Call): Promise<Outcome> {
     });
   const { datacenter } = agentOf(call).local.options;
   const Ops: TxnOp[] = ops.map(({ KV, Node, Service, Check }) => ({
-    KV: KV && checkedValue(KV),
+    KV: KV && { ...checkedValue(KV), ...txnFlags(KV.Flags) },
     Node: Node && {
       Verb: Node.Verb,
       Node: make(CatalogNodeSchema, {
@@ -184,7 +200,9 @@ async function transaction(call: Call): Promise<Outcome> {
     Check: Check && { Verb: Check.Verb, Check: checkFrom(Check.Check, '') },
   }));
   const reply = await call.services.rpc.call(Txn_Apply, { ...writeArgs(call), Ops }, call);
-  const { Results, Errors } = reply;
+  const { Errors } = reply;
+  const Results =
+    reply.Results?.map((each) => (each.KV ? { ...each, KV: shownPair(each.KV) } : each)) ?? null;
   const isRead = ops.every(({ KV }) => KV && !changes.has(KV.Verb));
   const value = {
     ...{ Results, Errors: Errors?.length ? Errors : null },

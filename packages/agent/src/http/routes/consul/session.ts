@@ -6,6 +6,7 @@ import {
   duration,
   list,
   make,
+  opt,
   ptr,
   Session_Apply,
   Session_List,
@@ -28,8 +29,8 @@ const createBody = struct('SessionRequest', {
   LockDelay: ptr(duration),
   Behavior: str,
   TTL: str,
-  Checks: list(str),
-  NodeChecks: list(str),
+  Checks: opt(list(str)),
+  NodeChecks: opt(list(str)),
   ServiceChecks: list(struct('ServiceCheck', { ID: str, Namespace: str })),
   Namespace: str,
   Partition: str,
@@ -44,13 +45,15 @@ const leastNanoseconds = 1e6;
 async function create(call: Call): Promise<Outcome> {
   const body = await optionalBody(call, createBody);
   const delay = body?.LockDelay ?? defaultLockDelay;
+  // An explicit null means no checks, like an empty list.
+  const hasCheckList = body?.NodeChecks !== undefined || body?.Checks !== undefined;
   const Session = make(CatalogSession, {
     Name: body?.Name ?? '',
     Node: body?.Node || agentOf(call).local.options.node,
     LockDelay: delay > 0 && delay < leastNanoseconds ? delay * 1e9 : delay,
     Behavior: body?.Behavior || 'release',
     TTL: body?.TTL ?? '',
-    NodeChecks: body?.NodeChecks ?? body?.Checks ?? ['serfHealth'],
+    NodeChecks: body?.NodeChecks ?? body?.Checks ?? (hasCheckList ? [] : ['serfHealth']),
     ServiceChecks: body?.ServiceChecks?.length ? body.ServiceChecks.map(({ ID }) => ({ ID })) : null,
   });
   const args = { ...writeArgs(call, body?.Datacenter), Op: 'create', Session };

@@ -8,6 +8,9 @@ import { catalogKey, catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { delayLock, deleteKey } from './kv.ts';
 
+/** Maximum lock delay in milliseconds, during which a lost lock can't be acquired. A longer one has this effect. */
+const maxLockDelayMs = 60_000;
+
 /** Creates a catalog session. @throws AppError if its node is missing, or one of its checks is missing or critical */
 export function createSession(tx: Tx, session: CatalogSession): CatalogSession {
   if (!tx.get('catalogNodes', catalogNodeKey(session.Node))) throw failure('Missing node registration');
@@ -32,7 +35,7 @@ export function endSession(tx: Tx, id: string, nowMs: number): void {
   const session = tx.get('catalogSessions', id);
   if (!session) return;
   tx.delete('catalogSessions', id);
-  const untilMs = nowMs + session.LockDelay / 1e6;
+  const untilMs = nowMs + Math.min(session.LockDelay / 1e6, maxLockDelayMs);
   for (const pair of [...tx.byIndex('kvPairs', 'session', id)]) {
     if (session.Behavior === 'delete') deleteKey(tx, pair.Key, nowMs);
     else {

@@ -84,6 +84,9 @@ const withoutValue = (pair: TxnResult['KV']): TxnResult[] => (pair ? [{ KV: { ..
 
 function runKey(tx: Tx, op: NonNullable<TxnOp['KV']>, nowMs: number): readonly TxnResult[] {
   const { Verb: verb, Key: key, Session: session, Index: index } = op;
+  // Earlier versions stored an empty key, which must remain removable.
+  const isRemoval = verb === 'delete-tree' || (verb === 'delete' && tx.get('kvPairs', key) !== undefined);
+  if (key === '' && !isRemoval) throw no('Must provide key');
   const stale = (what: string): AppError => no(`failed to ${what} key ${quoted(key)}, index is stale`);
   const done = (pair: TxnResult['KV'] | undefined, refused: AppError): TxnResult[] => {
     if (!pair) throw refused;

@@ -245,3 +245,10 @@ async function bareTexts(commonName: string): Promise<TlsFileContents> {
     key: { file: 'key.pem', text: keyPem(key).reveal() },
   };
 }
+
+test("Consul's certificate names cause no warning in the region of their datacenter", async () => {
+  const { texts } = await ca.issue({ names: ['server.dc1.consul', 'localhost'] });
+  const own = tlsMaterial(texts, { ...server, expect: { roles: ['server'], region: 'dc1' } });
+  assert.deepEqual([own.warnings, own.identity.roles], [[], [{ role: 'server', region: 'dc1' }]]);
+  assert.match(tlsMaterial(texts, server).warnings.join(), /accepts exactly server\.dc1\.consul/);
+});

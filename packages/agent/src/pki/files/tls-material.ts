@@ -209,6 +209,8 @@ function checkNames(texts: TlsFileContents, leaf: X509Certificate, expect: Mater
   const bare = (): readonly string[] => bareName(file, { leaf, fix, list }, expect);
   if (names.some((name) => wanted.includes(name))) return { alias: undefined, warnings: bare() };
   const alias = aliasOf(names, expect);
+  // What "consul tls cert create" issues, for an agent whose region is that datacenter.
+  if (alias?.domain === `${expect.region}.consul`) return { alias, warnings: bare() };
   if (alias) return { alias, warnings: [aliasWarning(file, alias, list), ...bare()] };
   const has = names.map((name) => `"${name}"`).join(', ') || 'no names';
   throw tlsFileError(file, `this agent needs a certificate for ${list}, but this one has ${has}; ${fix}`);

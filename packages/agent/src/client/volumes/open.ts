@@ -25,15 +25,15 @@ export function openHostVolumes(
     Pick<ClientDependencies, 'supervisor'>,
 ): HostVolumes {
   const { clock, log, host, supervisor } = deps;
-  const whileRunning = dirname(options.allocDir);
+  const parent = dirname(options.allocDir);
+  const exists = (path: string): Promise<boolean> => host.exists(path);
   const plugins = new HostVolumePlugins(
     {
-      volumesDir: options.hostVolumesDir || join(whileRunning, 'host_volumes'),
-      pluginDir: options.hostVolumePluginDir || join(whileRunning, 'host_volume_plugins'),
+      volumesDir: options.hostVolumesDir || join(parent, 'host_volumes'),
+      pluginDir: options.hostVolumePluginDir || join(parent, 'host_volume_plugins'),
     },
-    { supervisor, clock },
+    { supervisor, exists, clock },
   );
-  const exists = (path: string): Promise<boolean> => host.exists(path);
   const made = new DynamicHostVolumes(join(options.stateDir, 'host-volumes.json'), {
     plugins,
     exists,

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { decode, float, list, NodeVolumeOrder, str, struct } from '@serai/api';
 import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
 import type { CreatedHostVolume, HostVolumePlugins, HostVolumeRequest } from './volume-plugins.ts';
+import { mkdirPlugin } from './volume-plugins.ts';
 
 const StoredVolumes = list(
   struct('volume', { order: NodeVolumeOrder, made: struct('result', { path: str, bytes: float }) }),
@@ -81,7 +82,7 @@ export class DynamicHostVolumes {
         throw new AppError('conflict', `the node already has a volume named ${JSON.stringify(order.Name)}`);
       let made: CreatedHostVolume | undefined;
       try {
-        made = await this.#make(order);
+        made = await this.#make(order, before?.made);
         this.#records.set(order.ID, { order, made });
         await this.#save();
       } catch (error) {
@@ -111,11 +112,30 @@ export class DynamicHostVolumes {
     });
   }
 
-  async #make(order: HostVolumeRequest): Promise<CreatedHostVolume> {
-    if (order.PluginID !== '') return await this.#deps.plugins.create(order);
+  async #make(order: HostVolumeRequest, existing: CreatedHostVolume | undefined): Promise<CreatedHostVolume> {
+    if (order.PluginID !== '') {
+      const made = await this.#deps.plugins.create(order, existing);
+      if (existing) await this.#requireSameData(existing.path, made.path);
+      return made;
+    }
     if (!(await this.#deps.exists(order.HostPath)))
       throw new AppError('invalid', `${order.HostPath} does not exist on the node`);
     return { path: order.HostPath, bytes: 0 };
+  }
+
+  /** An update must not point a volume at a missing directory, or away from its data. */
+  async #requireSameData(before: string, now: string): Promise<void> {
+    const { exists } = this.#deps;
+    if (!(await exists(now)))
+      throw new AppError(
+        'conflict',
+        `${now} does not exist on the node: restore it, or delete the volume and create it again`,
+      );
+    if (now !== before && (await exists(before)))
+      throw new AppError(
+        'conflict',
+        `the volume's data is in ${before}, but its plugin now returns ${now}: move the data there first`,
+      );
   }
 
   /** Cleans up after a failed creation. It only logs its own failure, so that the original error is reported. */
@@ -126,9 +146,11 @@ export class DynamicHostVolumes {
     });
   }
 
-  async #prepare({ order }: MadeRecord): Promise<void> {
+  async #prepare({ order, made }: MadeRecord): Promise<void> {
+    const { plugins } = this.#deps;
     try {
-      if (order.PluginID !== '') await this.#deps.plugins.create(order);
+      const now = order.PluginID === '' ? made : await plugins.create(order, made);
+      if (order.PluginID === mkdirPlugin) this.#records.set(order.ID, { order, made: now });
       this.#ready.add(order.ID);
     } catch (error) {
       this.#deps.log.error('failed to restore a volume', { volume: order.Name, error });

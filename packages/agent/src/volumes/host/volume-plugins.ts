@@ -4,7 +4,7 @@
 
 import { constants } from 'node:fs';
 import { access, chmod, chown, mkdir, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { NodeVolumeOrder, Static } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { isVolumePluginName } from '#model';
@@ -31,6 +31,7 @@ export interface VolumePluginsOptions {
 export interface VolumePluginsDependencies {
   /** Runs plugin executables. Without it, only `mkdir` works. */
   readonly supervisor: Pick<Supervisor, 'open'> | undefined;
+  readonly exists: (path: string) => Promise<boolean>;
   readonly clock: Clock;
 }
 
@@ -43,7 +44,8 @@ const fingerprintTimeoutMs = 5_000;
  * dropped.
  */
 const maxAnswerBytes = 64 * 1024;
-const builtIn = 'mkdir';
+/** The name of the built-in host volume plugin, which creates a directory. */
+export const mkdirPlugin = 'mkdir';
 const builtInVersion = '0.0.1';
 const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -68,12 +70,13 @@ export class HostVolumePlugins {
       const version = await this.#versionOf(name).catch(() => '');
       if (version !== '') this.#known.set(name, version);
     }
-    return { ...Object.fromEntries(this.#known), [builtIn]: builtInVersion };
+    return { ...Object.fromEntries(this.#known), [mkdirPlugin]: builtInVersion };
   }
 
-  /** Creates a volume. It is idempotent, and is also used to restore an existing volume. */
-  async create(order: HostVolumeRequest): Promise<CreatedHostVolume> {
-    if (order.PluginID === builtIn) return await this.#makeDirectory(order);
+  /** Creates a volume, or updates or restores the `existing` one. `mkdir` never replaces an existing volume's directory. */
+  async create(order: HostVolumeRequest, existing?: CreatedHostVolume): Promise<CreatedHostVolume> {
+    if (order.PluginID === mkdirPlugin)
+      return existing ? await this.#findDirectory(order, existing) : await this.#makeDirectory(order);
     const output = await this.#run(order.PluginID, { operation: 'create', env: this.#variables(order) });
     const { path, bytes = 0 } = parseAnswer(order.PluginID, output) as { path?: unknown; bytes?: unknown };
     if (typeof path !== 'string' || !path.startsWith('/') || typeof bytes !== 'number')
@@ -85,8 +88,11 @@ export class HostVolumePlugins {
   }
 
   async delete(order: HostVolumeRequest, path: string): Promise<void> {
-    if (order.PluginID === builtIn) {
-      await rm(this.#directoryOf(order), { recursive: true, force: true });
+    if (order.PluginID === mkdirPlugin) {
+      await rm(basename(path) === order.ID ? path : this.#directoryOf(order), {
+        recursive: true,
+        force: true,
+      });
       return;
     }
     const env = { ...this.#variables(order), DHV_CREATED_PATH: path };
@@ -96,6 +102,14 @@ export class HostVolumePlugins {
   /** Uses the ID, because a name may contain any characters. */
   #directoryOf({ ID }: HostVolumeRequest): string {
     return join(this.#options.volumesDir, ID);
+  }
+
+  /** Keeps the recorded path, unless the directory has been moved to the current volumes directory. */
+  async #findDirectory(order: HostVolumeRequest, existing: CreatedHostVolume): Promise<CreatedHostVolume> {
+    const { exists } = this.#deps;
+    const path = this.#directoryOf(order);
+    const isMoved = path !== existing.path && !(await exists(existing.path)) && (await exists(path));
+    return isMoved ? { ...existing, path } : existing;
   }
 
   async #makeDirectory(order: HostVolumeRequest): Promise<CreatedHostVolume> {
@@ -128,7 +142,7 @@ export class HostVolumePlugins {
     if (!this.#deps.supervisor) return [];
     const names = await readdir(this.#options.pluginDir).catch(() => []);
     const found: string[] = [];
-    for (const name of names.filter((each) => isVolumePluginName(each) && each !== builtIn)) {
+    for (const name of names.filter((each) => isVolumePluginName(each) && each !== mkdirPlugin)) {
       const path = join(this.#options.pluginDir, name);
       if (
         await access(path, constants.X_OK).then(

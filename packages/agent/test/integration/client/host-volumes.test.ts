@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -40,7 +41,11 @@ const ids = ['1', '2', '3'].map((digit) => `${digit.repeat(8)}-0000-4000-8000-00
 const order = (fields: Partial<Parameters<HostVolumes['put']>[0]>) =>
   make(NodeVolumeOrder, { ID: ids[0] ?? '', Name: 'data', PluginID: 'mkdir', ...fields });
 
-async function open(t: TestContext, root = mkdtempSync(join(tmpdir(), 'serai-volumes-'))) {
+async function open(
+  t: TestContext,
+  root = mkdtempSync(join(tmpdir(), 'serai-volumes-')),
+  hostVolumesDir = '',
+) {
   t.after(() => rmSync(root, { recursive: true, force: true, maxRetries: 10 }));
   const stateDir = join(root, 'client');
   mkdirSync(stateDir, { recursive: true });
@@ -53,7 +58,7 @@ async function open(t: TestContext, root = mkdtempSync(join(tmpdir(), 'serai-vol
   const volumes = openHostVolumes(
     {
       hostVolumes: { fixed: { path: root, readOnly: false } },
-      hostVolumesDir: '',
+      hostVolumesDir,
       hostVolumePluginDir: '',
       allocDir: join(root, 'alloc'),
       stateDir,
@@ -130,4 +135,34 @@ test('a registered folder is offered, and outlives its volume', async (t) => {
   assert.equal(volumes.offered['data']?.ReadOnly, true);
   await volumes.delete(ids[0] ?? '');
   assert.ok(existsSync(HostPath));
+});
+
+test('a volume whose directory is missing is not offered, and is not created empty', async (t) => {
+  const { root, volumes } = await open(t);
+  const { path } = await volumes.put(order({}));
+  await volumes.stop();
+  rmSync(path, { recursive: true });
+  const next = await open(t, root);
+  assert.equal(next.volumes.offered['data'], undefined);
+  await assert.rejects(next.volumes.put(order({})), /does not exist on the node: restore it/);
+  assert.ok(!existsSync(path));
+});
+
+test('volumes stay with their data when the volumes directory changes', async (t) => {
+  const { root, volumes } = await open(t);
+  const moved = order({ ID: ids[1] ?? '', Name: 'moved' });
+  const custom = order({ ID: ids[2] ?? '', Name: 'custom', PluginID: 'custom' });
+  const { path } = await volumes.put(order({}));
+  const movedFrom = (await volumes.put(moved)).path;
+  await volumes.put(custom);
+  await volumes.stop();
+  const elsewhere = join(root, 'elsewhere');
+  mkdirSync(elsewhere);
+  renameSync(movedFrom, join(elsewhere, moved.ID));
+  const next = await open(t, root, elsewhere);
+  assert.equal((await next.volumes.put(order({}))).path, path);
+  assert.equal(next.volumes.offered['moved']?.Path, join(elsewhere, moved.ID));
+  await assert.rejects(next.volumes.put(custom), /move the data there first/);
+  await next.volumes.delete(ids[0] ?? '');
+  assert.ok(!existsSync(path));
 });

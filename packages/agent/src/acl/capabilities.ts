@@ -10,13 +10,13 @@ import type {
   VariableCapability,
 } from './contract.ts';
 
-/** The `deny` capability, which overrides everything else granted for the same pattern. */
+/** The `deny` capability of an ACL policy, which overrides everything else granted for the same pattern. */
 export const deny = 'deny';
 
 /** The kind of resource that an ACL rule applies to. */
 export type ResourceType = 'namespace' | 'variable' | 'node-pool' | 'host-volume' | Coarse;
 
-/** The values that one type of policy block accepts. */
+/** The `policy` values and capabilities that one type of ACL policy block, such as `namespace`, accepts. */
 export interface Vocabulary {
   /** Values of `policy = "…"` with what they grant. */
   readonly policies: Readonly<Record<string, readonly string[]>>;

@@ -31,7 +31,7 @@ export type Action =
   /** Requires a management token. */
   | { readonly on: 'management' };
 
-/** An authorization decision with its explanation. */
+/** An ACL decision on whether an action is allowed, with its explanation. */
 export interface Decision {
   readonly allowed: boolean;
   /** The required permission, such as `submit-job on namespace "prod"`. */

@@ -26,6 +26,7 @@ export interface DownloaderOptions {
   readonly env: Readonly<Record<string, string>>;
 }
 
+/** The process supervisor, clock and randomness that the artifact downloader uses. */
 export interface DownloaderDependencies {
   readonly supervisor: Pick<Supervisor, 'open'>;
   readonly clock: Clock;

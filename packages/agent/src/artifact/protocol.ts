@@ -3,7 +3,9 @@
 
 import type { ErrorCode } from '#base';
 
-/** The request that the agent sends to an artifact fetcher. */
+/**
+ * The request that the agent sends to the child process that downloads one artifact: its source, options and limits.
+ */
 export interface FetchRequest {
   /** The job's `source`, interpolated. */
   readonly source: string;
@@ -33,9 +35,9 @@ export type FetchReport =
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly message: string };
 
-/** Name of the result in a fetcher's working directory. */
+/** Name of the downloaded file or directory in the working directory of an artifact download process. */
 export const fetchResultName = 'content';
-/** Name of the temporary directory in a fetcher's working directory. */
+/** Name of the temporary directory in the working directory of an artifact download process. */
 export const fetchScratchName = 'scratch';
 
 /** The agent configuration key of each artifact limit, for error messages. */

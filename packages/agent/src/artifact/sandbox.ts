@@ -59,7 +59,10 @@ export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
   };
 }
 
-/** Runs the fetcher without a sandbox, as the agent's user. Its home is empty unless the operator passes HOME on. */
+/**
+ * Returns the command that runs an artifact download process without a sandbox, as the agent's user. Its home is empty
+ * unless the operator passes HOME on.
+ */
 export function unsandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
   const { directory, installDir, entry, node, owner, isRoot } = options;
   const give = isRoot && owner ? 'chown -hR "$owner" "$work"' : ':';

@@ -32,6 +32,9 @@ export interface AuditSink {
   readonly path?: string;
 }
 
+/**
+ * The settings of an agent's audit log: the directory of its signing key, the agent's name, and its sinks and filters.
+ */
 export interface AuditLogOptions {
   /** The directory for the signing key and the chain's head. */
   readonly directory: string;
@@ -41,6 +44,7 @@ export interface AuditLogOptions {
   readonly filters: readonly AuditFilter[];
 }
 
+/** The clock, randomness, logger and metrics that the audit log uses. */
 export interface AuditLogDependencies {
   readonly clock: Clock;
   readonly random: Random;

@@ -17,7 +17,7 @@ export interface AuditRecord {
   end(outcome: AuditedOutcome): void;
 }
 
-/** Records calls for auditing. */
+/** The interface through which HTTP requests and RPCs are recorded in the audit log. */
 export interface Auditor {
   begin(call: AuditedCall): AuditRecord;
 }

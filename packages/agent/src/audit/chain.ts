@@ -73,7 +73,7 @@ export function signHead(head: ChainHead, key: KeyObject): string {
   return sign(null, signedText(head), key).toString('base64url');
 }
 
-/** Verifies a signature made by `signHead`. */
+/** Whether a signature of the audit log's hash chain head, made by `signHead`, is valid. */
 export function isSigned(head: ChainHead, signature: string, publicKey: KeyObject): boolean {
   return verify(null, signedText(head), publicKey, Buffer.from(signature, 'base64url'));
 }

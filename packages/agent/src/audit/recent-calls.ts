@@ -15,7 +15,10 @@ const notable =
 /** Read-only operations that use a write method because they take a body. */
 const readOnlyOperations = /^(acl\.(may|check|explain)|job\.(plan|parse|validate)|search\.)/;
 
-/** An Auditor that keeps notable recent calls in memory and passes every call on to another Auditor. */
+/**
+ * An audit recorder that keeps recent writes, denials and secret reads in memory for the web UI, and passes every call
+ * on to another Auditor.
+ */
 export class RecentCalls implements Auditor {
   readonly #auditor: Auditor;
   readonly #clock: Clock;

@@ -38,6 +38,7 @@ const statusOf: Readonly<Record<ErrorCode, number>> = {
   internal: 500,
 };
 
+/** The optional parts of an `AppError`: an HTTP status override, log fields and the cause. */
 export interface AppErrorOptions {
   /** Overrides the code's HTTP status where Nomad returns a different one. */
   readonly status?: number;

@@ -4,6 +4,7 @@
 import { Secret } from './secret.ts';
 import type { Clock } from './time/clock.ts';
 
+/** The severity of a log entry, or a logger's threshold. `off` disables logging. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'off';
 /** The structured key-value fields of a log entry. */
 export type LogFields = Readonly<Record<string, unknown>>;
@@ -20,6 +21,7 @@ export interface Logger {
   child(name: string, fields?: LogFields): Logger;
 }
 
+/** One log message with its time, level, logger name and structured fields. */
 export interface LogEntry {
   readonly timeMs: number;
   readonly level: LogLevel;
@@ -37,7 +39,7 @@ export function isLevelEnabled(level: LogLevel, threshold: LogLevel): boolean {
   return rank[level] >= rank[threshold];
 }
 
-/** Sends each entry to all sinks. The level can be changed while running (reload). */
+/** Creates named loggers and sends each log entry to all sinks. The level can be changed at run time by a reload. */
 export class LogHub {
   level: LogLevel;
   readonly #clock: Clock;

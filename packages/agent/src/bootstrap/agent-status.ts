@@ -105,12 +105,18 @@ export function readAgentStatus({ statusFile }: DataDirLayout): AgentStatus | un
   }
 }
 
-/** The agent that runs in the directory. One started by `serai agent` has no pid file. */
+/**
+ * Returns the process of the agent that runs in a data directory, if any, from its pid file or its status file. One
+ * started by `serai agent` has no pid file.
+ */
 export async function agentProcess(layout: DataDirLayout): Promise<IdentifiedProcess | undefined> {
   return (await runningProcess(layout.pidFile)) ?? readAgentStatus(layout)?.process;
 }
 
-/** The configuration in the form that `readAgentStatus` returns, so that the two can be compared. */
+/**
+ * Returns an agent configuration with its secrets replaced by SHA-256 digests, so that it can be compared with the one
+ * in a running agent's status file.
+ */
 export function withSecretDigests(config: CompiledConfig): CompiledConfig {
   return parseWithSecrets(encode(config)) as CompiledConfig;
 }

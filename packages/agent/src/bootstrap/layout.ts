@@ -90,8 +90,9 @@ export function currentDataDirectory(
 }
 
 /**
- * Up to 0.2.0 the packaged unit had no -data-dir, so with `User=serai` it created its cluster below that user's home,
- * which is the packaged data directory. Returns that cluster's directory, if there is one.
+ * Returns the data directory of a cluster that the packaged systemd unit created up to 0.2.0, if there is one. That
+ * unit had no -data-dir, so with `User=serai` it used a directory below that user's home, which is the packaged data
+ * directory.
  */
 export function serviceUserDirectory(dataDir: string): string | undefined {
   const nested = join(dataDir, '.local', 'share', 'serai');

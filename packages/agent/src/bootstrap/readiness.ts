@@ -10,7 +10,10 @@ import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
 import type { LocalAgent } from './local-agent.ts';
 
-/** What a ready agent reports about its node. */
+/**
+ * The node ID and name that a local agent reports once it is ready, and whether it inherits ACL enforcement from the
+ * servers.
+ */
 export interface Readiness {
   /** Empty unless the agent is a client. */
   readonly nodeId: string;

@@ -8,7 +8,10 @@ import { type DataDirLayout, storedRole } from './layout.ts';
 
 type Writer = 'up' | 'join' | 'join -server';
 
-/** Checks that `writer` may create the missing serai.hcl. @throws UsageError that lists the ways to continue */
+/**
+ * Checks that the command `writer` ("serai up" or "serai join") may create a missing serai.hcl in a data directory,
+ * which may already hold an agent's state. @throws UsageError that lists the ways to continue
+ */
 export async function checkNewConfig(
   layout: DataDirLayout,
   confirmed: boolean,

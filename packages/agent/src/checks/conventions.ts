@@ -52,7 +52,9 @@ interface HttpResult {
   readonly body: string;
 }
 
-/** How health checks of a job's services behave. */
+/**
+ * Nomad's health check behavior (redirects, warnings, output text), which applies to the checks of a job's services.
+ */
 export const nomadConventions: CheckConventions = {
   maxOutputBytes: maxCheckOutputBytes,
   httpHeaders: { 'User-Agent': 'serai-check' },
@@ -76,7 +78,10 @@ export const nomadConventions: CheckConventions = {
   },
 };
 
-/** How health checks in the catalog behave. */
+/**
+ * Consul's health check behavior (redirects, warnings, output text), which applies to checks registered in the built-in
+ * catalog.
+ */
 export const consulConventions: CheckConventions = {
   maxOutputBytes: maxCatalogOutputBytes,
   httpHeaders: { 'User-Agent': 'Consul Health Check', Accept: 'text/plain, text/*, */*' },

@@ -7,7 +7,7 @@ import type { CheckConventions } from './conventions.ts';
 /** The status of a health check. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';
 
-/** The result of one probe. */
+/** The status and output of one run of a health check. */
 export interface CheckOutcome {
   readonly status: CheckStatus;
   readonly output: string;
@@ -15,7 +15,10 @@ export interface CheckOutcome {
   readonly statusCode?: number;
 }
 
-/** What `runProbe` passes to a probe. The signal aborts on timeout and when the check stops. */
+/**
+ * The clock, abort signal and Nomad or Consul conventions for one run of a health check. The signal aborts on timeout
+ * and when the check stops.
+ */
 export interface ProbeContext {
   readonly conventions: CheckConventions;
   readonly clock: Clock;
@@ -29,7 +32,10 @@ export interface CheckTls {
   readonly TLSServerName: string;
 }
 
-/** Runs a probe. An error or a timeout is a critical outcome; only an abort of the given signal rejects. */
+/**
+ * Runs a health check once, under a timeout. An error or a timeout is a critical outcome; only an abort of the given
+ * signal rejects.
+ */
 export async function runProbe(
   probe: (context: ProbeContext) => Promise<CheckOutcome>,
   options: ProbeContext & { readonly timeoutMs: number; readonly maxOutputBytes?: number | undefined },
@@ -51,7 +57,7 @@ export async function runProbe(
   return { ...outcome, output: truncate(outcome.output, maxOutputBytes) };
 }
 
-/** The critical outcome that reports an error. */
+/** Converts an error to a critical health check result, with the error's message as the output. */
 export function failureOutcome(error: unknown, { text }: CheckConventions): CheckOutcome {
   return { status: 'critical', output: text.failure(AppError.from(error).message) };
 }

@@ -11,7 +11,10 @@ export interface ScriptResult {
   readonly output: string;
 }
 
-/** Exit code 0 is passing, 1 a warning, and any other critical. */
+/**
+ * Converts a script health check's result to a status and output. Exit code 0 is passing, 1 a warning, and any other
+ * critical.
+ */
 export function scriptOutcome({ exitCode, output }: ScriptResult, { text }: CheckConventions): CheckOutcome {
   const status = exitCode === 0 ? 'passing' : exitCode === 1 ? 'warning' : 'critical';
   return { status, output: text.script(exitCode, output) };

@@ -17,7 +17,9 @@ export interface SocketTarget {
   readonly port: number;
 }
 
-/** Passes if the address accepts a connection and, with `tls`, completes the handshake. */
+/**
+ * Runs a TCP health check, which passes if the address accepts a connection and, with `tls`, completes the handshake.
+ */
 export function probeTcp(
   { name, host, port, tls }: SocketTarget & { readonly tls?: CheckTls | undefined },
   { conventions, signal }: ProbeContext,

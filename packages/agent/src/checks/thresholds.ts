@@ -4,7 +4,7 @@
 import type { CheckConventions } from './conventions.ts';
 import type { CheckStatus } from './probe.ts';
 
-/** Consecutive results needed for a change of status; 0 acts like 1. */
+/** The numbers of consecutive results needed to change a health check's status; 0 acts like 1. */
 export interface Thresholds {
   readonly SuccessBeforePassing: number;
   readonly FailuresBeforeCritical: number;
@@ -12,20 +12,26 @@ export interface Thresholds {
   readonly FailuresBeforeWarning?: number;
 }
 
-/** The numbers of consecutive successes and failures so far. */
+/** A health check's current numbers of consecutive successes and failures. */
 export interface Streak {
   readonly successes: number;
   readonly failures: number;
 }
 
-/** The streak before the first probe. If the first result sets the status, both counters start at their thresholds. */
+/**
+ * Returns a health check's success and failure counters before its first run. If the first result sets the status, both
+ * start at their thresholds.
+ */
 export function initialStreak(thresholds: Thresholds, { firstResultCounts }: CheckConventions): Streak {
   return firstResultCounts
     ? { successes: thresholds.SuccessBeforePassing, failures: thresholds.FailuresBeforeCritical }
     : { successes: 0, failures: 0 };
 }
 
-/** Counts one result. Returns the new streak and the check's status, which is undefined while no threshold is reached. */
+/**
+ * Counts one health check result against the check's thresholds. Returns the new success and failure counters and the
+ * status, which is undefined while no threshold is reached.
+ */
 export function applyThresholds(
   streak: Streak,
   result: CheckStatus,

@@ -7,7 +7,7 @@ import { consulCommands } from './consul/table.ts';
 import { unsupportedConsulCommands } from './consul/unsupported.ts';
 import { closestMatch } from './flags.ts';
 
-/** A command's row in the table: its name, its one-line description, and how to load it. */
+/** An entry in the table of CLI commands: the command's name, its one-line description, and how to load it. */
 export interface CommandEntry {
   /** The words after `serai`, such as `job run`. */
   readonly name: string;

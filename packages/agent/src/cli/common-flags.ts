@@ -5,11 +5,13 @@ import { resolve } from 'node:path';
 import { UsageError } from '#base';
 import type { FlagSpecs, Flags } from './flags.ts';
 
+/** The CLI's `-verbose` flag, which shows full IDs and more columns. */
 export const verboseFlag: FlagSpecs = { verbose: { kind: 'bool', help: 'Show full IDs and more columns.' } };
 /** The `-detach` flag of commands that create an evaluation. */
 export const detachFlag: FlagSpecs = {
   detach: { kind: 'bool', help: 'Print the evaluation ID and return immediately instead of monitoring it.' },
 };
+/** The CLI's `-json` flag, which prints the API object as JSON. */
 export const jsonFlag: FlagSpecs = { json: { kind: 'bool', help: 'Print the API object as JSON.' } };
 
 /** Flags for reading a job file, shared by `job run`, `plan` and `validate`. */

@@ -29,7 +29,8 @@ const attempts: readonly (readonly [name: string, many: string, one: string])[] 
 ];
 
 /**
- * Wraps an API error in the command's standard prefix. `usage` starts with the canonical name, even for an alias.
+ * Wraps an API error in the prefix that Nomad's CLI uses for the command, such as "Error querying jobs". `usage` starts
+ * with the command's canonical name, even for an alias.
  */
 export function asQueryFailure(
   error: unknown,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Implements `tail -n` for log and file streams that start at a byte offset from the end.
 
-/** The part of a file's end to show. */
+/** How much of the end of a log or file the CLI shows when tailing it, in bytes and lines. */
 export interface TailWindow {
   /** Offset from the end at which the stream starts. */
   readonly bytes: number;
@@ -50,7 +50,10 @@ export async function* lastLines(
  */
 const maxTailBytes = 64 * 1024 * 1024;
 
-/** Widens the window until it contains the requested number of lines. Returns the window and its content. */
+/**
+ * Reads more and more of the end of a log or file until it has the number of lines to tail. Returns the final window
+ * and its content.
+ */
 export async function widenTailWindow(
   window: TailWindow & { readonly lines: number },
   read: (bytes: number) => Promise<AsyncIterable<Uint8Array>>,

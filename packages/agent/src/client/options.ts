@@ -121,7 +121,7 @@ export interface ClientOptions {
   readonly publishNodeMetrics: boolean;
 }
 
-/** Drivers by name. The drivers module's registry has this shape. */
+/** A client's task drivers, looked up by name. The drivers module's registry has this shape. */
 export interface TaskDrivers {
   readonly names: readonly string[];
   /** Returns a driver. @throws AppError if this client has none with that name */

@@ -7,7 +7,9 @@ import type { AclEntry, SourceRule } from './entry.ts';
 import { remedyFor } from './remedy.ts';
 import type { AclRuleSet } from './rule-set.ts';
 
-/** Decides an action and reports the deciding rule and, if denied, a policy that would allow it. */
+/**
+ * Checks whether ACL rules allow an action, and reports the deciding rule and, if denied, a policy that would allow it.
+ */
 export function explainAction(action: Action, ruleSet: AclRuleSet): Decision {
   const allowed = ruleSet.grants(action);
   const source = sourceOf(ruleSet.deciding(action), action);

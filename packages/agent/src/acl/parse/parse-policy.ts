@@ -16,7 +16,7 @@ import {
 import type { ParsedPolicy } from '../policy.ts';
 import { RuleReader } from './rule-reader.ts';
 
-/** Identifies the policy that is being parsed. */
+/** The name of the ACL policy that is being parsed, for use in error messages. */
 export interface PolicySource {
   /** The policy's name, used as the file name in errors. */
   readonly name: string;

@@ -27,7 +27,10 @@ interface CatalogAuthenticatorDependencies {
   readonly defaultToken: () => string;
 }
 
-/** Identifies callers of the Consul API for the audit log, with a cache. It never denies a request. */
+/**
+ * Identifies callers of the built-in Consul-compatible HTTP API for the audit log, with a cache. It never denies a
+ * request.
+ */
 export class CatalogAuthenticator implements Authenticator {
   readonly #region: string;
   readonly #deps: CatalogAuthenticatorDependencies;

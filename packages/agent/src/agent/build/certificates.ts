@@ -9,7 +9,10 @@ import { loadServerId } from '#storage';
 import { canReachStateAlone } from '../servers/state-access.ts';
 import type { AgentBase } from './agent-base.ts';
 
-/** Controls how an agent waits during startup. */
+/**
+ * The abort signal and notification callback for an agent startup that has to wait, such as for its first TLS
+ * certificate.
+ */
 export interface StartOptions {
   /** Aborts the wait. */
   readonly signal?: AbortSignal;

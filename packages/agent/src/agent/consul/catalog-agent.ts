@@ -45,13 +45,19 @@ interface CatalogAgentDependencies {
   readonly regionHasAcls: () => boolean;
 }
 
-/** A started catalog agent, which can be reconfigured on reload. */
+/**
+ * The running Consul-compatible part of an agent (local service registrations, tokens and DNS), which can be
+ * reconfigured on reload.
+ */
 export interface RunningCatalog extends CatalogAgent {
   /** Applies tokens, DNS settings and listeners, services and checks. @throws AppError; apply the old options then */
   readonly configure: (catalog: CatalogOptions) => Promise<void>;
 }
 
-/** Starts the agent's local catalog and DNS server, and registers the services from its configuration. */
+/**
+ * Starts the Consul-compatible part of an agent (local service registrations, tokens and DNS), and registers the
+ * services from its configuration.
+ */
 export async function startCatalogAgent(
   { options, hub, clock, random, lifecycle, rpc, nodeId, ownToken, regionHasAcls }: CatalogAgentDependencies,
   catalog: CatalogOptions,

@@ -6,7 +6,10 @@ import { AppError } from '#base';
 import { type ConsulRuleSet, privilegesOf } from '#consul';
 import type { RpcCaller } from '#rpc';
 
-/** Asks a server for the token's writes and sensitive reads. An unknown token has none. */
+/**
+ * Asks a server which writes and sensitive reads the agent's default Consul ACL token grants to requests without a
+ * token. An unknown token grants none.
+ */
 export async function defaultTokenPrivileges(
   { region, token }: { readonly region: string; readonly token: string },
   { rpc, signal }: { readonly rpc: RpcCaller; readonly signal: AbortSignal },

@@ -13,15 +13,18 @@ const ProtectionsRecord = struct('ProtectionsRecord', { protections: list(str) }
 const recordFile = 'protections.json';
 
 /**
- * Checks the agent's options against the protections recorded in its directories. @throws AppError `invalid` if they
- * drop a required one
+ * Checks that the agent's options keep the security settings (ACLs, TLS) that its directories record as previously
+ * enabled. @throws AppError `invalid` if they drop a required one
  */
 export function checkRecordedProtections(options: AgentOptions): void {
   for (const directory of directoriesOf(options))
     requireProtections(`the data directory "${directory}"`, requiredBy(directory), options);
 }
 
-/** The protections for whose absence `checkRecordedProtections` would refuse these options. */
+/**
+ * Returns the security settings (ACLs, TLS) that the agent's directories record as required and that these options turn
+ * off, so that the agent would refuse to start.
+ */
 export function refusedDowngrades(options: AgentOptions): Protection[] {
   return lostProtections(directoriesOf(options).flatMap(requiredBy), options);
 }
@@ -30,7 +33,10 @@ function requiredBy(directory: string): readonly Protection[] {
   return (readRecord(directory) ?? inferProtections(directory)) as readonly Protection[];
 }
 
-/** Adds the protections that the agent now runs with to the records in its directories. */
+/**
+ * Records the agent's enabled security settings (ACLs, TLS) in its directories, so that a later start can't silently
+ * turn them off.
+ */
 export async function recordProtections(options: AgentOptions): Promise<void> {
   for (const directory of directoriesOf(options)) {
     const recorded = readRecord(directory);
@@ -46,8 +52,8 @@ export async function recordProtections(options: AgentOptions): Promise<void> {
 }
 
 /**
- * Whether a data directory has a protections record. New directories and those last used by releases up to 0.2.0 have
- * none.
+ * Whether a data directory records the security settings (ACLs, TLS) that it was used with. New directories and those
+ * last used by releases up to 0.2.0 have no such record.
  */
 export function hasProtectionsRecord(dataDir: string): boolean {
   return existsSync(join(dataDir, recordFile));

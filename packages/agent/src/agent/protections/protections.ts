@@ -8,7 +8,7 @@ import type { AgentOptions } from '../options.ts';
 /** The agent options that determine which security protections are on. */
 type ProtectedOptions = Pick<AgentOptions, 'acl' | 'tls' | 'server' | 'catalog' | 'allowedDowngrades'>;
 
-/** The protections that `tls.auto` enables. */
+/** The configuration keys of the TLS security settings that `tls.auto` enables, such as `tls.rpc`. */
 export const tlsProtections: readonly Protection[] = protectionKeys.filter((key) => key.startsWith('tls.'));
 
 const isOn: Readonly<Record<Protection, (options: ProtectedOptions) => boolean>> = {
@@ -23,12 +23,18 @@ const isOn: Readonly<Record<Protection, (options: ProtectedOptions) => boolean>>
     server?.catalogAcl?.enabled === true && !server.catalogAcl.allowByDefault,
 };
 
-/** The protections that an agent with these options uses. A disabled catalog has nothing to protect. */
+/**
+ * Returns the keys of the security settings, such as `acl.enabled` and `tls.rpc`, that these agent options turn on. The
+ * catalog's settings count only if the catalog is enabled.
+ */
 export function activeProtections(options: ProtectedOptions): Protection[] {
   return protectionKeys.filter((key) => isOn[key](options) && (options.catalog || !isOfCatalog(key)));
 }
 
-/** The required protections that these options turn off without the operator's consent. */
+/**
+ * Returns the required security settings, such as `acl.enabled`, that these agent options turn off without listing them
+ * in `allow_security_downgrade`.
+ */
 export function lostProtections(required: readonly Protection[], options: ProtectedOptions): Protection[] {
   const { allowedDowngrades = [], server } = options;
   return protectionKeys
@@ -37,8 +43,9 @@ export function lostProtections(required: readonly Protection[], options: Protec
 }
 
 /**
- * Checks that the options keep the required protections. `subject` names the data, such as `the data directory
- * "/var/lib/serai"`. @throws AppError `invalid` that names the lost protections and the key that allows the downgrade
+ * Checks that agent options keep the security settings (ACLs, TLS) that stored data requires. `subject` names the data,
+ * such as `the data directory "/var/lib/serai"`. @throws AppError `invalid` that names the lost settings and the key
+ * that allows the downgrade
  */
 export function requireProtections(
   subject: string,
@@ -57,7 +64,10 @@ export function requireProtections(
   );
 }
 
-/** Warns of downgrades that are allowed but not used: they would let a later mistake through. */
+/**
+ * Returns a warning for each security setting that `allow_security_downgrade` lists although it is on, since the entry
+ * would let a later mistake through.
+ */
 export function unusedDowngrades(options: ProtectedOptions): string[] {
   return activeProtections(options)
     .filter((key) => options.allowedDowngrades?.includes(key))

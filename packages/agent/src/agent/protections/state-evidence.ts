@@ -8,7 +8,10 @@ import type { AgentOptions } from '../options.ts';
 import { hasProtectionsRecord } from './directory-record.ts';
 import { requireProtections, tlsProtections } from './protections.ts';
 
-/** Rejects a state or snapshot that was more protected than this server is. */
+/**
+ * Returns a check that rejects cluster state or a snapshot that was used with security settings (ACLs, TLS) that this
+ * server has turned off.
+ */
 export function stateProtectionCheck(
   running: () => AgentOptions,
 ): NonNullable<ServerDependencies['checkState']> {

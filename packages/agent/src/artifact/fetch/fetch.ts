@@ -25,7 +25,7 @@ const reportBytes = 1024 * 1024;
 
 const gzipName = /\.t?gz$/i;
 
-/** Dependencies for fetching an artifact. */
+/** The clock, progress callback and private key directory that the process that downloads an artifact uses. */
 export interface FetchDependencies {
   readonly clock: Clock;
   readonly report: (report: FetchReport) => void;

@@ -30,7 +30,7 @@ export interface Verdict {
   readonly signedTo: number;
 }
 
-/** What an audit log is verified against. */
+/** The public key, expected last line and active file that an audit log's hash chain is verified against. */
 export interface VerifyOptions {
   /** The key to check signatures with. Without it, they are not checked. */
   readonly publicKey?: KeyObject | undefined;

@@ -18,10 +18,12 @@ const notRecorded = 'so this call was refused';
 /** Whether a call was rejected, possibly on another machine, because it could not be audited. It then had no effect. */
 export const wasNotRecorded = (error: unknown): boolean => AppError.from(error).message.includes(notRecorded);
 
+/** Settings of the write queue in front of an audit log sink: whether calls that can't be recorded are rejected. */
 export interface SinkQueueOptions {
   /** Whether calls that can't be recorded are rejected. */
   readonly enforced: boolean;
 }
+/** The audit log sink that a write queue feeds, and the clock, logger and metrics that the queue uses. */
 export interface SinkQueueDependencies {
   readonly sink: Sink;
   readonly clock: Clock;

@@ -30,6 +30,7 @@ export const syslogFacilities: Readonly<Record<string, number>> = {
 };
 const informational = 6;
 
+/** The facility, tag and process ID with which audit log lines are sent to syslog. */
 export interface SyslogSinkOptions {
   readonly facility: string;
   /** The prefix of each message. */

@@ -13,6 +13,7 @@ export interface Backoff {
 /** The range of a random multiplier: `[0.5, 1]` shortens a delay by up to half. */
 export type Jitter = readonly [from: number, to: number];
 
+/** An exponential retry backoff whose delays are multiplied by a random factor. */
 export interface JitteredBackoff extends Backoff {
   readonly jitter: Jitter;
 }

@@ -2,8 +2,8 @@
 // Limits how much work many small requests do in one turn of the event loop.
 
 /**
- * A budget that is refilled on each turn of the event loop. Awaiting a resolved promise does not let timers or I/O run,
- * so a chain of requests that are served from memory would otherwise block the process.
+ * Limits how much work requests may do in one turn of the event loop. Awaiting a resolved promise does not let timers
+ * or I/O run, so a chain of requests that are served from memory would otherwise block the process.
  */
 export class EventLoopBudget {
   readonly #perTurn: number;

@@ -8,6 +8,7 @@ import { systemRandom } from '../random.ts';
 /** The data of an atomic file write, whole or streamed. */
 export type FileContent = string | Uint8Array | AsyncIterable<Uint8Array>;
 
+/** Options for replacing a file atomically, such as its permissions and a check of the new content. */
 export interface AtomicWriteOptions {
   /** Permissions of the file, regardless of the umask. Default: 0600. */
   readonly mode?: number;

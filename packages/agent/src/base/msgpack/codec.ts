@@ -7,6 +7,7 @@ import { type MsgpackLimits, MsgpackReader } from './reader.ts';
 import type { MsgpackShape } from './shape.ts';
 import { MsgpackWriter } from './writer.ts';
 
+/** Options for decoding msgpack: resource limits, and the stream offset for error messages. */
 export interface MsgpackDecodeOptions {
   /** Position of the first byte in its stream, for error messages. */
   readonly origin?: number;

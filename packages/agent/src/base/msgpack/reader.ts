@@ -18,6 +18,7 @@ export interface MsgpackLimits {
   /** Number of values that each byte of a msgpack message adds to its decoding budget (see `baseValues`). */
   readonly valuesPerByte: number;
 }
+/** The default limits on nesting depth and number of values when decoding one msgpack message. */
 export const defaultMsgpackLimits: MsgpackLimits = { maxDepth: 100, baseValues: 65_536, valuesPerByte: 2 };
 
 const two32 = 2 ** 32;

@@ -8,14 +8,14 @@ export interface BodyLimit {
   readonly error: () => Error;
 }
 
-/** Reads a whole body. Throws the limit's error as soon as the body exceeds it. */
+/** Reads a whole HTTP body. Throws the limit's error as soon as the body exceeds it. */
 export async function readBody(body: AsyncIterable<Uint8Array>, limit: BodyLimit): Promise<Buffer> {
   const bytes = await readBodyPrefix(body, limit.maxBytes + 1);
   if (bytes.length > limit.maxBytes) throw limit.error();
   return bytes;
 }
 
-/** Reads the first `maxBytes` of a body and discards the rest. */
+/** Reads the first `maxBytes` of an HTTP body and discards the rest. */
 export async function readBodyPrefix(body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let length = 0;

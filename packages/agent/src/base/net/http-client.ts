@@ -27,7 +27,10 @@ export type HttpTarget =
   | { readonly socketPath: string; readonly path: string }
   | { readonly socket: Socket; readonly path: string };
 
-/** TLS settings. By default the server is verified against Node's CAs and the host of the target. */
+/**
+ * TLS settings of an outgoing HTTP request. By default the server is verified against Node's CAs and the host of the
+ * target.
+ */
 export type HttpTls = Pick<
   AgentOptions,
   'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized' | 'allowPartialTrustChain'
@@ -64,6 +67,10 @@ export interface HttpRequest {
   readonly mapError?: (error: NodeJS.ErrnoException) => unknown;
 }
 
+/**
+ * A timeout for an outgoing HTTP request: its duration in milliseconds, the clock that measures it, and the error to
+ * fail with.
+ */
 export interface HttpTimeout {
   readonly clock: Pick<Clock, 'after'>;
   readonly ms: number;
@@ -86,6 +93,7 @@ export interface HttpUpgrade {
   readonly head: Buffer;
 }
 
+/** The TLS settings and socket limits of a pool of keep-alive HTTP connections. */
 export type HttpPoolOptions = HttpTls &
   Pick<AgentOptions, 'maxSockets' | 'maxFreeSockets' | 'maxCachedSessions'>;
 

@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module';
 import { isIPv4, isIPv6 } from 'node:net';
 
+/** An IPv4 or IPv6 network in CIDR notation, parsed into address bytes and a prefix length. */
 export interface Cidr {
   /** As written: host bits are not cleared. */
   readonly address: Uint8Array;

@@ -71,6 +71,7 @@ export interface SafeOwner {
   readonly gid: number;
 }
 
+/** How a file is opened for writing in a confined directory (`SafeDir`), and the mode and owner of a new file. */
 export interface SafeWriteOptions {
   /**
    * replace: empties what is there; append: at its end; exclusive: must not exist; update: keeps the content, for
@@ -90,6 +91,10 @@ const writeFlags = {
   update: constants.O_RDWR,
 } as const;
 
+/**
+ * Options of a confined directory (`SafeDir`): how it treats symbolic links, and which top-level entries are
+ * accessible.
+ */
 export interface SafeDirOptions {
   /** How symbolic links below the root are treated. Default: `refuse`. */
   readonly links?: LinkPolicy;

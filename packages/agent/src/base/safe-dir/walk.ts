@@ -72,15 +72,19 @@ export function openChildEntry(directory: FileHandle, name: string): Promise<Fil
   return open(childPath(directory, name), entryFlags);
 }
 
-/** A resolved path: the open parent directory and the entry's name in it. `name` is undefined for the root itself. */
+/**
+ * A path resolved inside a confined directory: the open parent directory and the entry's name in it. `name` is
+ * undefined for the root itself.
+ */
 export interface ResolvedPath {
   readonly directory: FileHandle;
   readonly name: string | undefined;
 }
 
 /**
- * Resolves `names`, calls `use` with the open parent directory, and closes everything afterwards. The last component is
- * not inspected, except that a symlink there is followed with `inside` and `followLast`.
+ * Resolves the path components `names` without leaving `root`, calls `use` with the open parent directory, and closes
+ * everything afterwards. The last component is not inspected, except that a symlink there is followed with `inside` and
+ * `followLast`.
  */
 export async function withResolvedPath<T>(
   options: {

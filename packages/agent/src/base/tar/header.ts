@@ -3,6 +3,7 @@
 
 import { AppError } from '../errors.ts';
 
+/** Size in bytes of a block in a tar archive. Headers and padded content are multiples of it. */
 export const tarBlockBytes = 512;
 
 /** The metadata of one entry in a tar archive. */

@@ -2,12 +2,16 @@
 // Glob matching for names. `*` matches any sequence of characters, including `/` and the empty one. Every other
 // character is literal, including `?`, `[` and `\`. File paths are matched by `glob` of node:fs instead.
 
+/** Options for matching names against a glob pattern: whether case is ignored. */
 export interface GlobOptions {
   /** Compares the lowercase forms of pattern and text. Default: false. */
   readonly ignoreCase?: boolean;
 }
 
-/** A compiled pattern. Matching never backtracks: each literal part is searched for once, after the previous one. */
+/**
+ * A compiled glob pattern in which `*` matches any characters. Matching never backtracks: each literal part is searched
+ * for once, after the previous one.
+ */
 export class Glob {
   readonly #ignoreCase: boolean;
   readonly #prefix: string;
@@ -38,7 +42,7 @@ export class Glob {
   }
 }
 
-/** Matches one text. Use `Glob` to match many texts against the same pattern. */
+/** Whether a text matches a glob pattern. Use `Glob` to match many texts against the same pattern. */
 export function matchesGlob(pattern: string, text: string): boolean {
   return pattern.includes('*') ? new Glob(pattern).matches(text) : pattern === text;
 }

@@ -15,6 +15,7 @@ const bootMs = 5 * 60_000;
 /** Rounding tolerance between the nanosecond clock and the wall clock, in milliseconds. */
 const roundingMs = 3;
 
+/** The underlying clock, uptime source and jump callback of a clock that delays accepting wall clock jumps. */
 export interface JumpTolerantClockDependencies {
   readonly clock: Clock;
   /** Milliseconds since boot, including time spent suspended. */

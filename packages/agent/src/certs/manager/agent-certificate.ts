@@ -24,7 +24,10 @@ interface AgentCertificateDependencies {
   readonly servers: () => readonly string[];
 }
 
-/** Keeps an agent's certificate and trust current: runs the certificate manager and follows the trust bundle. */
+/**
+ * Keeps an agent's TLS certificate and trusted CAs current: renews the certificate, and watches the region's CAs and
+ * revocations.
+ */
 export class AgentCertificate {
   readonly #options: AgentCertificateOptions;
   readonly #dependencies: AgentCertificateDependencies;

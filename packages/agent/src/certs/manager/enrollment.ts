@@ -22,7 +22,7 @@ export interface EnrollmentOptions {
   readonly names: { readonly dns: readonly string[]; readonly ip: readonly string[] };
 }
 
-/** Opens a join channel to a server. */
+/** Opens a join channel: the connection to a server on which an agent without a valid TLS certificate requests one. */
 export type JoinDialer = (
   options: JoinDialOptions,
   dependencies: { readonly clock: Clock; readonly log: Logger; readonly signal: AbortSignal },

@@ -7,7 +7,10 @@ import { AppError, backoffMs, type Clock, type Logger, type Random, TaskSet, wit
 import { revocationCheck, type TlsStore } from '#pki';
 import { hasReason, type RpcCaller } from '#rpc';
 
-/** The services that `TrustBundleWatcher` uses. */
+/**
+ * The RPC client, TLS store and callbacks with which an agent watches its region's trusted CAs and revoked
+ * certificates.
+ */
 export interface TrustBundleWatcherDependencies {
   readonly rpc: RpcCaller;
   /** Resolves with the node's secret once it has registered. With ACLs, reading the bundle requires it. */

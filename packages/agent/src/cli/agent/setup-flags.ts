@@ -23,7 +23,7 @@ export const dataDirFlag: FlagSpecs = {
   },
 };
 
-/** The flags whose values are written into the generated configuration. */
+/** The flags of `serai up` and `serai join` whose values are written into the generated agent configuration. */
 export const setupFlags: FlagSpecs = {
   bind: {
     kind: 'text',
@@ -133,7 +133,10 @@ function word(flags: Flags, name: string): string {
   );
 }
 
-/** Lists the given flags that only apply when the configuration is first written. */
+/**
+ * Returns the names of the `serai up` or `serai join` flags that the user set and that only apply when the agent
+ * configuration is first written.
+ */
 export function explicitSetupFlags(flags: Flags, more: readonly string[] = []): string[] {
   return [...Object.keys(setupFlags), ...more].filter((name) => flags.has(name));
 }

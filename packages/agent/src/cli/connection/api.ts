@@ -48,7 +48,8 @@ function transportOf(settings: ApiSettings, context: CommandContext): ApiTranspo
 }
 
 /**
- * Creates the HTTP transport for the settings. With `context`, it renews the saved certificate when that is due.
+ * Creates the CLI's Node.js HTTP transport from its connection settings. With `context`, it renews the saved client
+ * certificate when that is due.
  */
 export function nodeTransport(
   { address, httpAuth, tls, saved }: ApiSettings,

@@ -7,8 +7,8 @@ import type { CommandContext } from '../command.ts';
 import { CommandFailure } from '../failure.ts';
 
 /**
- * Repeats the request of a stream that has ended, to find out whether the token was the cause. @throws
- * CommandFailure if the request is now denied
+ * Repeats the request of a streaming API call that has ended, to find out whether the agent closed it because the ACL
+ * token became invalid. @throws CommandFailure if the request is now denied
  */
 export async function checkStreamEnd(
   { signal }: Pick<CommandContext, 'signal'>,

@@ -21,7 +21,9 @@ export function columns(rows: readonly (readonly string[])[], space = 2): string
   return rows.map(line).join('\n');
 }
 
-/** `2026-12-23T05:37:52.05Z` as Go prints it: `2026-12-23 05:37:52.05 +0000 UTC` */
+/**
+ * Reformats an RFC 3339 UTC time as Go prints it: `2026-12-23T05:37:52.05Z` becomes `2026-12-23 05:37:52.05 +0000 UTC`.
+ */
 export const goTime = (iso: string): string => iso.replace('T', ' ').replace(/Z$/, ' +0000 UTC');
 
 /** The -format and -meta flags of the `consul acl` commands. */

@@ -9,7 +9,7 @@ import { AppError, makeDurableDirectory, Secret, writeFileAtomic } from '#base';
 /** Maximum size in bytes of context.json, which normally has a few hundred. A larger file is reported as damaged. */
 const maxContextBytes = 16_384;
 const contextFile = 'context.json';
-/** The files that saving a context overwrites. */
+/** The names of the files that hold the CLI's saved address and credentials. Saving a CLI context overwrites them. */
 export const contextFiles = {
   ca: 'ca.pem',
   certificate: 'cli.pem',

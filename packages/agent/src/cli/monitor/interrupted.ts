@@ -7,7 +7,10 @@ import { isCanceled } from '../failure.ts';
 /** Exit code of an interrupted monitor, since the outcome is unknown. */
 const interruptedExit = 1;
 
-/** Awaits a monitor's exit code. If the user interrupts it, prints `hint` and returns 1. */
+/**
+ * Awaits the exit code of a CLI monitor that follows an operation, such as a deployment. If the user interrupts it,
+ * prints `hint` and returns 1.
+ */
 export async function hintIfInterrupted(
   { ui, signal }: CommandContext,
   hint: string,

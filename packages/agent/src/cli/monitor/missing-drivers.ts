@@ -51,7 +51,7 @@ export async function explainFailures(
   return { groups, advice: job && nodes ? missingDriverAdvice(job, lacking, nodes) : [] };
 }
 
-/** Returns the advice that the job's warnings do not already contain. */
+/** Returns the advice on missing task drivers that a job's submission warnings do not already contain. */
 export function withoutRepeatedAdvice(advice: readonly string[], warnings: string): readonly string[] {
   return advice.filter((text) => !warnings.includes(text.slice(text.indexOf(': ') + 2)));
 }

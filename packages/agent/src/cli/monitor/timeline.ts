@@ -18,7 +18,10 @@ const slowPollMs = 500;
 /** Time in milliseconds after which polling slows down. */
 const slowAfterMs = 5_000;
 
-/** Prints timestamped progress lines and polls the API on behalf of a monitor. */
+/**
+ * Prints timestamped progress lines and polls the API for CLI commands that follow an operation, such as an evaluation
+ * or a deployment.
+ */
 export class Timeline {
   readonly #context: CommandContext;
   readonly #startMs: number;

@@ -6,7 +6,7 @@ import { formatAge, formatUnixNano, formatUntil, shortId } from '../output/forma
 import { formatList, paint, type Ui } from '../output/ui.ts';
 import { failedGroups, hasPlacementFailures } from './placement-failures.ts';
 
-/** Options shared by output sections: verbosity, color and the current time. */
+/** The verbosity, color setting and current time with which the CLI formats sections of status output. */
 export interface DisplayOptions {
   readonly verbose: boolean;
   readonly ui: Pick<Ui, 'color'>;

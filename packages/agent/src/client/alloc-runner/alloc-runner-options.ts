@@ -9,6 +9,7 @@ import type { SecretsMounts } from '../task/secrets-mounts.ts';
 import type { TaskRunnerDependencies } from '../task-runner/task-runner-options.ts';
 import type { AllocHook, LocalAllocs } from './alloc-hook.ts';
 
+/** The allocation that a client's allocation runner runs, with its stored state, directories and kill timeout limit. */
 export interface AllocRunnerOptions {
   readonly region: string;
   readonly allocDir: string;
@@ -20,6 +21,7 @@ export interface AllocRunnerOptions {
   readonly record: AllocRecord | undefined;
 }
 
+/** The drivers, hooks, state store and other client services that an allocation runner uses. */
 export interface AllocRunnerDependencies
   extends Pick<
     TaskRunnerDependencies,

@@ -9,8 +9,8 @@ import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 const setupRetry = { attempts: 12, pauseMs: 5_000 };
 
 /**
- * Runs the prerun hooks in order, and returns `before` extended with what they set up. @throws AppError of the first
- * hook that fails
+ * Runs an allocation's prerun hooks in order, and returns `before` extended with what they set up. @throws AppError of
+ * the first hook that fails
  */
 export async function prerun(
   hooks: readonly AllocHook[],
@@ -28,7 +28,7 @@ export async function prerun(
   return setup;
 }
 
-/** Runs the prekill or postrun hooks in sequence. A failing hook does not stop the others. */
+/** Runs an allocation's prekill or postrun hooks in sequence. A failing hook does not stop the others. */
 export async function runHooks(
   step: 'prekill' | 'postrun',
   hooks: readonly AllocHook[],

@@ -23,6 +23,7 @@ export interface CheckHealth {
   readonly healthySinceMs: number | undefined;
 }
 
+/** The clock, concurrency limit and task callbacks that a client needs to run one service health check periodically. */
 export interface CheckRunnerDependencies {
   readonly clock: Clock;
   readonly slots: Semaphore;

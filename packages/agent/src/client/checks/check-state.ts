@@ -73,7 +73,10 @@ export function isAwaited({ OnUpdate }: Pick<ServiceCheck, 'OnUpdate'>): boolean
   return OnUpdate !== 'ignore';
 }
 
-/** The input for deciding whether a failing health check restarts its task. */
+/**
+ * The `check_restart` settings, task start time and current time that decide whether a failing health check restarts
+ * its task.
+ */
 export interface CheckRestartInput {
   readonly check: Pick<ServiceCheck, 'CheckRestart'>;
   /** When the task last started. Undefined while it is not running. */

@@ -46,7 +46,10 @@ export interface Eviction {
   readonly resource: DiskResource;
 }
 
-/** Returns the resources that are below their threshold. Some file systems report no size or no inodes. */
+/**
+ * Returns the resources of a file system (bytes, inodes) whose free amount is below the disk pressure threshold. Some
+ * file systems report no size or no inodes.
+ */
 export function pressuresOf(disk: FileSystemUsage): Pressure[] {
   const all: Pressure[] = [
     { resource: 'bytes', free: disk.available, threshold: Math.min(disk.size * 0.1, maxThresholdBytes) },
@@ -64,7 +67,10 @@ export function limitOf(sizeMb: number, resource: DiskResource): number {
   return resource === 'bytes' ? sizeMb * mib : (sizeMb * mib) / bytesPerInode;
 }
 
-/** Returns the allocations to evict, the one furthest above its size first, and no more than it takes to end the pressure. */
+/**
+ * Returns the allocations to evict from a nearly full disk: the one furthest above its `ephemeral_disk` size first, and
+ * no more than it takes to end the disk pressure.
+ */
 export function planEvictions(disk: FileSystemUsage, allocs: readonly AllocUsage[]): Eviction[] {
   const plan: Eviction[] = [];
   for (const { resource, free, threshold } of pressuresOf(disk)) {

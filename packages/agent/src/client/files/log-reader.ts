@@ -5,6 +5,7 @@ import { AppError, type Clock, SafeDir } from '#base';
 import { type FileChunk, FileFollower } from './file-follower.ts';
 import { findPosition, type LogFile, logFilesOf } from './log-files.ts';
 
+/** Which task log to read (stdout or stderr), where to start, and whether to follow it. */
 export interface LogReaderOptions {
   /** The allocation's directory. */
   readonly root: string;

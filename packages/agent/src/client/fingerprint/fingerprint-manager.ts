@@ -11,6 +11,7 @@ import { nameFilter } from './name-filter.ts';
 /** Interval in milliseconds between driver fingerprints. */
 export const driverPeriodMs = 30_000;
 
+/** The fingerprinters, host access and change callbacks that a client's fingerprint manager uses. */
 export interface FingerprintDependencies {
   readonly clock: Clock;
   readonly log: Logger;

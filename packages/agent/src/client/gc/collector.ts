@@ -18,6 +18,9 @@ const maxRounds = 1_000;
  */
 const maxParallelDestroys = 32;
 
+/**
+ * The clock, logger, host access and allocation manager that a client's garbage collector of finished allocations uses.
+ */
 export interface AllocCollectorDependencies {
   readonly clock: Clock;
   readonly log: Logger;

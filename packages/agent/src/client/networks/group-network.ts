@@ -10,7 +10,7 @@ import type { NetworkRequest } from '#network';
 import type { TaskDrivers } from '../options.ts';
 import { buildTaskEnv, type TaskEnv, type TaskEnvInput } from '../task/env-builder.ts';
 
-/** The input for planning a task group's network. */
+/** The allocation, node and task drivers from which a client determines the network that a task group requests. */
 export interface GroupNetworkInput extends Omit<TaskEnvInput, 'task' | 'paths'> {
   readonly drivers: TaskDrivers;
 }

@@ -10,13 +10,14 @@ import { jitteredMs, retryMs } from './retry.ts';
 /** Maximum number of node events queued for the servers. The oldest are dropped first, as on the servers. */
 export const maxPendingEvents = 10;
 
-/** A node event to record. */
+/** The subsystem, message and details of a node event that a client sends to the servers. */
 export interface NodeEventInput {
   readonly subsystem: 'Driver' | 'Cluster' | 'Storage';
   readonly message: string;
   readonly details?: Readonly<Record<string, string>>;
 }
 
+/** The RPC client and other services with which a client sends its node events to the servers. */
 export interface NodeEventsDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

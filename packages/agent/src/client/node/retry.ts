@@ -21,7 +21,10 @@ export const retryMs = {
   reregister: 5_000,
 } as const;
 
-/** Timeout in milliseconds for one server to accept a client's report. After it, another server is tried. */
+/**
+ * Timeout in milliseconds for one server to accept a client's allocation updates or service registrations. After it,
+ * another server is tried.
+ */
 export const reportTimeoutMs = 5_000;
 
 /** Returns a random delay between `baseMs` and twice that. */
@@ -43,6 +46,10 @@ export const devRetryMs = 250;
 /** For this many milliseconds after the TTL, the server's grace period may still be running. */
 const justMissedMs = 30_000;
 
+/**
+ * The TTL expiry, current time and randomness from which a client computes the delay before retrying a failed
+ * heartbeat.
+ */
 export interface HeartbeatRetryInput {
   /** When the last TTL expires, on the same clock as `nowMs`. Undefined if none was granted. */
   readonly expiresMs: number | undefined;

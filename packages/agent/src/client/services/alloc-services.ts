@@ -24,7 +24,10 @@ import { isServiceReady } from './service-readiness.ts';
  */
 const maxWithdrawMs = 1_000;
 
-/** The service registration dependencies that all allocations on a node share. */
+/**
+ * What all allocations on a node share for service discovery: the sync to the servers, the limit on concurrent health
+ * checks, and any external Consul.
+ */
 export interface ServiceRegistry {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: Semaphore;
@@ -46,7 +49,7 @@ export interface ConsulRegistry {
   report(check: PlannedCheck, outcome: CheckOutcome): Promise<void>;
 }
 
-/** The view of an allocation that its services need. */
+/** The state and task operations of an allocation that a client needs to register and health-check its services. */
 export interface ServedAlloc {
   readonly region: string;
   readonly node: () => Node;
@@ -67,6 +70,9 @@ export interface ServedAlloc {
   readonly onCheck: () => void;
 }
 
+/**
+ * The node's service registry, clock and logger with which one allocation's services are registered and health-checked.
+ */
 export interface AllocServicesDependencies {
   readonly registry: ServiceRegistry;
   readonly clock: Clock;

@@ -8,6 +8,9 @@ import type { DriverNetwork } from '#drivers';
 /** Delay in milliseconds before a failed lookup is retried. */
 const retryDelayMs = 2_000;
 
+/**
+ * The callbacks and services used to look up the network addresses that task drivers assign to an allocation's tasks.
+ */
 export interface DriverNetworksDependencies {
   /** Returns a running task's network, or a string that says why it has none. */
   readonly ask: (task: string) => Promise<DriverNetwork | string>;
@@ -25,7 +28,10 @@ interface Found {
   network: DriverNetwork | string | undefined;
 }
 
-/** Looks up and caches the driver network of each of an allocation's tasks. */
+/**
+ * Looks up and caches the network address that the task driver assigned to each of an allocation's tasks, such as a
+ * container's IP.
+ */
 export class DriverNetworks {
   readonly #deps: DriverNetworksDependencies;
   readonly #found = new Map<string, Found>();

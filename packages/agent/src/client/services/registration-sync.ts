@@ -26,11 +26,13 @@ export const fullSyncIntervalMs = 10 * 60_000;
 /** Timeout in milliseconds for an RPC that syncs service registrations. After it, the call is retried. */
 const callTimeoutMs = 30_000;
 
+/** The region and node secret with which a client sends its service registrations to the servers. */
 export interface RegistrationSyncOptions {
   readonly region: string;
   readonly secretId: string;
 }
 
+/** The RPC client and other services with which a client syncs its service registrations to the servers. */
 export interface RegistrationSyncDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

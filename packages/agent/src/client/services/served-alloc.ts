@@ -11,7 +11,10 @@ import type { TaskView } from '../task/task-view.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import type { ServedAlloc } from './alloc-services.ts';
 
-/** The view of a task that its services need. */
+/**
+ * The state and operations (restart, exec, network lookup) of a task that a client needs to register and health-check
+ * its services.
+ */
 export interface ServedTask {
   readonly view: TaskView;
   readonly state: TaskState;
@@ -23,7 +26,10 @@ export interface ServedTask {
   addEvent(event: TaskEventDraft): void;
 }
 
-/** Dependencies for managing one allocation's services. */
+/**
+ * The allocation, node, directory and tasks from which a client builds the view used for service registration and
+ * health checks.
+ */
 export interface ServedAllocDependencies {
   readonly region: string;
   readonly node: () => Node;

@@ -5,6 +5,7 @@ import type { AllocatedPortMapping, Allocation, NetworkResource } from '@serai/a
 import { AppError } from '#base';
 import type { DriverNetwork } from '#drivers';
 
+/** The resolved host and port at which a job's service or its health check is reached. */
 export interface ServiceAddress {
   readonly address: string;
   /** 0 if the service has no port. */

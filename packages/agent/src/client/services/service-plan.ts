@@ -31,7 +31,7 @@ export interface PlannedService {
   readonly obstacle: string | undefined;
 }
 
-/** The input for computing an allocation's service registrations. */
+/** The allocation, job, node and task networks from which a client computes an allocation's service registrations. */
 export interface ServicePlanInput {
   readonly region: string;
   readonly node: Node;

@@ -16,6 +16,7 @@ const diskTypes: ReadonlySet<string> = new Set(
 /** Maximum number of disks reported in host statistics. Further ones are omitted. */
 const maxDisks = 64;
 
+/** The allocation directory and total CPU compute that a client needs to sample the host's resource usage. */
 export interface HostStatsOptions {
   readonly allocDir: string;
   /** Total compute in MHz, for converting percentages to ticks. */

@@ -43,7 +43,10 @@ export interface TaskRecord {
   readonly restarts: RestartHistory;
 }
 
-/** What hooks have set up for an allocation. It is stored in its record, and passed to the servers and its services. */
+/**
+ * What a client's allocation hooks have set up, namely the network status. It is persisted with the allocation,
+ * reported to the servers and used for its services.
+ */
 export interface AllocSetup {
   /** Null if its tasks use the host network. */
   readonly networkStatus: AllocNetworkStatus | null;
@@ -64,7 +67,10 @@ export interface AllocRecord {
 /** The header line has the format, version and SHA-256 of the body, which detects a torn or edited file. */
 const magic = 'serai-alloc 1 ';
 
-/** A record with its position among the writes of this client. Releases up to 0.2.0 wrote no sequence number. */
+/**
+ * An allocation's persisted state on a client, with its sequence number among that client's writes. Releases up to
+ * 0.2.0 wrote no sequence number.
+ */
 export interface StoredRecord {
   readonly record: AllocRecord;
   readonly sequence: number | undefined;

@@ -23,7 +23,7 @@ export interface AllocSyncOptions {
   readonly secretId: string;
 }
 
-/** The dependencies of `AllocSync`. */
+/** The RPC client and other services with which a client reports allocation statuses to the servers. */
 export interface AllocSyncDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

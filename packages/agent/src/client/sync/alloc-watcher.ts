@@ -40,7 +40,7 @@ export interface AllocWatcherOptions {
   readonly devMode: boolean;
 }
 
-/** The dependencies and callbacks of `AllocWatcher`. */
+/** The RPC client, services and callbacks with which a client watches the servers' list of its allocations. */
 export interface AllocWatcherDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

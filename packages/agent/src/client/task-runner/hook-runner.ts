@@ -70,15 +70,18 @@ export class HookRunner {
 }
 
 /**
- * Reconstructs a task's setup from its job alone, for a task whose record does not include the setup it was started
- * with.
+ * Reconstructs a task's environment and user from its job alone, for a task whose persisted state does not include
+ * those that it was started with.
  */
 export async function setupFromJob(context: TaskContext): Promise<TaskSetup> {
   const env = ownEnv(context);
   return { ...emptyTaskSetup, env, user: await resolveTaskUser(context, env) };
 }
 
-/** The values in `env` that don't come from the job or the allocation: tokens and the output of templates. */
+/**
+ * Returns the values of a task's environment `env` that don't come from the job or the allocation: tokens and the
+ * output of templates.
+ */
 export function addedValues(context: TaskContext, env: TaskSetup['env']): readonly string[] {
   return valuesNotIn(ownEnv(context), env);
 }

@@ -33,7 +33,10 @@ export interface TaskContext {
   readonly first: boolean;
 }
 
-/** The running task process that a hook accompanies. */
+/**
+ * A running task as task hooks see it: what it was started with, and the operations to restart, signal or fail it or
+ * run commands in it.
+ */
 export interface TaskRun {
   readonly setup: TaskSetup;
   /** True if a previous agent process started it. */

@@ -15,7 +15,7 @@ import type { TaskRequests } from './task-requests.ts';
 import { findDriver, type TaskRunnerDependencies, taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 
-/** The dependencies of `TaskLaunch`. */
+/** The drivers, hooks and task state that a task runner needs to start a task's process or reattach to it. */
 export interface TaskLaunchDependencies
   extends Pick<
     TaskRunnerDependencies,

@@ -24,7 +24,7 @@ import { taskDefinition, taskMetricLabels } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 import type { TaskStop } from './task-stop.ts';
 
-/** The dependencies of `TaskLoop`. */
+/** The components and services used by the loop that starts a task, waits for it and restarts it. */
 export interface TaskLoopDependencies {
   readonly taskName: string;
   readonly alloc: () => Allocation;
@@ -47,7 +47,9 @@ type StartResult =
   | { readonly kind: 'failed'; readonly recoverable: boolean }
   | { readonly kind: 'killed' };
 
-/** The run loop of one task. */
+/**
+ * Drives one task until it is dead: starts it, waits for it to exit, and restarts it according to its restart policy.
+ */
 export class TaskLoop {
   readonly #deps: TaskLoopDependencies;
   #restarts: RestartHistory;

@@ -10,7 +10,7 @@ import type { KillRequest, TaskRequests } from './task-requests.ts';
 import { taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
 
-/** The dependencies of `TaskStop`. */
+/** The process, state and kill timeout limit that a task runner needs to stop a task. */
 export interface TaskStopDependencies {
   readonly taskName: string;
   readonly maxKillTimeoutMs: number;

@@ -4,10 +4,13 @@
 import { AppError } from '#base';
 import { maxInterpolatedLength } from '#model';
 
-/** Resolves the name between `${` and `}`. Returns undefined if it is unknown. */
+/** Resolves a variable name for runtime `${...}` interpolation in a job. Returns undefined if it is unknown. */
 export type Lookup = (name: string) => string | undefined;
 
-/** Returns a lookup that throws an AppError once the values it has returned add up to `maxInterpolatedLength`. */
+/**
+ * Wraps the variable lookup of `${...}` interpolation so that it throws an AppError once the values it has returned
+ * exceed `maxInterpolatedLength` characters in total.
+ */
 export function limitedLookup(lookup: Lookup): Lookup {
   let left = maxInterpolatedLength;
   return (name) => {

@@ -8,7 +8,10 @@ export function envName(text: string): string {
   return text.replace(/[^A-Za-z0-9_]/g, '_');
 }
 
-/** `NOMAD_PORT_http`, `NOMAD_ADDR_http`, `NOMAD_HOST_PORT_http`, …, and `NOMAD_PORT_<task>_<label>` of other tasks. */
+/**
+ * Returns a task's port environment variables, such as `NOMAD_PORT_http`, `NOMAD_ADDR_http` and `NOMAD_HOST_PORT_http`,
+ * and `NOMAD_PORT_<task>_<label>` for other tasks.
+ */
 export function portEnv(alloc: Allocation, taskName: string): Record<string, string> {
   const env: Record<string, string> = {};
   const resources = alloc.AllocatedResources;

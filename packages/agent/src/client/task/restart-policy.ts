@@ -37,7 +37,7 @@ export type TaskOutcome =
   /** A user or a hook requested a restart. */
   | { readonly kind: 'requested' };
 
-/** The inputs of `decideRestart`. */
+/** The restart policy, last outcome and restart history that decide whether and when a task restarts. */
 export interface RestartInput {
   readonly policy: RestartPolicy | null;
   readonly restartOnSuccess: boolean;
@@ -47,7 +47,10 @@ export interface RestartInput {
   readonly random: Pick<Random, 'float'>;
 }
 
-/** Service and system tasks run until they are stopped; batch tasks and one-shot hooks end when they succeed. */
+/**
+ * Whether a task is restarted after it exits successfully. Service and system tasks run until they are stopped; batch
+ * tasks and one-shot lifecycle tasks end when they succeed.
+ */
 export function restartsOnSuccess(jobType: string, lifecycle: TaskLifecycleConfig | null): boolean {
   if (lifecycle && lifecycle.Hook !== '') return lifecycle.Hook !== 'poststop' && lifecycle.Sidecar;
   return jobType !== 'batch' && jobType !== 'sysbatch';

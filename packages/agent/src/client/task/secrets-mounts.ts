@@ -105,7 +105,10 @@ export class SecretsMounts {
   }
 }
 
-/** Creates the client's `SecretsMounts`, with the shared memory fallback where it applies. */
+/**
+ * Creates the client's manager of in-memory (tmpfs) task secrets directories, with the shared memory fallback where it
+ * applies.
+ */
 export function openSecrets(
   allocDir: string,
   deps: { readonly mounter: Mounter; readonly log: Logger; readonly supervisor?: object },

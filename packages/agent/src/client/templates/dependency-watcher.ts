@@ -25,7 +25,7 @@ const maxBackoffGrowth = 1_048_576;
 
 const localRetry: RetrySettings = { attempts: 0, backoffMs: 250, maxBackoffMs: 2_000 };
 
-/** The dependencies and callbacks of `DependencyWatcher`. */
+/** The data sources, retry settings and callbacks used to watch the data that a task's templates read. */
 export interface DependencyWatcherDependencies {
   readonly sources: Readonly<Partial<Record<SourceName, TemplateSource>>>;
   readonly retry: Readonly<Partial<Record<SourceName, RetrySettings>>>;
@@ -48,7 +48,7 @@ interface Watched {
   failures: number;
 }
 
-/** A dependency watch that has failed permanently. */
+/** The permanent failure of a watch on data that a task's template reads, such as a variable or a service. */
 export interface WatchFailure {
   readonly error: AppError;
   /** True if the configured number of attempts was used up. */

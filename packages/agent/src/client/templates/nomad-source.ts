@@ -29,14 +29,17 @@ const listDepth = 3;
 /** Maximum number of concurrent non-blocking reads for one task's templates. Further ones wait. */
 const maxReads = 64;
 
-/** The task's job and the wait time for its queries. */
+/**
+ * The task's namespace and job, and the blocking query wait time, for a template's queries of Nomad variables and
+ * services.
+ */
 export interface NomadSourceOptions {
   readonly namespace: string;
   readonly job: string;
   readonly blockQueryWaitMs: number;
 }
 
-/** The dependencies of `NomadSource`. */
+/** The RPC client and workload identity token with which a task's templates query Nomad variables and services. */
 export interface NomadSourceDependencies {
   readonly rpc: RpcCaller;
   readonly token: IdentityToken;

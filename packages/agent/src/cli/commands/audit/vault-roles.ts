@@ -6,7 +6,10 @@ import { AppError, systemRandom } from '#base';
 import { vaultRoleCheck } from '#posture';
 import type { CommandContext } from '../../command.ts';
 
-/** Replaces each "not checked" finding of the servers with the result of the check. */
+/**
+ * Completes a security posture report by checking Vault's roles with the operator's own Vault token, which the servers
+ * lack. The results replace the servers' "not checked" findings.
+ */
 export async function withVaultRoles(
   context: CommandContext,
   findings: readonly PostureFinding[],

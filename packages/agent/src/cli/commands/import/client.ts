@@ -82,7 +82,9 @@ function lineOf({ job, task, allocId, driver, pid, problem }: MigratingTask, res
   return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' restarts' : ''}: ${problem}`;
 }
 
-/** Returns the instructions for tasks that cannot be migrated, out of `count` tasks in total. */
+/**
+ * Returns the instructions to print when tasks cannot be migrated from a Nomad client, out of `count` tasks in total.
+ */
 export function blockedTasksAdvice(
   blocked: readonly Pick<MigratingTask, 'allocId'>[],
   count: number,

@@ -5,7 +5,7 @@ import { type ApiClient, type HostVolumeStub, routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Flags } from '../../flags.ts';
 
-/** Returns the validated `-type` flag, or '' for both types. */
+/** Returns the validated `-type` flag of a `volume` command: `host`, `csi`, or '' for both. */
 export function volumeType(flags: Flags): '' | 'host' | 'csi' {
   const type = flags.text('type');
   if (type !== '' && type !== 'host' && type !== 'csi') throw new UsageError('-type must be host or csi');

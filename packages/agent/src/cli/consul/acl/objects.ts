@@ -56,7 +56,10 @@ export interface Policy extends ConsulIndexes {
 
 const many = (hint: string, help: string): FlagSpecs[string] => ({ kind: 'list', hint, help });
 
-/** The flags that attach policies and identities to a token or role. */
+/**
+ * The flags of the `consul acl` commands that attach policies, service identities and node identities to a token or
+ * role.
+ */
 export const grantFlags: FlagSpecs = {
   'policy-id': many('id', 'ID or ID prefix of a policy to attach.'),
   'policy-name': many('name', 'Name of a policy to attach.'),
@@ -66,13 +69,16 @@ export const grantFlags: FlagSpecs = {
   ),
   'node-identity': many('name:dc', 'Node identity to attach. It may register the node.'),
 };
-/** The flags that attach roles to a token. */
+/** The `-role-id` and `-role-name` flags, which attach Consul ACL roles to a token. */
 export const roleFlags: FlagSpecs = {
   'role-id': many('id', 'ID or ID prefix of a role to attach.'),
   'role-name': many('name', 'Name of a role to attach.'),
 };
 
-/** Resolves the policies, roles and identities that the flags name, and adds them to those in `before`. */
+/**
+ * Resolves the Consul ACL policies, roles and identities that a `consul acl` command's flags name, and adds them to
+ * those in `before`.
+ */
 export async function grantsOf(
   api: ConsulApi,
   flags: Flags,

@@ -7,6 +7,7 @@ import { taskEvents } from '../../task/task-events.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
+/** The CSI volume mounter used by the allocation hook that mounts a group's volumes. */
 export interface CsiHookDependencies {
   readonly csi: Pick<CsiVolumes, 'mounts'>;
 }

@@ -8,6 +8,7 @@ import { networkRequest } from '../../networks/group-network.ts';
 import type { TaskDrivers } from '../../options.ts';
 import type { AllocHook } from '../alloc-hook.ts';
 
+/** The node, task drivers and network manager used by the allocation hook that sets up a group's network. */
 export interface NetworkHookDependencies {
   readonly region: string;
   readonly node: () => Node;

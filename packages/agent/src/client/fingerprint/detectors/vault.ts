@@ -17,6 +17,7 @@ const restMs = { least: 60_000, most: 180_000 } as const;
  */
 const vaultLookTimeoutMs = 3_000;
 
+/** The configured Vault clusters, and the means to connect to them, that a client's Vault fingerprinter uses. */
 export interface VaultDetectorDependencies {
   readonly vaults: Pick<ClientVaultConfig, 'list'>;
   /** Returns a client that does not retry. */

@@ -25,7 +25,7 @@ const stagingPrefix = '.artifact';
 /** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */
 const workName = 'work';
 
-/** The dependencies of the artifacts hook. */
+/** The clock and downloader used by the task hook that downloads artifacts. */
 export interface ArtifactHookDependencies {
   readonly clock: Clock;
   /** Undefined if this client cannot download artifacts. */

@@ -40,7 +40,10 @@ const nsPerMs = 1_000_000;
 /** Polling interval in milliseconds for the list of regions, which has no blocking query. */
 const regionsMs = 60_000;
 
-/** The task's namespace, the node's location and the wait time for catalog queries. */
+/**
+ * The task's namespace, the node's location and the blocking query wait time for a template's Consul functions, such as
+ * `service` and `key`.
+ */
 export interface CatalogSourceOptions {
   readonly namespace: string;
   readonly region: string;
@@ -50,7 +53,10 @@ export interface CatalogSourceOptions {
   readonly blockQueryWaitMs: number;
 }
 
-/** The dependencies of `CatalogSource`. */
+/**
+ * The clock, RPC client and tokens with which a template's Consul functions, such as `service` and `key`, query the
+ * built-in catalog.
+ */
 export interface CatalogSourceDependencies {
   readonly clock: Clock;
   readonly rpc: RpcCaller;

@@ -22,7 +22,7 @@ export interface ServiceQuery {
 
 const known: ReadonlySet<string> = new Set(['any', 'passing', 'warning', 'critical', 'maintenance']);
 
-/** Parses the argument of `service`. @throws AppError `invalid` */
+/** Parses the argument of the `service` template function, such as `tag.name`. @throws AppError `invalid` */
 export function readServiceQuery(text: string): ServiceQuery {
   const [, tag = '', name = '', namespace = '', datacenter = '', , states = 'passing'] =
     grammar.exec(text) ?? [];
@@ -41,7 +41,10 @@ export function readServiceQuery(text: string): ServiceQuery {
   return { name, tag, namespace, datacenter, states: new Set(wanted) };
 }
 
-/** Parses the argument of `services`: `?ns=namespace@datacenter`, both optional. @throws AppError `invalid` */
+/**
+ * Parses the argument of the `services` template function: `?ns=namespace@datacenter`, both optional. @throws AppError
+ * `invalid`
+ */
 export function readServicesQuery(text: string): Pick<ServiceQuery, 'namespace' | 'datacenter'> {
   const match = /^(?:\?ns=([a-zA-Z0-9-]+)(?=@|$))?@?([\w.-]*)$/.exec(text);
   if (!match)
@@ -71,7 +74,7 @@ function statusOf({ Checks }: CatalogInstance): string {
 
 const sortedTags = ({ Tags }: Pick<CatalogService, 'Tags'>): readonly string[] => [...(Tags ?? [])].sort();
 
-/** Returns the result of `service`: the matching instances, sorted by node and ID. */
+/** Returns the result of the `service` template function: the matching service instances, sorted by node and ID. */
 export function instancesView(
   all: readonly CatalogInstance[],
   { states, tag }: ServiceQuery,
@@ -103,7 +106,7 @@ export function instancesView(
 
 const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** Returns the result of `services`: names and tags, sorted by name. */
+/** Returns the result of the `services` template function: service names and tags, sorted by name. */
 export function servicesView(all: Readonly<Record<string, readonly string[] | null>>): readonly object[] {
   return Object.entries(all)
     .map(([Name, Tags]) => ({ Name, Tags: sortedTags({ Tags }) }))
@@ -115,7 +118,7 @@ export function nodeView({ ID, Node, Address, Datacenter, TaggedAddresses, Meta 
   return { ID, Node, Address, Datacenter, TaggedAddresses: TaggedAddresses ?? {}, Meta: Meta ?? {} };
 }
 
-/** Returns the result of `node`: a node and its services. */
+/** Returns the result of the `node` template function: a catalog node and its services. */
 export function nodeServicesView(node: CatalogNode, services: readonly CatalogService[]): object {
   return {
     Node: nodeView(node),

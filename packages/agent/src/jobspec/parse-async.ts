@@ -5,6 +5,7 @@ import { type Clock, installPaths, type Random, systemRandom } from '#base';
 import { inlineLimits, runInWorker } from '#hcl';
 import { attemptParse, type ParsedJob, type ParseJobInput } from './parse.ts';
 
+/** The random source and clock needed to parse a job file without blocking the event loop. */
 export interface ParseJobAsyncDependencies {
   readonly random: Random;
   readonly clock: Clock;

@@ -42,6 +42,9 @@ export interface ParseJobInput {
   readonly hcl1?: boolean;
 }
 
+/**
+ * What the job file parser needs from its caller: a random source, and optional file access and HCL evaluation limits.
+ */
 export interface ParseJobDependencies {
   /** for uuidv4() and the like */
   readonly random: Random;

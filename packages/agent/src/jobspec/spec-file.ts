@@ -136,7 +136,7 @@ function named<T extends { readonly Name: string }>(object: T, { filename }: Spe
   throw new AppError('invalid', `${filename}: it has no name. Add "Name": "…"`);
 }
 
-/** Decodes a specification file written in HCL. */
+/** Decodes the HCL specification file of an object such as a namespace, node pool or quota into its API struct. */
 export function fromHcl<F>(
   schema: StructSchema<F>,
   of: {
@@ -164,7 +164,7 @@ export function fromHcl<F>(
   return decode(schema, fields ?? {});
 }
 
-/** Decodes a specification file written in the API's JSON. */
+/** Decodes the JSON specification file of an object such as a namespace, node pool or quota into its API struct. */
 export function fromJson<F>(
   schema: StructSchema<F>,
   input: SpecFileInput,
@@ -198,6 +198,7 @@ function readJson({ source, filename }: SpecFileInput): unknown {
 /** Files that `node pool init` writes when no other name is given. */
 export const exampleNodePoolFilename = { hcl: 'pool.nomad.hcl', json: 'pool.nomad.json' } as const;
 
+/** The example node pool specification that `node pool init` writes, in HCL. */
 export const exampleNodePoolHcl = `# A node pool is a set of nodes that only jobs which ask for it may use. Nodes join
 # one with node_pool in the client block of their configuration, jobs name one with
 # node_pool in the job block.
@@ -223,6 +224,7 @@ node_pool "example" {
 }
 `;
 
+/** The example node pool specification that `node pool init` writes, in JSON. */
 export const exampleNodePoolJson = `{
   "Name": "example",
   "Description": "Example node pool",
@@ -240,6 +242,7 @@ export const exampleNodePoolJson = `{
 /** Files that `quota init` writes when no other name is given. */
 export const exampleQuotaFilename = { hcl: 'spec.hcl', json: 'spec.json' } as const;
 
+/** The example quota specification that `quota init` writes, in HCL. */
 export const exampleQuotaHcl = `# What the namespaces that name this quota may take together.
 #
 # Create or change it with:   serai quota apply spec.hcl
@@ -263,6 +266,7 @@ limit {
 }
 `;
 
+/** The example quota specification that `quota init` writes, in JSON. */
 export const exampleQuotaJson = `{
   "Name": "default-quota",
   "Description": "Limit the shared default namespace",

@@ -40,6 +40,7 @@ function plainText(item: unknown): unknown {
 /** Files that `var init` writes when no other name is given. */
 export const exampleVariableFilename = { hcl: 'spec.nv.hcl', json: 'spec.nv.json' } as const;
 
+/** The example variable specification that `var init` writes, in HCL. */
 export const exampleVariableHcl = `# A variable is a set of keys and values that the cluster keeps encrypted.
 #
 # Store it with:   serai var put @spec.nv.hcl
@@ -56,6 +57,7 @@ items {
 }
 `;
 
+/** The example variable specification that `var init` writes, in JSON. */
 export const exampleVariableJson = `{
   "Namespace": "default",
   "Path": "path/to/variable",

@@ -51,6 +51,7 @@ export function allocIndex(name: string): number {
 const fewGroups = 16;
 const groupsByName = new WeakMap<readonly TaskGroup[], ReadonlyMap<string, TaskGroup>>();
 
+/** Returns the job's task group with this name, or undefined if the job or the group is missing. */
 export function findTaskGroup(job: Job | null | undefined, name: string): TaskGroup | undefined {
   const groups = job?.TaskGroups;
   if (!groups || groups.length <= fewGroups) return groups?.find((group) => group.Name === name);

@@ -49,7 +49,10 @@ export function jobBytes(job: Job): number {
   return bytes;
 }
 
-/** Returns an error for the first group whose environments are too large or whose memory is too small, in slices. */
+/**
+ * Returns an error message for the first task group whose task environments are too large, or that reserves too little
+ * memory for the size of its job. It pauses regularly so that the event loop can run.
+ */
 export function* footprintError(job: Job): SlicedWork<string | undefined> {
   const ofJob = measure(job.Meta, job.Dispatched ? job.ParameterizedJob?.MetaOptional : null);
   for (const [i, group] of (job.TaskGroups ?? []).entries()) {

@@ -4,7 +4,9 @@
 import type { Allocation, Evaluation, Job, JobListStub, JobSummary, TaskGroupSummary } from '@serai/api';
 import { isClientTerminal, isTerminal } from './alloc.ts';
 
+/** The values of a job's `type`, which selects its scheduler. */
 export const jobTypes = ['service', 'batch', 'system', 'sysbatch'] as const;
+/** A job's `type`: `service`, `batch`, `system` or `sysbatch`. */
 export type JobType = (typeof jobTypes)[number];
 
 /** Whether a job type runs on every feasible node instead of `Count` times: `system` or `sysbatch`. */

@@ -41,7 +41,10 @@ export function usesSameResources(a: Allocation, b: Allocation): boolean {
   );
 }
 
-/** Whether an allocation uses only quantities, and no specific port, core or device that another could hold. */
+/**
+ * Whether an allocation uses only CPU, memory and disk amounts, and holds no network, port, reserved core or device
+ * that could conflict with another allocation's.
+ */
 export function usesOnlyQuantities(alloc: Pick<Allocation, 'AllocatedResources'>): boolean {
   const resources = alloc.AllocatedResources;
   if (!resources) return true;

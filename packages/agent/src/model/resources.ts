@@ -23,6 +23,7 @@ export const noResources: ComparableResources = {
   diskMb: 0,
 };
 
+/** Returns the sum of two sets of CPU, memory and disk resources, with the union of their reserved cores. */
 export function addResources(a: ComparableResources, b: ComparableResources): ComparableResources {
   return {
     cpuShares: a.cpuShares + b.cpuShares,

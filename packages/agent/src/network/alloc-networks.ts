@@ -54,6 +54,10 @@ export interface NetworkOptions {
   readonly publishEverywhere: boolean;
 }
 
+/**
+ * What a client needs to set up allocation networks: host access, randomness, a logger and the drivers' network
+ * namespace managers.
+ */
 export interface NetworkDependencies {
   readonly machine: NetworkHost;
   readonly random: Random;

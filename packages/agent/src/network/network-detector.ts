@@ -16,6 +16,7 @@ export interface NetworkSupport {
   readonly problems: readonly string[];
 }
 
+/** The directories in which a client looks for CNI plugins and CNI network configurations. */
 export interface NetworkDetectorOptions {
   readonly cniPath: string;
   readonly cniConfigDir: string;

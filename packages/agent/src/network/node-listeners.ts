@@ -42,9 +42,9 @@ function addressOf(hex: string): string {
 }
 
 /**
- * Returns where to publish the ports. A port that the node uses on other addresses is published only on the address that
- * the scheduler assigned.
- * @throws AppError `conflict` when the node already listens on that address.
+ * Chooses the host addresses on which to publish an allocation's ports. A port that the node listens to on other
+ * addresses is published only on the address that the scheduler assigned. @throws AppError `conflict` when the node
+ * already listens on that address.
  */
 export function freeHostPorts(
   ports: readonly AllocatedPortMapping[],

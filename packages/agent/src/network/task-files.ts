@@ -23,7 +23,10 @@ export interface TaskNetworkFiles {
 /** Leaves tasks with the host's own /etc/hosts and /etc/resolv.conf. */
 export const noNetworkFiles: TaskNetworkFiles = { hosts: null, resolvConf: null, lostServers: [] };
 
-/** The input for generating a task's hosts and resolv.conf files. */
+/**
+ * The directory, host name, network status and DNS settings from which a task's hosts and resolv.conf files are
+ * written.
+ */
 export interface TaskFilesInput {
   readonly directory: string;
   /** The network namespace's host name. Undefined on the host network. */

@@ -54,7 +54,10 @@ export interface ClusterFacts {
   readonly rawExecExposures?: readonly RawExecExposure[];
 }
 
-/** The catalog's access control in a region that has ACLs. */
+/**
+ * What the security checks know about the ACLs of the Consul-compatible catalog, such as the anonymous token's
+ * privileges.
+ */
 export interface CatalogFacts {
   /** Writes and sensitive reads of the anonymous token, such as `key:write`. */
   readonly anonymousPrivileges: readonly string[];

@@ -31,8 +31,8 @@ export interface RpcCaller {
 }
 
 /**
- * One side of an open stream. Frames are objects of the shapes declared with the method (Uint8Array for bytes); after
- * the first frame of a method with `rawTail` they are Uint8Array pieces.
+ * One side of an open streaming RPC. Frames are objects of the shapes declared with the method (Uint8Array for bytes).
+ * If the method declares `rawTail`, all frames after the first are Uint8Array chunks.
  */
 export interface RpcStream {
   /** Resolves when the other side has room for more; rejects with `canceled` once it is gone. */

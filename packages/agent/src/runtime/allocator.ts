@@ -10,7 +10,10 @@ interface Allocator {
   readonly trim?: () => void;
 }
 
-/** Loads the native allocator addon. Returns an empty object if there is none for this architecture. */
+/**
+ * Loads the native addon that exposes glibc's `malloc_trim`, for returning memory to the system. Returns an empty
+ * object if there is none for this architecture.
+ */
 export function loadAllocator(nativeDir: string = installPaths.native): Allocator {
   const addon = { exports: {} };
   try {

@@ -89,7 +89,9 @@ export function newAllocation(from: NewAllocation): Allocation {
   };
 }
 
-/** Options for stopping an allocation in a scheduler plan. */
+/**
+ * The description, client status, follow-up evaluation and time to record on an allocation that a scheduler plan stops.
+ */
 export interface StopOptions {
   readonly description: string;
   /** A client status that the server sets: `lost` or `unknown`. */

@@ -20,7 +20,9 @@ import { EvictionTally } from './preempt/eviction-tally.ts';
 import { type Eviction, Preemptor } from './preempt/preemptor.ts';
 import { Ranking, type Selection } from './rank/ranking.ts';
 
-/** Options of the scheduler component that selects a node for each allocation. */
+/**
+ * The state snapshot, evaluation and existing job allocations with which the scheduler selects nodes in one attempt.
+ */
 export interface PlacerOptions {
   readonly state: StateView;
   readonly deps: SchedulerDeps;

@@ -25,7 +25,10 @@ const kinds: ReadonlyMap<string, SchedulerKind> = new Map([
   ['sysbatch', { attempt: attemptSystem, attemptsMax: 2, isGeneric: false }],
 ]);
 
-/** Processes one evaluation, starting from this snapshot. */
+/**
+ * Runs the scheduler for one evaluation from a state snapshot, as a generator that yields each plan to be committed and
+ * returns the evaluation's outcome.
+ */
 export function* schedule(evaluation: Evaluation, start: StateView, deps: SchedulerDeps): SchedulerRun {
   try {
     return yield* attempts(evaluation, start, deps);

@@ -12,13 +12,19 @@ import {
 } from './contract.ts';
 import { schedule } from './process.ts';
 
-/** Options for `processEvalSync`. */
+/**
+ * What the scheduler needs to process an evaluation synchronously: a state snapshot and a function that submits each
+ * plan.
+ */
 export interface SyncOptions extends SchedulerDeps {
   readonly state: StateView;
   readonly submit: (plan: Plan) => PlanResponse;
 }
 
-/** Options for `processEval`. */
+/**
+ * What the scheduler needs to process an evaluation asynchronously: a state snapshot, a function that submits each
+ * plan, and a way to yield to the event loop.
+ */
 export interface AsyncOptions extends SchedulerDeps {
   readonly state: StateView;
   /** Rejects when the plan could not be handed in: the evaluation is then not processed. */

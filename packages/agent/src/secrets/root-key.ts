@@ -80,7 +80,7 @@ function rootKeyOf(
   return { id, dataKey: parts.dataKey, signing };
 }
 
-/** Serializes a root key into the bytes that are then wrapped. */
+/** Serializes a root encryption key and its signing keys into bytes, which are then encrypted for storage. */
 export function packRootKey(key: RootKey): Uint8Array {
   const derOf = (algorithm: SigningAlgorithm): Buffer | undefined =>
     key.signing.find((each) => each.algorithm === algorithm)?.key.export({ type: 'pkcs8', format: 'der' }) as

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Policy errors and source positions.
 
-/** A line and column in a policy's source. */
+/** A line and column in a Sentinel policy's source. */
 export interface Position {
   /** from 1 */
   readonly line: number;

@@ -17,7 +17,7 @@ import { formatPolicyValue } from './value/format.ts';
 import { deepCopy } from './value/json.ts';
 import { ListValue, MapValue, typeOf, Undefined, type Value } from './value/value.ts';
 
-/** The data that one policy run is evaluated against. */
+/** The global variables, parameters and current time that one Sentinel policy run is evaluated against. */
 export interface PolicyInput {
   /** Global variables, such as `job` and `namespace`. */
   readonly globals: Readonly<Record<string, Value>>;
@@ -25,7 +25,7 @@ export interface PolicyInput {
   readonly nowMs: number;
 }
 
-/** The result of one policy run. */
+/** The result of one Sentinel policy run: whether it passed, why not, and what it printed. */
 export interface PolicyOutcome {
   readonly passed: boolean;
   /** The value of `main`, or null after an error. */
@@ -38,7 +38,7 @@ export interface PolicyOutcome {
   readonly output: string;
 }
 
-/** Options of a Sentinel policy. */
+/** Options for compiling a Sentinel policy: the imports that it may use besides the standard ones. */
 export interface PolicyOptions {
   /** Imports in addition to the standard ones. */
   readonly imports?: ReadonlyMap<string, PolicyImport>;

@@ -18,7 +18,10 @@ const step = '    ';
 /** An encoded response body. A small one is a string, so that it is sent in one write with the headers. */
 export type Body = Buffer | string;
 
-/** Encodes a value as JSON in slices. The pretty form is indented by four spaces and ends with a newline. */
+/**
+ * Encodes an HTTP response value as JSON, pausing regularly so that a large one does not block the event loop. The
+ * pretty form is indented by four spaces and ends with a newline.
+ */
 export function* encodeInSlices(value: unknown, form: JsonStyle): SlicedWork<Body> {
   const end = form === 'pretty' ? '\n' : '';
   if (!isLarge(value, levels)) return withoutZeroTimes(textOf(value, { form, indent: '' })) + end;

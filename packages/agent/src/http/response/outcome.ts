@@ -4,7 +4,9 @@
 import type { QueryMeta } from '@serai/api';
 import type { WebSocketSession } from '../websocket/web-socket-session.ts';
 
-/** A response's query metadata. A write has only the index. */
+/**
+ * The query metadata of an HTTP API response, such as the state index for blocking queries. A write has only the index.
+ */
 export type Meta = Pick<QueryMeta, 'Index'> &
   Partial<QueryMeta> & {
     /** For a sorted list, the number of rows on all pages. */
@@ -87,12 +89,12 @@ export interface SessionAudit {
   failed(error: unknown): void;
 }
 
-/** Creates a JSON response. */
+/** Creates an HTTP route handler's JSON response, with optional query metadata such as the state index. */
 export function json(value: unknown, meta?: Meta): Outcome {
   return { kind: 'json', value, meta };
 }
 
-/** Creates a 200 response with an empty body. */
+/** Creates an HTTP route handler's 200 response with an empty body. */
 export function empty(meta?: Meta): Extract<Outcome, { kind: 'empty' }> {
   return { kind: 'empty', meta };
 }

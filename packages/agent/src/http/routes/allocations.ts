@@ -5,6 +5,7 @@ import { withLegacyFields } from '../response/legacy-fields.ts';
 import { json } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for the allocations in the servers' state, such as listing, reading and stopping them. */
 export const allocationHandlers: HandlersOf<typeof routes.allocations> = {
   list: async (call) => {
     const { resources, task_states, sort: Sort = '' } = call.query;

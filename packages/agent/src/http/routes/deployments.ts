@@ -16,6 +16,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { json, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for job deployments. */
 export const deploymentHandlers: HandlersOf<typeof routes.deployments> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Deployment_List, call.read(), call);

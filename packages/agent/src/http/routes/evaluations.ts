@@ -11,6 +11,7 @@ import { found, listed } from './found.ts';
  */
 const maxDeletedIds = 7_281;
 
+/** HTTP handlers for scheduler evaluations. */
 export const evaluationHandlers: HandlersOf<typeof routes.evaluations> = {
   list: async (call) => {
     const { job = '', status = '', sort: Sort = '' } = call.query;

@@ -42,6 +42,7 @@ import { findAction } from './action-target.ts';
 import { execOutcome } from './exec.ts';
 import { found, listed, notFound } from './found.ts';
 
+/** HTTP handlers for jobs in the Nomad-compatible API. */
 export const jobHandlers: HandlersOf<typeof routes.jobs> = {
   list: async (call) => {
     const { meta, sort: Sort = '' } = call.query;

@@ -12,6 +12,7 @@ import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for namespaces. */
 export const namespaceHandlers: HandlersOf<typeof routes.namespaces> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Namespace_ListNamespaces, call.read(), call);

@@ -16,6 +16,7 @@ import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for node pools. */
 export const nodePoolHandlers: HandlersOf<typeof routes.nodePools> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(NodePool_List, call.read(), call);

@@ -19,6 +19,7 @@ import { allWithLegacyFields } from '../response/legacy-fields.ts';
 import { json } from '../response/outcome.ts';
 import { listed, notFound } from './found.ts';
 
+/** HTTP handlers for the client nodes in the servers' state. */
 export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
   list: async (call) => {
     const { resources, os, allocated, sort: Sort = '' } = call.query;

@@ -14,6 +14,7 @@ import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for resource quotas. */
 export const quotaHandlers: HandlersOf<typeof routes.quotas> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Quota_ListQuotaSpecs, call.read(), call);

@@ -3,6 +3,7 @@ import { type routes, Search_FuzzySearch, Search_PrefixSearch } from '@serai/api
 import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
 
+/** HTTP handlers for prefix search and fuzzy search of cluster objects. */
 export const searchHandlers: HandlersOf<typeof routes.search> = {
   prefix: async (call) => {
     const { Prefix, Context } = call.body;

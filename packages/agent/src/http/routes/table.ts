@@ -37,7 +37,7 @@ import { serviceHandlers } from './services.ts';
 import { variableHandlers } from './variables.ts';
 import { volumeHandlers } from './volumes.ts';
 
-/** The Nomad-compatible HTTP API: all its routes and its dialect. */
+/** The Nomad-compatible HTTP API: all its routes, and the Nomad conventions that its requests and responses follow. */
 export const nomadApi: HttpApi = {
   dialect: nomadDialect,
   routes: [

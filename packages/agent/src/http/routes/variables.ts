@@ -28,6 +28,7 @@ function shown<T extends { readonly Lock?: VariableLock | null }>(variable: T): 
   return { ...rest, Lock };
 }
 
+/** HTTP handlers for variables, the cluster's encrypted key-value items. */
 export const variableHandlers: HandlersOf<typeof routes.variables> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(Variables_List, call.read(), call);

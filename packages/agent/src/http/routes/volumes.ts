@@ -17,6 +17,7 @@ import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, json, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** HTTP handlers for dynamic host volumes, and for listing both host and CSI volumes. */
 export const volumeHandlers: HandlersOf<typeof routes.volumes> = {
   list: async (call) => {
     const { type, node_id: NodeID = '', node_pool: NodePool = '', plugin_id: PluginID = '' } = call.query;

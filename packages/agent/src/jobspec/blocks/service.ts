@@ -91,7 +91,7 @@ export const serviceSpec: BlockSpec = blockSpec(Service, {
   },
 });
 
-/** check_restart of the service applies to each of its checks, whose own fields win. */
+/** Merges a job file service's `check_restart` block into each of its checks. A check's own fields take precedence. */
 export function withRestart(checks: unknown, shared: Fields): Fields[] {
   return ((checks ?? []) as readonly Fields[]).map((check) => ({
     ...check,

@@ -6,8 +6,8 @@ import { type Attribute, type LongNumber, listOf, numberType } from '#hcl';
 import { plain } from './free-form.ts';
 
 /**
- * Evaluates an attribute as the type of an API field. Returns undefined if it is null, or if it is invalid, which is
- * reported.
+ * Evaluates a job file's HCL attribute as the type of an API field. Returns undefined if it is null, or if it is
+ * invalid, which is reported.
  */
 export function attributeValue(attribute: Attribute, schema: Schema): unknown {
   switch (schema.kind) {

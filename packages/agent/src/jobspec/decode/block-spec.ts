@@ -5,10 +5,10 @@ import type { Schema, StructSchema } from '@serai/api';
 import type { Block, Body } from '#hcl';
 import type { Decoder } from './decoder.ts';
 
-/** A partly filled API object. */
+/** The fields of an API object that have been decoded so far from a job file block, by name. */
 export type Fields = Record<string, unknown>;
 
-/** Describes a nested block and the field it fills. */
+/** Describes a block nested in a job file block, and the API field that it fills. */
 export interface NestedBlock {
   /** field of the outer object that receives the inner one */
   readonly field: string;
@@ -40,7 +40,10 @@ export interface BlockSpec {
   readonly finish: ((fields: Fields, context: FinishContext) => Fields | null) | undefined;
 }
 
-/** The arguments of a block's `finish` hook. */
+/**
+ * The arguments of a job file block's `finish` hook, which completes the decoded API object: the decoder and the
+ * block's HCL.
+ */
 export interface FinishContext {
   readonly decoder: Decoder;
   readonly body: Body;
@@ -59,7 +62,7 @@ type BlockSpecInput<F> = Partial<
   readonly blocks?: Readonly<Record<string, NestedBlock & { readonly field: keyof F & string }>>;
 };
 
-/** Declares the block that fills a struct; field names are checked against it. */
+/** Declares how a job file block is decoded into an API struct. Field names are checked against the struct's schema. */
 export function blockSpec<F>(schema: StructSchema<F>, spec: BlockSpecInput<F>): BlockSpec {
   return {
     schema,
@@ -76,15 +79,15 @@ export function blockSpec<F>(schema: StructSchema<F>, spec: BlockSpecInput<F>): 
   };
 }
 
-/** Declares a nested block that may appear at most once. */
+/** In the schema of a job file block, declares a nested block that may appear at most once. */
 export function one<K extends string>(field: K, spec: () => BlockSpec): NestedBlock & { readonly field: K } {
   return { field, spec, many: 'one' };
 }
-/** Declares a repeatable nested block that fills a list. */
+/** In the schema of a job file block, declares a repeatable nested block that fills a list. */
 export function many<K extends string>(field: K, spec: () => BlockSpec): NestedBlock & { readonly field: K } {
   return { field, spec, many: 'list' };
 }
-/** Declares a repeatable nested block that fills a map, keyed by its label. */
+/** In the schema of a job file block, declares a repeatable nested block that fills a map, keyed by its label. */
 export function keyed<K extends string>(
   field: K,
   spec: () => BlockSpec,

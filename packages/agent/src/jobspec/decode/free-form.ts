@@ -6,7 +6,7 @@
 import { type Block, type Body, LongNumber } from '#hcl';
 import type { Fields } from './block-spec.ts';
 
-/** Decodes a free-form block into plain data. */
+/** Decodes a job file block that has no fixed schema, such as a driver's `config`, into plain objects and arrays. */
 export function freeForm(body: Body): Fields {
   const out: Fields = {};
   const content = body.everything();

@@ -3,8 +3,8 @@
 // The text has already been parsed, so everything that opens also closes.
 
 /**
- * A template is `open`, then stretches of `text` and sequences, then `close`. A sequence (`${…}` or `%{…}`) begins with
- * `sequence`, holds tokens like any expression, and ends with `sequence-end`.
+ * The kind of a token in the HCL formatter. A string template is `open`, then `text` and sequences, then `close`. A
+ * sequence (`${…}` or `%{…}`) begins with `sequence`, holds tokens like any expression, and ends with `sequence-end`.
  */
 export type TokenKind =
   | 'word'

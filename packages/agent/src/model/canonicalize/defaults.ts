@@ -18,7 +18,7 @@ export function overlay<T extends object>(base: Input<T>, over: Input<T> | null 
   return out as Input<T>;
 }
 
-/** Whether every field of a block has its zero value. */
+/** Whether a block of a job is missing or has the zero value in every field. */
 export function isZeroBlock(block: object | null | undefined): boolean {
   return Object.values(block ?? {}).every(isZero);
 }

@@ -10,7 +10,10 @@ interface Sized {
   readonly Tasks?: readonly unknown[] | null | undefined;
 }
 
-/** Maps `work` over task groups, yielding between slices. Small jobs are processed in one slice. */
+/**
+ * Maps `work` over a job's task groups, pausing every few milliseconds so that the event loop can run. Small jobs are
+ * processed without a pause.
+ */
 export function* mapGroupsInSlices<G, R>(
   groups: readonly G[],
   work: (group: G, index: number) => R,

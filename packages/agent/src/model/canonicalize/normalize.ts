@@ -4,7 +4,10 @@
 
 import type { Schema } from '@serai/api';
 
-/** Returns a copy in which empty lists and maps are null, and optional fields with zero values are omitted. */
+/**
+ * Returns a copy of an API value, such as a job, in which empty lists and maps are null and optional fields with zero
+ * values are omitted.
+ */
 export function normalize<T>(schema: Schema<T>, value: T): T {
   return normalizeValue(schema, value) as T;
 }

@@ -22,6 +22,7 @@ export const maxAclLinks = 256;
 
 const aclName = /^[a-zA-Z0-9-]{1,128}$/;
 
+/** Validates an ACL policy's name, description and job binding, but not its rules, and returns the error messages. */
 export function validateAclPolicy({ Name, Description, JobACL }: ACLPolicy): readonly string[] {
   const errors = new ErrorList();
   errors.addIf(!aclName.test(Name), `invalid name '${Name}'`);
@@ -33,6 +34,7 @@ export function validateAclPolicy({ Name, Description, JobACL }: ACLPolicy): rea
   return errors.messages;
 }
 
+/** Validates an ACL role's name, description and list of policies, and returns the error messages. */
 export function validateAclRole({ Name, Description, Policies }: ACLRole): readonly string[] {
   const errors = new ErrorList();
   errors.addIf(!aclName.test(Name), `invalid name '${Name}'`);
@@ -42,6 +44,7 @@ export function validateAclRole({ Name, Description, Policies }: ACLRole): reado
   return errors.messages;
 }
 
+/** Validates an ACL token's name, type and lists of policies and roles, and returns the error messages. */
 export function validateAclToken(token: ACLToken): readonly string[] {
   const errors = new ErrorList();
   const links = (token.Policies ?? []).length + (token.Roles ?? []).length;
@@ -70,6 +73,10 @@ export function checkTokenTtl(ttl: number, { min, max }: TtlRange): string | und
   return ttl > max ? wrong(`more than ${formatDuration(max)}`) : undefined;
 }
 
+/**
+ * Validates an ACL auth method, including its maximum token TTL against the allowed range, and returns the error
+ * messages.
+ */
 export function validateAuthMethod(method: ACLAuthMethod, { min, max }: TtlRange): readonly string[] {
   const errors = new ErrorList();
   const { Name, Type, TokenLocality, MaxTokenTTL } = method;
@@ -86,6 +93,7 @@ export function validateAuthMethod(method: ACLAuthMethod, { min, max }: TtlRange
   return errors.messages;
 }
 
+/** Validates an ACL binding rule and returns the error messages. */
 export function validateBindingRule(rule: ACLBindingRule): readonly string[] {
   const errors = new ErrorList();
   const { AuthMethod, BindType, BindName, Selector } = rule;

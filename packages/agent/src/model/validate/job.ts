@@ -13,7 +13,7 @@ import { validateLaunch } from './periodic.ts';
 import { validateAffinities, validateConstraints, validateSpreads } from './placement.ts';
 import { jobWarnings, type WarningOptions } from './warnings/warnings.ts';
 
-/** Options for validating a job. */
+/** The cluster settings that job validation depends on, such as the highest allowed priority. */
 export interface ValidateOptions extends WarningOptions {
   /** highest priority that the servers' configuration (job_max_priority) allows */
   readonly maxPriority?: number;

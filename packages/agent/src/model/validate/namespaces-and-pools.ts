@@ -26,6 +26,7 @@ const poolName = /^[a-zA-Z0-9_-]{1,128}$/;
 /** Name of the built-in node pool that contains every node. A job may use it, but a node may not join it. */
 export const allNodesPool = 'all';
 
+/** Validates a namespace specification and returns the error messages. */
 export function validateNamespace(namespace: Namespace): readonly string[] {
   const errors = new ErrorList();
   errors.addIf(

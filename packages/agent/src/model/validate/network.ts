@@ -32,6 +32,7 @@ interface Taken {
   readonly statics: Map<string, string>;
 }
 
+/** Validates a task group's `network` block, including its mode, port labels and static ports, adding to `errors`. */
 export function validateGroupNetworks(errors: ErrorList, group: TaskGroup): void {
   errors.nest('Task group network validation failed', (inner) => {
     const networks = group.Networks ?? [];

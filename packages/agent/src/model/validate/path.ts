@@ -2,9 +2,9 @@
 // Checks on the paths and strings in a job.
 
 /**
- * True when the path leaves the allocation directory. Relative paths start in the task's directory, which is one level
- * below it, or at another depth; an absolute path is taken relative to the task's directory too. Text that is only known at run time
- * counts as one ordinary name here; the client checks the real path again.
+ * Whether a path in a job leaves the allocation directory. Both relative and absolute paths start `startDepth` levels
+ * below it, by default in the task's directory. A `${…}` interpolation counts as one ordinary name, and the client
+ * checks the real path again.
  */
 export function escapesAllocDir(path: string, startDepth = 1): boolean {
   let depth = startDepth;

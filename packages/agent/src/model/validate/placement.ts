@@ -44,6 +44,7 @@ const distinct: ReadonlySet<string> = new Set(['distinct_hosts', 'distinct_prope
 /** The level of a job at which a constraint appears. `distinct_*` operators are not valid below the group. */
 export type PlacementLevel = 'job' | 'group' | 'task' | 'device';
 
+/** Validates the `constraint` blocks at one level of a job, adding to `errors`. */
 export function validateConstraints(
   errors: ErrorList,
   constraints: readonly Constraint[] | null,
@@ -142,6 +143,7 @@ function versionProblem(flavor: 'version' | 'semver', value: string): string | u
   }
 }
 
+/** Validates the operators, operands and weights of `affinity` blocks, adding to `errors`. */
 export function validateAffinities(errors: ErrorList, affinities: readonly Affinity[] | null): void {
   for (const [i, affinity] of (affinities ?? []).entries()) {
     errors.nest(`Affinity ${i + 1} validation failed`, (inner) => {

@@ -38,7 +38,7 @@ export interface BridgeTraffic {
   readonly open: readonly OpenPort[];
 }
 
-/** The protocols for which every port is published. */
+/** The transport protocols, TCP and UDP, for which the bridge firewall publishes every allocation port. */
 export const protocols = ['tcp', 'udp'] as const;
 
 /** The iptables chain for the operator's own rules. It has the same name as in Nomad. */

@@ -10,12 +10,16 @@ import { nftInput } from './nft-rules.ts';
 /** Leaves others' rules alone, and waits up to 30 s for another program that changes some. */
 const restoreArgs = ['--noflush', '--wait=30'];
 
+/** What the allocation bridge's firewall needs: a way to run host commands, and the traffic to allow at present. */
 export interface FirewallDependencies {
   readonly run: RunHostCommand;
   /** Returns the traffic to allow now, or undefined if the family needs no rules. */
   readonly traffic: (family: IpFamily) => BridgeTraffic | undefined;
 }
 
+/**
+ * Settings of the allocation bridge's firewall: the ID that marks this agent's rules, and the IP families to manage.
+ */
 export interface FirewallOptions {
   /** Eight hex digits that distinguish this agent's rules from another's. */
   readonly owner: string;

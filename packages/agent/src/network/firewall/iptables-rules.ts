@@ -21,8 +21,8 @@ interface Jump {
 }
 
 /**
- * Returns the `iptables-restore` input that changes the current rules (from `iptables-save`) to allow `traffic`. With
- * undefined traffic, it removes all of this owner's rules.
+ * Returns the `iptables-restore` input that changes the current rules (from `iptables-save`) to allow `traffic` on the
+ * allocation bridge. With undefined traffic, it removes all rules of the agent that `owner` identifies.
  */
 export function iptablesInput(current: string, owner: string, traffic: BridgeTraffic | undefined): string {
   const names = chainNames(owner);
@@ -36,7 +36,7 @@ export function iptablesInput(current: string, owner: string, traffic: BridgeTra
   return text.length > 0 ? `${text.join('\n')}\n` : '';
 }
 
-/** Whether `iptables-save` output has jumps to all of this owner's chains. */
+/** Whether `iptables-save` output has jumps to all bridge firewall chains of the agent that `owner` identifies. */
 export function hasRules(current: string, owner: string, family: BridgeTraffic['family']): boolean {
   const { input, ...both } = chainNames(owner);
   const wanted = [...Object.values(both), ...(family === 'ipv4' ? [input] : [])];

@@ -4,7 +4,10 @@
 
 import { type BridgeTraffic, protocols } from './bridge-traffic.ts';
 
-/** Returns the nft script that replaces this owner's table to allow `traffic`, or removes it if that is undefined. */
+/**
+ * Returns the nft script that replaces the bridge firewall table of the agent that `owner` identifies to allow
+ * `traffic`, or removes the table if that is undefined.
+ */
 export function nftInput(family: BridgeTraffic['family'], owner: string, traffic?: BridgeTraffic): string {
   const table = `${family === 'ipv4' ? 'ip' : 'ip6'} serai_${owner}`;
   // Deleting a missing table would fail.

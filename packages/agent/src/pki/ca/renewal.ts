@@ -36,8 +36,8 @@ const expiryLevels = [50, 20, 5, 0] as const;
 export type ExpiryLevel = (typeof expiryLevels)[number];
 
 /**
- * Returns the lowest of the `expiryLevels` that a certificate has reached, or undefined while more than half of its
- * lifetime remains.
+ * Returns the lowest warning threshold (50, 20, 5 or 0 percent of its lifetime left) that a certificate has reached, or
+ * undefined while more than half of its lifetime remains.
  */
 export function expiryLevel({ issuedMs, notAfterMs }: Lifetime, nowMs: number): ExpiryLevel | undefined {
   const totalMs = notAfterMs - issuedMs;

@@ -3,7 +3,10 @@
 
 import { AppError } from '#base';
 
-/** Frames held before `push` makes the sender wait. A frame is at most 64 KiB by convention. */
+/**
+ * Number of frames that an in-process RPC stream buffers before the sender must wait. A frame is at most 64 KiB by
+ * convention.
+ */
 export const frameQueueSize = 16;
 
 /** A bounded queue of frames for one direction of an in-process RPC stream. */

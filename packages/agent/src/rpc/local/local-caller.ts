@@ -11,13 +11,15 @@ import { explainUnknownStream, type Router } from '../router.ts';
 import { runStreamHandler } from '../stream-failure.ts';
 import { localStream } from './local-stream.ts';
 
-/** Options of the in-process RPC client. */
+/** Options of the in-process RPC client: how a server calls back to the client agent in the same process. */
 export interface LocalCallerOptions {
   /** The caller for reverse RPCs to the client in this process. */
   readonly reverse?: RpcCaller;
 }
 
-/** Dependencies of the in-process RPC client. */
+/**
+ * What the in-process RPC client needs: the table of RPC handlers, a clock, a logger and the server's node connections.
+ */
 export interface LocalCallerDependencies {
   readonly router: Router;
   readonly clock: Clock;

@@ -35,6 +35,9 @@ export const clientPool: ConnectionPoolOptions = { maxIdleStreams: 2, maxIdleMs:
 /** The connection pool settings of a server. */
 export const serverPool: ConnectionPoolOptions = { maxIdleStreams: 64, maxIdleMs: 120_000 };
 
+/**
+ * What an RPC connection pool needs: a dialer, a clock, a logger, metrics, and the methods that servers may call back.
+ */
 export interface ConnectionPoolDependencies {
   readonly clock: Clock;
   readonly log: Logger;

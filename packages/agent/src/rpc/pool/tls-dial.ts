@@ -8,6 +8,7 @@ import { selector } from '../limits.ts';
 import { connectionError } from '../wire-error.ts';
 import { type Dial, dialTimeoutMs, tcpDial } from './dial.ts';
 
+/** The clock and the agent's TLS configuration, which are needed to dial RPC connections to servers. */
 export interface SecureDialDependencies {
   readonly clock: Clock;
   readonly store: TlsStore;

@@ -26,6 +26,9 @@ export interface RpcConnectionOptions {
   readonly yamux: Partial<YamuxLimits>;
 }
 
+/**
+ * What one accepted RPC connection is served with: its transport, peer identity and TLS hooks, and the RPC handlers.
+ */
 export interface RpcConnectionDependencies extends Omit<ServeDependencies, 'running'> {
   readonly transport: Duplex;
   /** Set for a TLS connection. */

@@ -42,6 +42,10 @@ export interface RpcListenerOptions {
   readonly region?: string;
 }
 
+/**
+ * What the RPC port's listener needs: the RPC handlers, a clock, a logger and metrics, and optional TLS and cluster
+ * join support.
+ */
 export interface RpcListenerDependencies {
   readonly clock: Clock;
   readonly log: Logger;

@@ -20,7 +20,10 @@ import { finish, send } from '../wire/send.ts';
 import { toWireText } from '../wire-error.ts';
 import type { CallCounter } from './call-counter.ts';
 
-/** What serving RPCs on a connection depends on. */
+/**
+ * What serving the RPCs of one connection needs: the handlers, a clock, a logger, metrics and the count of running
+ * calls.
+ */
 export interface ServeDependencies {
   readonly router: Router;
   readonly clock: Clock;

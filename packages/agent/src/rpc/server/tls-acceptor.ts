@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { AppError, type Logger } from '#base';
 import { hasRole, type PeerIdentity, type TlsAccepted, TlsAcceptor, type TlsStore } from '#pki';
 
+/** The local region and the handshake timeout for accepting TLS connections on the RPC port. */
 export interface RpcTlsAcceptorOptions {
   /** This agent's region. */
   readonly region: string;

@@ -13,6 +13,10 @@ import { CallChannel } from './call-channel.ts';
 import { LivenessProbe } from './liveness-probe.ts';
 import { openStream } from './open-stream.ts';
 
+/**
+ * Settings for making RPCs over one yamux connection: the number of idle streams to keep, message limits and error
+ * prefixing.
+ */
 export interface MuxConnectionOptions {
   /** Idle streams kept for the next call; the most recent is used first. */
   readonly maxIdleStreams: number;

@@ -16,6 +16,7 @@ import { WireStream } from './wire-stream.ts';
 /** Time for the acknowledgement of a streaming call. */
 const handshakeMs = 30_000;
 
+/** Settings for opening a streaming RPC: the bytes to send first, message limits, a clock and a cancellation signal. */
 export interface OpenStreamOptions {
   readonly prelude: Buffer;
   readonly limits: MessageLimits;

@@ -39,6 +39,7 @@ export interface YamuxLimits {
   readonly closeTimeoutMs: number;
 }
 
+/** The default flow control limits and timeouts of a yamux session, which multiplexes RPC streams. */
 export const defaultYamuxLimits: YamuxLimits = {
   windowBytes: 256 * 1024,
   maxUnackedOpens: 256,

@@ -9,12 +9,20 @@ import { defaultYamuxLimits, type YamuxLimits } from './limits.ts';
 import { Outbox } from './outbox.ts';
 import { type StreamHost, YamuxStream } from './stream.ts';
 
+/**
+ * Settings of a yamux session: whether this side dialed or accepted the connection, and overrides of the default
+ * limits.
+ */
 export interface YamuxOptions {
   /** The client is the side that dialed. */
   readonly role: 'client' | 'server';
   readonly limits?: Partial<YamuxLimits>;
 }
 
+/**
+ * What a yamux session needs: its underlying connection, a clock, a logger and a callback for streams that the peer
+ * opens.
+ */
 export interface YamuxDependencies {
   readonly transport: Duplex;
   readonly clock: Clock;

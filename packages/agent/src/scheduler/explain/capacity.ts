@@ -22,7 +22,7 @@ export interface CapacityRequest {
   readonly most: number;
 }
 
-/** An obstacle with the number of nodes that it excludes. */
+/** One reason why an allocation can't be placed, with the number of nodes that it excludes. */
 export interface ObstacleCount extends Pick<Obstacle, 'kind' | 'text'> {
   readonly nodes: number;
   /** nodes that nothing else keeps out */
@@ -89,7 +89,10 @@ export function* explainCapacity(request: CapacityRequest): SlicedWork<CapacityR
   return { ...next, room: isSystemLike(job.Type) ? next.free : room, byDatacenter };
 }
 
-/** Explains what prevents one more allocation of a group, given everything that the placer has placed. */
+/**
+ * Explains what prevents placing one more allocation of a task group, given the placements of this scheduling attempt
+ * so far.
+ */
 export function explainNextPlacement(
   of: PlacementTarget,
   world: { readonly placer: Placer; readonly state: StateView; readonly jobAllocs: readonly Allocation[] },

@@ -18,7 +18,10 @@ export function constraintText(constraint: Constraint): string {
   return `${constraint.LTarget} ${constraint.Operand} ${constraint.RTarget}`;
 }
 
-/** Checks of all constraints that look at one node; distinct_* are counted elsewhere. */
+/**
+ * Builds the scheduler's per-node feasibility checks for constraints. `distinct_hosts` and `distinct_property` are
+ * checked elsewhere.
+ */
 export function constraintChecks(
   constraints: readonly Constraint[],
   context: TargetContext,

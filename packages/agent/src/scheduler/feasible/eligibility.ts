@@ -74,7 +74,10 @@ function isUniqueCheck(check: NodeCheck): boolean {
   return check.unique;
 }
 
-/** Runs the class-wide checks once per class and the rest on every node. */
+/**
+ * Runs the scheduler's feasibility checks for a task group: once per computed node class where possible, and otherwise
+ * on every node.
+ */
 export class NodeFilter {
   readonly #jobShared: readonly NodeCheck[];
   readonly #groupShared: readonly NodeCheck[];

@@ -28,7 +28,9 @@ interface Source {
   state: Pick<StateView, 'allocsByNode'> | undefined;
 }
 
-/** One node of the fleet. Its cached data is dropped when the node or its allocations change. */
+/**
+ * One node's entry in the scheduler's node cache. Its derived data is dropped when the node or its allocations change.
+ */
 export class FleetRow {
   node: Node;
   addresses: HostAddresses | undefined;
@@ -67,7 +69,10 @@ interface OnNode {
   readonly use: NodeUsage;
 }
 
-/** Assigns a number to each distinct string, so that numeric columns can refer to strings. */
+/**
+ * Assigns a number to each distinct string, so that the numeric columns of the scheduler's node cache can refer to
+ * strings.
+ */
 export class LabelIndex {
   readonly names: string[] = [];
   readonly #ids = new Map<string, number>();
@@ -252,13 +257,13 @@ export function isReadyNode(node: Node): boolean {
   return node.Status === 'ready' && node.DrainStrategy === null && node.SchedulingEligibility === 'eligible';
 }
 
-/** Returns a node's host network addresses, cached on its fleet row. */
+/** Returns a node's host network addresses, memoized on its entry in the scheduler's node cache. */
 export function addressesOf(row: FleetRow): HostAddresses {
   row.addresses ??= hostAddresses(row.node);
   return row.addresses;
 }
 
-/** Returns the host ports in use on a node, cached on its fleet row. */
+/** Returns the host ports in use on a node, memoized on its entry in the scheduler's node cache. */
 export function portsOf(row: FleetRow): PortUse {
   row.ports ??= portUseOf(row.node, addressesOf(row), row.active);
   return row.ports;

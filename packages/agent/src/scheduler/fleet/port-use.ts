@@ -32,7 +32,7 @@ export function hostAddresses(node: Node): HostAddresses {
 
 /**
  * The host ports in use on a node, by address. An instance can overlay another without modifying it, because the
- * fleet's instances are shared.
+ * instances in the scheduler's node cache are shared.
  */
 export class PortUse {
   readonly #byAddress = new Map<string, Set<number>>();

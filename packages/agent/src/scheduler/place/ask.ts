@@ -41,7 +41,9 @@ export interface GroupAsk {
   readonly total: ComparableResources;
 }
 
-/** Options for computing a task group's resource request. */
+/**
+ * Whether memory oversubscription (`memory_max`) applies when the scheduler computes a task group's resource request.
+ */
 export interface AskOptions {
   /** memory_max counts only when the scheduler configuration (or the pool's) allows it */
   readonly memoryOversubscription: boolean;

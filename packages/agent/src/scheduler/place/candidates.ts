@@ -8,7 +8,10 @@ import type { Fleet } from '../fleet/fleet.ts';
 /** Name of the built-in pool that holds every node. */
 export const allPools = 'all';
 
-/** The fleet rows of the nodes that may receive a job's allocations, with counts for placement metrics. */
+/**
+ * The nodes that may receive a job's allocations, as row numbers in the scheduler's node cache, with counts for
+ * placement metrics.
+ */
 export interface Candidates {
   readonly rows: readonly number[];
   /** per datacenter; null when there is none */

@@ -6,7 +6,10 @@ import { allocResourcesTotal, isClientTerminal } from '#model';
 import { addressesOf, coresOf, type Fleet, portsOf } from '../fleet/fleet.ts';
 import { forEachPort, type PortUse, portUseOf } from '../fleet/port-use.ts';
 
-/** Is notified whenever the proposed plan adds an allocation to a fleet row or removes one. */
+/**
+ * A listener that is notified whenever the scheduler's plan under construction adds an allocation to a node or removes
+ * one.
+ */
 export interface ProposalListener {
   changed(row: number, alloc: Allocation, change: 1 | -1): void;
 }
@@ -17,7 +20,7 @@ interface RowChanges {
   placed?: Allocation[];
 }
 
-/** The fleet's resource usage with the plan under construction applied, as a working copy. */
+/** The scheduler's working copy of every node's resource usage, with the plan under construction applied. */
 export class Proposal {
   readonly fleet: Fleet;
   readonly cpuUsed: Float64Array;

@@ -42,6 +42,10 @@ interface Candidate extends Evictable {
   readonly alloc: Allocation;
 }
 
+/**
+ * What the scheduler needs to choose allocations to preempt for a task group: its job and resource needs, the planned
+ * node usage, the scoring algorithm and the preemptions so far.
+ */
 export interface PreemptorOptions {
   readonly job: Job;
   readonly fit: GroupFit;

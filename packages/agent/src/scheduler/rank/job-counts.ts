@@ -12,7 +12,10 @@ import {
 } from '../feasible/distinct.ts';
 import { type SpreadCounter, spreadCounters } from './spread.ts';
 
-/** Values of one node for all spreads and distinct properties, in order. */
+/**
+ * One node's values of the attributes that a task group's `spread` blocks and `distinct_property` constraints refer to,
+ * in order.
+ */
 export type PropertyValues = readonly (string | undefined)[];
 
 /** Counts a job's allocations per node and attribute value, for anti-affinity, spreads and `distinct_*` constraints. */

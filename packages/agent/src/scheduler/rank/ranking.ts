@@ -20,7 +20,10 @@ import { SharedScores } from './shared-scores.ts';
 /** Nodes whose scores are recorded with a placement. */
 const scoredNodesMax = 5;
 
-/** Options for ranking nodes by placement score. */
+/**
+ * What the scheduler needs to rank nodes for a task group, such as the candidate nodes, feasibility checks, planned
+ * usage and scoring algorithm.
+ */
 export interface RankingOptions {
   readonly proposal: Proposal;
   readonly job: Job;
@@ -35,7 +38,10 @@ export interface RankingOptions {
   readonly jobAllocs: readonly Allocation[];
 }
 
-/** Adjustments to the ranking for one placement. */
+/**
+ * Adjustments to the scheduler's node ranking for one placement: nodes to penalize, a preferred node and an extra
+ * condition.
+ */
 export interface SelectOptions {
   /** rows that should be avoided: an allocation failed there */
   readonly penalty?: readonly number[];
@@ -45,7 +51,10 @@ export interface SelectOptions {
   readonly accept?: ((node: Node) => string | undefined) | undefined;
 }
 
-/** The chosen node's fleet row, with the scores of the best nodes. */
+/**
+ * The node that the scheduler chose for a placement, as a row number in its node cache, with the scores of the best
+ * nodes.
+ */
 export interface Selection {
   readonly row: number;
   readonly scores: readonly NodeScoreMeta[];

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Binary heap of fleet rows, best first, in which a row can be found: when a node was chosen only that node moves.
 
-/** Columns that all heaps of one ranking share. A row is in at most one of them. */
+/**
+ * The per-node scores, heap positions and tiebreaker that all heaps of one scheduler node ranking share. A node is in
+ * at most one heap.
+ */
 export interface HeapColumns {
   readonly sum: Float64Array;
   /** place of a row in its heap, -1 when it is in none */
@@ -10,7 +13,10 @@ export interface HeapColumns {
   before(a: number, b: number): boolean;
 }
 
-/** An indexed binary heap of fleet rows, best score first, that can update or remove any row. */
+/**
+ * An indexed binary heap of nodes (row numbers in the scheduler's node cache), best placement score first, that can
+ * update or remove any node.
+ */
 export class RowHeap {
   readonly rows: number[] = [];
   readonly #columns: HeapColumns;

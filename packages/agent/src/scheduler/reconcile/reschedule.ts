@@ -11,6 +11,7 @@ const unlimitedEventsMax = 5;
 /** A reschedule this close in the future (nanoseconds) is done now. */
 const windowNs = 1_000_000_000;
 
+/** Returns the reschedule policy of an allocation's task group, or null if it has none. */
 export function reschedulePolicyOf(alloc: Allocation): ReschedulePolicy | null {
   return findTaskGroup(alloc.Job, alloc.TaskGroup)?.ReschedulePolicy ?? null;
 }

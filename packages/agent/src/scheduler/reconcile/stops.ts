@@ -5,7 +5,7 @@ import type { Allocation } from '@serai/api';
 import { clientStatus, isTerminal } from '#model';
 import { AllocNames } from './alloc-names.ts';
 
-/** The input of `stopExcess`. */
+/** A task group's desired count and current allocations, from which the scheduler chooses the excess ones to stop. */
 export interface ExcessInput {
   readonly count: number;
   readonly jobId: string;

@@ -4,7 +4,10 @@
 import type { Allocation, TaskGroup } from '@serai/api';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
 
-/** The input of `updateLimit`. */
+/**
+ * A task group's deployment progress and allocations, from which the scheduler computes how many a rolling update may
+ * replace now.
+ */
 export interface UpdateLimitInput {
   readonly group: TaskGroup;
   readonly progress: DeploymentProgress;

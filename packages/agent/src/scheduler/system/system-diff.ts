@@ -35,7 +35,10 @@ export interface SystemDiff {
   readonly ignore: Allocation[];
 }
 
-/** The input of `diffSystem`. */
+/**
+ * A system or sysbatch job with its allocations and nodes, from which the scheduler computes what to place, update and
+ * stop.
+ */
 export interface SystemDiffInput {
   /** undefined or stopped: nothing is wanted */
   readonly job: Job | undefined;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Wraps root keys for storage with the sealing key, which is kept outside the state, either locally or in Vault.
 
-/** Encrypts and decrypts root keys with one sealing key. */
+/**
+ * Encrypts and decrypts the keyring's root keys with one sealing key, a key encryption key that is kept outside the
+ * cluster state.
+ */
 export interface KeyWrapper {
   /** Identifies the sealing key without revealing it. It is stored next to each wrapped key. */
   readonly id: string;
@@ -12,7 +15,9 @@ export interface KeyWrapper {
   openOld?(sealed: string, purpose: string): Uint8Array | undefined;
 }
 
-/** The sealing keys that a server has loaded. */
+/**
+ * The sealing keys that a server has loaded: the key encryption keys that protect the keyring's root keys in storage.
+ */
 export interface SealingKeys {
   /** The key that wraps new root keys. */
   readonly active: KeyWrapper;
@@ -22,7 +27,9 @@ export interface SealingKeys {
   readonly exportKeys: () => string | undefined;
 }
 
-/** Loads sealing keys from a file, the environment or Vault's transit engine. */
+/**
+ * Loads sealing keys, which encrypt the keyring's root keys, from a file, the environment or Vault's transit engine.
+ */
 export interface SealingKeySource {
   /** Reads the current keys. With `mayMake`, which is for an empty state, a missing key is generated. */
   open(options: { readonly mayMake: boolean }): Promise<SealingKeys>;

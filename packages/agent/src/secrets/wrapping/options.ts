@@ -6,7 +6,10 @@ import type { SealingKeySource } from './key-wrapper.ts';
 import { sealingKeyFile, staticSealingKeys } from './sealing-key.ts';
 import { type TransitOptions, transitWrapping } from './transit-key.ts';
 
-/** Where a server's sealing key is stored. */
+/**
+ * Where a server gets the sealing key that encrypts the keyring's root keys: a file, a given value or Vault's transit
+ * engine.
+ */
 export type SealingKeyOptions =
   | { readonly kind: 'file'; readonly path: string }
   /** One or more base64 keys, separated by newlines or commas. */
@@ -14,7 +17,10 @@ export type SealingKeyOptions =
   /** `file` has the keys from before the move to Vault, which still unwrap older root keys. */
   | { readonly kind: 'transit'; readonly transit: TransitOptions; readonly file: string };
 
-/** Returns the source of sealing keys that the options select. */
+/**
+ * Returns the loader of sealing keys, which encrypt the keyring's root keys, for the configured file, value or Vault
+ * transit engine.
+ */
 export function sealingKeySource(
   options: SealingKeyOptions,
   dependencies: { readonly clock: Clock; readonly random: Random; readonly log: Logger },

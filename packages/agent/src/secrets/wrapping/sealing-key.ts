@@ -57,7 +57,10 @@ function wrappingOf(keys: readonly Uint8Array[], random: Pick<Random, 'bytes'>):
 const linesOf = (keys: readonly Uint8Array[]): string =>
   keys.map((key) => `${Buffer.from(key).toString('base64')}\n`).join('');
 
-/** Returns a wrapping source for sealing keys that are passed in directly, from the environment or a test. */
+/**
+ * Returns a loader for sealing keys (which encrypt the keyring's root keys) that are passed in directly, from the
+ * environment or a test.
+ */
 export function staticSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): SealingKeySource {
   const read = (): SealingKeys =>
     wrappingOf(readSealingKeys(keys.reveal().replaceAll(',', '\n'), 'the provided sealing key'), random);
@@ -65,8 +68,8 @@ export function staticSealingKeys(keys: Secret, random: Pick<Random, 'bytes'>): 
 }
 
 /**
- * Returns a wrapping source for a sealing key file that only the agent's user can read. The file is created on the
- * first start.
+ * Returns a loader for sealing keys (which encrypt the keyring's root keys) in a file that only the agent's user can
+ * read. The file is created on the first start.
  */
 export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): SealingKeySource {
   const read = async (mayMake: boolean): Promise<readonly Uint8Array[]> => {

@@ -18,7 +18,7 @@ export interface TransitOptions extends VaultServer {
 /** The delay in milliseconds before each retry while Vault is unavailable. */
 const retryDelaysMs = [250, 1_000, 3_000, 5_000];
 
-/** Dependencies for wrapping keys with Vault's transit engine. */
+/** The clock, random source and logger needed to encrypt root keys with Vault's transit engine. */
 export interface TransitDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -53,7 +53,10 @@ function transitKey(options: TransitOptions, vault: VaultClient): KeyWrapper {
   };
 }
 
-/** Returns a wrapping source that uses Vault's transit engine. `older` has earlier sealing keys, which only unwrap. */
+/**
+ * Returns a key source that encrypts the keyring's root keys with Vault's transit engine. `older` has the keys used
+ * before the move to Vault, which only decrypt.
+ */
 export function transitWrapping(
   options: TransitOptions,
   older: SealingKeySource,

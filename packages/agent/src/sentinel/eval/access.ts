@@ -13,7 +13,7 @@ import {
 } from '../value/value.ts';
 import type { OperatorContext } from './operator-context.ts';
 
-/** Evaluates `of.name`. A missing field is undefined. */
+/** Evaluates the Sentinel field access `of.name`. A missing field is undefined. */
 export function fieldOf(of: Value, name: string, on: OperatorContext): Value {
   if (of instanceof Undefined) return of;
   if (of instanceof MapValue) return known(of.entries.get(name), on);
@@ -29,7 +29,7 @@ function known(value: Value | undefined, on: OperatorContext): Value {
   return value === undefined ? on.undefined() : value;
 }
 
-/** Evaluates `of[index]` on a list or map. A missing element is undefined. */
+/** Evaluates the Sentinel index expression `of[index]` on a list or map. A missing element is undefined. */
 export function elementOf(of: Value, index: Value, on: OperatorContext): Value {
   if (of instanceof Undefined) return of;
   if (index instanceof Undefined) return index;
@@ -50,7 +50,10 @@ function positionIn(list: ListValue, index: Value, on: OperatorContext): number 
   return Number(index < 0n ? index + BigInt(list.items.length) : index);
 }
 
-/** Evaluates `of[low:high]` on a list or on the bytes of a string. Out-of-range bounds give undefined. */
+/**
+ * Evaluates the Sentinel slice expression `of[low:high]` on a list or on the bytes of a string. Out-of-range bounds
+ * give undefined.
+ */
 export function sliceOf(
   of: Value,
   low: Value | undefined,
@@ -74,7 +77,9 @@ export function sliceOf(
     : new ListValue((whole as Value[]).slice(start, end));
 }
 
-/** Performs `of[index] = value`. The caller must first call `beforeMutation` for the collection. */
+/**
+ * Performs the Sentinel assignment `of[index] = value`. The caller must first call `beforeMutation` for the collection.
+ */
 export function setElement(of: Value, index: Value, value: Value, on: OperatorContext): void {
   if (of instanceof MapValue) {
     on.charge(stringSteps(index));

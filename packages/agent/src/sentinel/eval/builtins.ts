@@ -51,7 +51,7 @@ const functions: Readonly<Record<string, readonly [least: number, most: number, 
   ],
 };
 
-/** The outermost scope, which holds the read-only built-in constants and functions. */
+/** The outermost scope of a Sentinel policy, which holds the read-only built-in constants and functions. */
 export const builtins = new Scope();
 builtins.declareConstant('true', true);
 builtins.declareConstant('false', false);

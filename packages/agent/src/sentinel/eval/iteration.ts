@@ -4,14 +4,17 @@
 import { ListValue, type MapValue, Undefined, type Value, valueOfKey } from '../value/value.ts';
 import { Scope } from './scope.ts';
 
-/** Returns the [index, value] pairs of a list or the [key, value] pairs of a map. */
+/** Returns the [index, value] pairs of a Sentinel list or the [key, value] pairs of a Sentinel map. */
 export function pairsOf(of: ListValue | MapValue): Iterable<readonly [Value, Value]> {
   return of instanceof ListValue
     ? of.items.map((item, i) => [BigInt(i), item] as const)
     : [...of.entries].map(([key, value]) => [valueOfKey(key), value] as const);
 }
 
-/** Creates the scope of one iteration. A single loop variable is bound to a list's value or a map's key. */
+/**
+ * Creates the scope of one iteration of a Sentinel loop or quantifier. A single loop variable is bound to a list's
+ * value or a map's key.
+ */
 export function iterationScope(
   parent: Scope,
   names: readonly [string] | readonly [string, string],
@@ -24,7 +27,7 @@ export function iterationScope(
   return scope;
 }
 
-/** Creates one scope per element of a collection, with the loop variables bound. */
+/** Creates one Sentinel variable scope per element of a collection, with the loop variables bound. */
 export function scopesOf(
   over: ListValue | MapValue,
   names: readonly [string] | readonly [string, string],

@@ -22,10 +22,13 @@ interface Pattern {
   readonly size: number;
 }
 
-/** Compiled regular expressions by their source. */
+/** The Sentinel interpreter's compiled regular expressions, by their source text. */
 export type RegexCache = Map<string, Pattern>;
 
-/** Lets an operator charge steps, fail and match regular expressions at its position in the policy. */
+/**
+ * Lets a Sentinel operator count steps against the run's limit, match regular expressions, and fail at its position in
+ * the policy.
+ */
 export class OperatorContext {
   /** Source offset of the current operator. */
   offset = 0;

@@ -17,7 +17,7 @@ import {
 } from '../value/value.ts';
 import type { OperatorContext } from './operator-context.ts';
 
-/** Applies an arithmetic operator. `+` also concatenates strings and lists. */
+/** Applies a Sentinel arithmetic operator. `+` also concatenates strings and lists. */
 export function arithmetic(
   operator: ArithmeticOperator,
   left: Value,
@@ -62,7 +62,7 @@ function integers(operator: ArithmeticOperator, a: bigint, b: bigint): bigint {
   return operator === '/' ? a / b : a % b;
 }
 
-/** Applies a comparison operator, including `contains`, `in` and `matches`. */
+/** Applies a Sentinel comparison operator, including `contains`, `in` and `matches`. */
 export function compare(operator: ComparisonOperator, left: Value, right: Value, on: OperatorContext): Value {
   if (left instanceof Undefined) return left;
   if (right instanceof Undefined) return right;

@@ -17,7 +17,7 @@ export class Rule {
   }
 }
 
-/** Maps variable names to values and rules, falling back to the enclosing scope. */
+/** A Sentinel variable scope, which maps names to values and rules and falls back to the enclosing scope. */
 export class Scope {
   readonly #parent: Scope | undefined;
   /** Most scopes are iterations with one variable, so the first is stored inline and a Map is created only for more. */

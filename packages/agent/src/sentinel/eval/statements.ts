@@ -16,7 +16,7 @@ type Completion = 'done' | 'break' | 'continue' | { readonly returned: Value };
 
 type Of<Kind extends Statement['kind']> = Extract<Statement, { kind: Kind }>;
 
-/** Executes statement lists, using an `Evaluator` for their expressions. */
+/** Executes the statements of a Sentinel policy, using an `Evaluator` for their expressions. */
 export class StatementRunner {
   readonly #on: Evaluator;
 

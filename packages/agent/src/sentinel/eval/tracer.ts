@@ -16,7 +16,7 @@ const maxRules = 500;
 /** Maximum length in characters of a compared value shown in a Sentinel trace. Longer values are truncated. */
 const maxSeen = 100;
 
-/** A traced subexpression with its result and its own traced subexpressions. */
+/** A subexpression in the trace of a Sentinel policy run, with its result and its own subexpressions. */
 export interface TracedExpression {
   /** Start offset in the policy source. */
   readonly at: number;
@@ -27,7 +27,7 @@ export interface TracedExpression {
   readonly parts: readonly TracedExpression[];
 }
 
-/** The trace of one rule evaluation. */
+/** The trace of one rule's evaluation in a Sentinel policy run. */
 export interface TracedRule extends TracedExpression {
   /** Undefined for an anonymous rule. */
   readonly name: string | undefined;
@@ -49,7 +49,7 @@ const shown: ReadonlySet<Expression['kind']> = new Set([
 
 const plainNames: ReadonlySet<string> = new Set(['true', 'false', 'null']);
 
-/** Collects the trace of one policy run. */
+/** Collects the trace of one Sentinel policy run: the rules and subexpressions evaluated, with their results. */
 export class Tracer {
   /** In order of first use. */
   readonly rules: TracedRule[] = [];

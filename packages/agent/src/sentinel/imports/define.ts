@@ -12,7 +12,7 @@ import {
 
 type Fields = Readonly<Record<string, Value>>;
 
-/** The per-run data that an import may read. */
+/** The data of one policy run that a Sentinel import may read: the start time and the global variables. */
 export interface ImportContext {
   /** Start time of the run, in Unix milliseconds. */
   readonly nowMs: number;
@@ -20,7 +20,7 @@ export interface ImportContext {
   readonly globals: Readonly<Record<string, Value>>;
 }
 
-/** A factory for a module that policies can import. It is called once per run. */
+/** A factory for a module that Sentinel policies can import. It is called once per run. */
 export type PolicyImport = (context: ImportContext) => NativeObject;
 
 /** Creates a Sentinel object with a fixed set of fields. */
@@ -28,7 +28,10 @@ export function nativeObject(name: string, fields: Fields): NativeObject {
   return new NativeObject(name, (field) => (Object.hasOwn(fields, field) ? fields[field] : undefined));
 }
 
-/** Defines a native function whose arguments must be strings. It returns undefined if any argument is undefined. */
+/**
+ * Defines a function of a Sentinel import whose arguments must be strings. It returns undefined if any argument is
+ * undefined.
+ */
 export function stringFunction(
   name: string,
   arity: readonly [number, number],
@@ -39,7 +42,7 @@ export function stringFunction(
   );
 }
 
-/** Defines a native function that returns undefined if any argument is undefined. */
+/** Defines a function of a Sentinel import that returns undefined if any argument is undefined. */
 export function valueFunction(
   name: string,
   arity: readonly [number, number],
@@ -51,7 +54,10 @@ export function valueFunction(
   });
 }
 
-/** Returns an argument of function `name` as a string and charges for reading it. Fails for any other type. */
+/**
+ * Returns an argument of the Sentinel function `name` as a string, counting its length against the run's step limit.
+ * Fails for any other type.
+ */
 export function stringArgument(caller: CallContext, name: string, value: Value | undefined): string {
   if (typeof value !== 'string') return caller.fail(`${name} needs a string, not ${typeOf(value ?? null)}`);
   caller.charge(value.length >> 4);

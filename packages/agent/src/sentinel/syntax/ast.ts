@@ -7,6 +7,7 @@ export interface SourceRange {
   readonly end: number;
 }
 
+/** A comparison operator of the Sentinel policy language, including membership tests and `matches`. */
 export type ComparisonOperator =
   | 'is'
   | 'is not'
@@ -20,7 +21,9 @@ export type ComparisonOperator =
   | 'not contains'
   | 'matches'
   | 'not matches';
+/** An arithmetic operator of the Sentinel policy language. */
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
+/** A binary logical operator of the Sentinel policy language. */
 export type LogicalOperator = 'and' | 'or' | 'xor';
 /** A Sentinel keyword that iterates over a collection. */
 export type Quantifier = 'all' | 'any' | 'filter' | 'map';
@@ -73,14 +76,14 @@ export type Expression = SourceRange &
     | QuantifierExpression
   );
 
-/** A function literal: `func(params) { body }`. */
+/** A function literal in a Sentinel syntax tree: `func(params) { body }`. */
 export interface FunctionExpression extends SourceRange {
   readonly kind: 'func';
   readonly params: readonly string[];
   readonly body: readonly Statement[];
 }
 
-/** A rule: `rule [when condition] { body }`. */
+/** A rule in a Sentinel syntax tree: `rule [when condition] { body }`. */
 export interface RuleExpression extends SourceRange {
   readonly kind: 'rule';
   readonly when: Expression | undefined;
@@ -131,19 +134,19 @@ export type Statement = SourceRange &
     | { readonly kind: 'expression'; readonly value: Expression }
   );
 
-/** One `when` branch of a `case` statement. */
+/** One `when` branch of a `case` statement in a Sentinel syntax tree. */
 export interface CaseBranch {
   readonly values: readonly Expression[];
   readonly body: readonly Statement[];
 }
 
-/** `import "path" [as name]`. */
+/** An import declaration in a Sentinel syntax tree: `import "path" [as name]`. */
 export interface ImportDeclaration extends SourceRange {
   readonly path: string;
   readonly name: string;
 }
 
-/** `param name [default fallback]`. */
+/** A parameter declaration in a Sentinel syntax tree: `param name [default fallback]`. */
 export interface ParameterDeclaration extends SourceRange {
   readonly name: string;
   readonly fallback: Expression | undefined;

@@ -21,7 +21,9 @@ const joining = new Set([
   '==',
 ]);
 
-/** A position in a token list, with helpers that consume expected tokens or throw a syntax error. */
+/**
+ * The Sentinel parser's position in a token list, with helpers that consume expected tokens or throw a syntax error.
+ */
 export class TokenCursor {
   readonly #tokens: readonly Token[];
   #at = 0;

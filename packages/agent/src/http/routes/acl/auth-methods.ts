@@ -13,6 +13,7 @@ import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
 import { authMethodResponse } from './responses.ts';
 
+/** HTTP handlers for ACL auth methods. */
 export const aclAuthMethodHandlers: HandlersOf<typeof routes.aclAuthMethods> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(ACL_ListAuthMethods, call.read(), call);

@@ -12,6 +12,7 @@ import type { Call, HandlersOf } from '../../request/call.ts';
 import { empty, json, type Outcome } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
 
+/** HTTP handlers for ACL binding rules. */
 export const aclBindingRuleHandlers: HandlersOf<typeof routes.aclBindingRules> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(ACL_ListBindingRules, call.read(), call);

@@ -12,6 +12,7 @@ import type { HandlersOf } from '../../request/call.ts';
 import { empty, json } from '../../response/outcome.ts';
 import { found, listed } from '../found.ts';
 
+/** HTTP handlers for ACL policies. */
 export const aclPolicyHandlers: HandlersOf<typeof routes.aclPolicies> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(ACL_ListPolicies, call.read(), call);

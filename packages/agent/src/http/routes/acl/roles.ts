@@ -15,6 +15,7 @@ import { found, listed } from '../found.ts';
 
 const notFound = 'ACL role not found';
 
+/** HTTP handlers for ACL roles. */
 export const aclRoleHandlers: HandlersOf<typeof routes.aclRoles> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(ACL_ListRoles, call.read(), call);

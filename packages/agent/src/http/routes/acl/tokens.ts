@@ -19,6 +19,7 @@ import { tokenResponse } from './responses.ts';
 
 const notFound = 'ACL token not found';
 
+/** HTTP handlers for ACL tokens, including the ACL bootstrap. */
 export const aclTokenHandlers: HandlersOf<typeof routes.aclTokens> = {
   bootstrap: async (call) => {
     const args = { ...call.write(), BootstrapSecret: call.body?.BootstrapSecret ?? '', ResetIndex: 0 };

@@ -17,12 +17,15 @@ import { type CacheControl, parseCacheControl, responseCache } from './response-
 
 const invalid = (text: string): AppError => new AppError('invalid', text);
 
-/** Returns the catalog agent that serves a Consul API request. */
+/**
+ * Returns this agent's local service and check registrations, default token and ACL resolution, for serving a Consul
+ * API request.
+ */
 export function agentOf(call: Call): CatalogAgent {
   return must(call.services.catalog, 'catalog of this agent');
 }
 
-/** The request's token, or the agent's default token if it has none. */
+/** Returns a Consul API request's ACL token, or the agent's default token if it has none. */
 export function tokenOf(call: Call): string {
   return call.token || agentOf(call).defaultToken();
 }
@@ -103,8 +106,8 @@ type Own<M extends RpcMethod> = Omit<NonNullable<M['request']['_type']>, keyof Q
   Partial<QueryOptions>;
 
 /**
- * Makes a read RPC with the request's consistency and blocking options. With `cacheable`, a `?cached` request may be
- * served from the agent's cache.
+ * Makes the read RPC for a Consul API request, with its consistency and blocking options. With `cacheable`, a `?cached`
+ * request may be served from the agent's cache.
  */
 export async function read<M extends ReadMethod>(
   call: Call,
@@ -162,7 +165,7 @@ export function readResponse(value: unknown, of: ReadReply<unknown>, shared = fa
   return { kind: 'json', value, meta: { Index, KnownLeader, LastContact }, headers: of.headers, shared };
 }
 
-/** Creates a JSON response without query metadata. */
+/** Creates a Consul API route's JSON response, without query metadata headers. */
 export const json = (value: unknown): Outcome => ({ kind: 'json', value });
-/** An empty 200 response. */
+/** The response of a Consul API route that succeeded and returns nothing: 200 with an empty body. */
 export const done: Outcome = { kind: 'empty' };

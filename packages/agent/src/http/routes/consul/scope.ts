@@ -38,7 +38,10 @@ function checkValue(scope: (typeof scopes)[number], value: unknown, source: stri
     throw new AppError('invalid', `Bad request: Invalid ${source}: "${name}" - ${scope.why}`);
 }
 
-/** Returns a route's check of query parameters and headers, which throws an AppError with status 400. */
+/**
+ * Returns a check for a Consul API route that throws an AppError with status 400 if a request's query parameters or
+ * headers select an unsupported Consul namespace, partition or peer.
+ */
 export function scopeCheck(path: string): (call: Call) => void {
   const checked = scopes
     .filter(({ parameter }) => parameter !== 'ns' || namespacedPath.test(path))
@@ -54,7 +57,10 @@ export function scopeCheck(path: string): (call: Call) => void {
 /** The fields of request bodies that hold objects with a scope of their own. */
 const nestedFields = ['KV', 'Node', 'Service', 'Check', 'Checks', 'ServiceChecks'] as const;
 
-/** Returns a decoded request body. @throws AppError with status 400 if it names a namespace, partition or peer */
+/**
+ * Checks a decoded Consul API request body and returns it unchanged. @throws AppError with status 400 if it names an
+ * unsupported Consul namespace, partition or peer
+ */
 export function checkBodyScope<T>(body: T): T {
   if (Array.isArray(body)) for (const item of body) checkBodyScope(item);
   else if (typeof body === 'object' && body !== null) {

@@ -8,7 +8,7 @@ import { compileFilter } from '#model';
 import type { Call } from '../../request/call.ts';
 import { agentOf, readArgs } from './rpc-call.ts';
 
-/** Applies a request's `filter` expression to a list. Without a filter, returns the same array. */
+/** Applies a Consul API request's `filter` expression to a list. Without a filter, returns the same array. */
 export function filtered<T extends object>(call: Call, items: readonly T[], schema: Schema): readonly T[] {
   const matches = filterOf(call, schema);
   return matches ? items.filter(matches) : items;
@@ -61,7 +61,7 @@ export function hasMeta(
   return Object.entries(wanted).every(([key, value]) => Meta?.[key] === value);
 }
 
-/** Sorts items by network distance from the request's `near` node, if it names one. */
+/** Sorts a Consul API request's results by network distance from the node in its `near` parameter, if it has one. */
 export async function sorted<T>(
   call: Call,
   items: readonly T[],

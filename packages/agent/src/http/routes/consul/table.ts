@@ -16,7 +16,9 @@ import { queryEntries } from './query.ts';
 import { regionEntries } from './region.ts';
 import { sessionEntries } from './session.ts';
 
-/** The Consul-compatible HTTP API: all its routes and its dialect. */
+/**
+ * The Consul-compatible HTTP API: all its routes, and the Consul conventions that its requests and responses follow.
+ */
 export const consulApi: HttpApi = {
   dialect: consulDialect,
   routes: [

@@ -19,7 +19,10 @@ const pollMs = 20;
 
 const names = { pid: 'taken-over.pid', tasks: 'taken-over.json', errors: 'taken-over.err' } as const;
 
-/** Starts the adopter process for migrated tasks, replacing one that an interrupted command left. */
+/**
+ * Starts the background process that supervises the tasks migrated from a Nomad client, replacing one that an
+ * interrupted command left.
+ */
 export async function startAdopter(
   context: AdopterDependencies,
   stateDir: string,
@@ -43,7 +46,10 @@ export async function startAdopter(
   );
 }
 
-/** Kills the adopter process. Its tasks keep running, but a running Serai agent would consider them lost. */
+/**
+ * Kills the background process that supervises the tasks migrated from a Nomad client. The tasks keep running, but a
+ * running Serai agent would consider them lost.
+ */
 export async function stopAdopter({ clock, signal }: LaunchDependencies, stateDir: string): Promise<void> {
   const pidFile = join(stateDir, names.pid);
   for (let known = await runningProcess(pidFile); known; known = await runningProcess(pidFile)) {

@@ -18,6 +18,7 @@ export interface ServiceOwner {
   readonly labels: ReadonlySet<string>;
 }
 
+/** Validates a task group's own `service` blocks and the providers of all its services, adding to `errors`. */
 export function validateGroupServices(errors: ErrorList, group: TaskGroup): void {
   const owner: ServiceOwner = { group, task: undefined, labels: portLabels(group.Networks) };
   errors.nest('Task group service validation failed', (inner) => {
@@ -31,6 +32,7 @@ export function validateGroupServices(errors: ErrorList, group: TaskGroup): void
   });
 }
 
+/** Validates a task's `service` blocks against its own and its group's port labels, adding to `errors`. */
 export function validateTaskServices(errors: ErrorList, task: Task, group: TaskGroup): void {
   const own = portLabels(task.Resources?.Networks ?? null);
   const labels = own.union(portLabels(group.Networks));

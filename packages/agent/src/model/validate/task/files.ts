@@ -14,6 +14,7 @@ export const maxTaskTemplates = 1_000;
 /** Length of a checksum in hexadecimal digits. */
 const checksumDigits: Readonly<Record<string, number>> = { md5: 32, sha1: 40, sha256: 64, sha512: 128 };
 
+/** Validates a task's `artifact` block, adding to `errors`. */
 export function validateArtifact(errors: ErrorList, artifact: TaskArtifact): void {
   errors.addIf(artifact.GetterSource === '', 'source must be specified');
   errors.addIf(
@@ -51,6 +52,7 @@ function validateChecksum(errors: ErrorList, checksum: string | undefined): void
   );
 }
 
+/** Validates a task's `template` block, adding to `errors`. */
 export function validateTemplate(errors: ErrorList, template: Template): void {
   errors.addIf(
     template.SourcePath === '' && template.EmbeddedTmpl === '',

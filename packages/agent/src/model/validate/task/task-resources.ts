@@ -14,6 +14,7 @@ const minMemoryMb = 10;
  */
 const maxAmount = 2 ** 40;
 
+/** Validates a task's `resources` block, adding to `errors`. */
 export function validateTaskResources(errors: ErrorList, resources: Resources): void {
   errors.addIf(
     resources.Cores > 0 && resources.CPU > 0,

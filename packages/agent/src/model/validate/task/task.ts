@@ -17,6 +17,7 @@ const maxTaskNameBytes = 128;
 /** Names of directories in an allocation. Those that begin with a dot belong to the client as well. */
 const reservedNames = new Set(['alloc', 'local', 'private', 'secrets', 'tmp']);
 
+/** Validates a task and its blocks, adding to `errors`. Its driver's name and configuration are checked elsewhere. */
 export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): void {
   validateTaskName(errors, task.Name);
   errors.addIf(task.Driver === '', 'Missing task driver');

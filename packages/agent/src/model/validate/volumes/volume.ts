@@ -5,6 +5,7 @@ import type { Job, Static, Task, TaskCSIPluginConfig, TaskGroup, VolumeRequest }
 import { isSystemLike } from '../../job-status.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
+/** The valid values of a CSI volume's `access_mode`, which says how many nodes may read and write it. */
 export const csiAccessModes = [
   'single-node-reader-only',
   'single-node-writer',
@@ -14,6 +15,7 @@ export const csiAccessModes = [
 ];
 /** Access modes that only host volumes support. */
 const hostAccessModes = ['single-node-single-writer', 'single-node-multi-writer'];
+/** The valid values of a CSI volume's `attachment_mode`: a mounted file system or a raw block device. */
 export const csiAttachmentModes = ['file-system', 'block-device'];
 
 /** Validates a task group's `volume` blocks. */
@@ -75,6 +77,7 @@ export function validateMounts(errors: ErrorList, task: Task, group: TaskGroup):
   }
 }
 
+/** Validates a task's `csi_plugin` block, adding to `errors`. */
 export function validateCsiPlugin(errors: ErrorList, plugin: Static<typeof TaskCSIPluginConfig>): void {
   errors.addIf(plugin.ID === '', 'CSIPluginConfig must have a non-empty PluginID');
   errors.addIf(

@@ -43,8 +43,8 @@ function addressOf(hex: string): string {
 
 /**
  * Chooses the host addresses on which to publish an allocation's ports. A port that the node listens to on other
- * addresses is published only on the address that the scheduler assigned. @throws AppError `conflict` when the node
- * already listens on that address.
+ * addresses is published only on the address that the scheduler assigned.
+ * @throws AppError `conflict` when the node already listens on that address.
  */
 export function freeHostPorts(
   ports: readonly AllocatedPortMapping[],

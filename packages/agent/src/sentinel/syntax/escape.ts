@@ -17,7 +17,8 @@ const simple: Readonly<Record<string, string>> = {
 
 /**
  * Decodes the escape sequence at `at` in a Sentinel string literal. `\ooo` and `\xhh` are one byte; `\uhhhh` and
- * `\Uhhhhhhhh` are a code point. @throws PolicyError
+ * `\Uhhhhhhhh` are a code point.
+ * @throws PolicyError
  */
 export function readEscape(text: string, at: number): { value: string | Uint8Array; end: number } {
   const letter = text[at + 1] ?? '';

@@ -58,8 +58,8 @@ export function scopeCheck(path: string): (call: Call) => void {
 const nestedFields = ['KV', 'Node', 'Service', 'Check', 'Checks', 'ServiceChecks'] as const;
 
 /**
- * Checks a decoded Consul API request body and returns it unchanged. @throws AppError with status 400 if it names an
- * unsupported Consul namespace, partition or peer
+ * Checks a decoded Consul API request body and returns it unchanged.
+ * @throws AppError with status 400 if it names an unsupported Consul namespace, partition or peer
  */
 export function checkBodyScope<T>(body: T): T {
   if (Array.isArray(body)) for (const item of body) checkBodyScope(item);

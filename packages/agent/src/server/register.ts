@@ -200,7 +200,10 @@ function guardedStream(stream: RpcStream, guard: AccessGuard, running?: () => vo
   };
 }
 
-/** Registers the join endpoints, the only ones available on the join channel. */
+/**
+ * Registers the RPC endpoints with which a joining machine gets its certificate. They are the only ones available on
+ * the join channel.
+ */
 export function registerJoin(router: Router, context: ServerContext): void {
   for (const { method, handler } of joinEndpoints(context)) {
     router.handle(method, async (args, rpc) => {

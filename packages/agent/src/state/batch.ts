@@ -57,7 +57,9 @@ const ownChanges = 1;
 const changeOverheadBytes = 16;
 const ownBytes = 1024;
 
-/** Runs operations on a draft of the tables and collects their changes for one commit. */
+/**
+ * An uncommitted batch of state writes: runs them on a draft of the tables and collects their changes for one commit.
+ */
 export class OpenBatch {
   readonly index: number;
   readonly members: Member[] = [];

@@ -5,7 +5,7 @@ import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { StateEngine } from './state-engine.ts';
 import type { StateStore } from './store.ts';
 
-/** Services that `StateFollower` needs. */
+/** The services that `StateFollower` needs to keep a follower server's state up to date from the storage engine. */
 export interface StateFollowerDependencies {
   readonly engine: Pick<StateEngine, 'open' | 'follow'>;
   readonly store: StateStore;

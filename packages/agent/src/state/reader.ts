@@ -40,7 +40,7 @@ import {
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableName, TableRows } from './tables/rows.ts';
 import { type TableSet, tableOf } from './tables/table.ts';
 
-/** The inclusive start and the direction of a listing in creation order. */
+/** The inclusive start and the direction of a scan over state objects in creation order. */
 export interface CreationRange {
   readonly from?: { readonly createIndex: number; readonly id: string };
   /** newest first */

@@ -4,20 +4,20 @@
 
 import type { Readable } from 'node:stream';
 
-/** One encoded row, as the storage engine holds it. */
+/** One encoded row of a state table, as the storage engine holds it. */
 export interface StoredRow {
   readonly key: string;
   readonly value: Uint8Array;
 }
 
-/** A write or deletion of one encoded row. */
+/** A write or deletion of one encoded state row in the storage engine. */
 export interface StoredChange {
   readonly key: string;
   /** null: delete */
   readonly value: Uint8Array | null;
 }
 
-/** The encoded changes of one commit. */
+/** The encoded state changes of one commit in the storage engine. */
 export interface StoredBatch {
   readonly index: number;
   readonly changes: readonly StoredChange[];
@@ -25,7 +25,7 @@ export interface StoredBatch {
   readonly reset?: true;
 }
 
-/** All encoded rows at one index. */
+/** All encoded state rows that the storage engine holds at one index. */
 export interface StoredRows {
   readonly index: number;
   readonly rows: AsyncIterable<StoredRow>;

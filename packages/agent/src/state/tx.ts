@@ -10,7 +10,7 @@ import type { TableName, TableRows } from './tables/rows.ts';
 import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
-/** A change to one row, with its value before and after. */
+/** A change to one row of a state table, with its value before and after. */
 export interface RowChange<N extends TableName = TableName> {
   readonly table: N;
   readonly key: string;
@@ -18,10 +18,10 @@ export interface RowChange<N extends TableName = TableName> {
   readonly after: TableRows[N] | undefined;
 }
 
-/** Row changes by stored key. */
+/** The row changes of a state transaction, by storage key (`<table>/<primary key>`). */
 export type RowChanges = Map<string, RowChange>;
 
-/** Thrown by `tx.defer()`: run the operation again as the first one of the next batch. */
+/** Thrown by `tx.defer()` to make a state write run again as the first one of the next commit batch. */
 export class DeferOperation extends Error {
   override readonly name = 'DeferOperation';
 }

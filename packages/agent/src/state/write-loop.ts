@@ -25,7 +25,7 @@ interface WriteResult<T> {
   readonly result: T;
 }
 
-/** Queue and batch size limits of the write loop. */
+/** Queue and batch size limits of the write loop, which commits all of a server's state changes. */
 export interface WriteLoopOptions {
   /** Maximum number of queued writes. Further ones fail with `limit`. */
   readonly maxQueued?: number;

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { type HelperBinaryOptions, locateHelper } from './helper-binary.ts';
 import { helperArgv0 } from './start-reply.ts';
 
+/** The path of a Unix datagram socket, and where to find the native helper that sends to it. */
 export interface DatagramSocketOptions extends HelperBinaryOptions {
   /** Absolute path of the socket. */
   readonly path: string;

@@ -12,7 +12,7 @@ import { AppError, type Clock } from '#base';
 import type { ProcessSpec } from './spec.ts';
 import { helperArgv0, parseStartReply } from './start-reply.ts';
 
-/** Options for launching a supervisor process. */
+/** The binary path and socket directory of the launcher, a small process that starts task supervisors. */
 export interface LauncherOptions {
   /** Path of the launcher binary. */
   readonly path: string;
@@ -20,13 +20,16 @@ export interface LauncherOptions {
   readonly directory: string;
 }
 
-/** The helper binary to start, and the process that it will supervise. */
+/** A request to start a task supervisor: the path of its native binary, and the process that it will supervise. */
 export interface HelperStart {
   readonly helper: string;
   readonly spec: ProcessSpec;
 }
 
-/** The connections to a helper that runs a session. */
+/**
+ * The standard streams and control connection to a supervisor that runs an interactive process, such as an exec
+ * session.
+ */
 export interface SessionConnections {
   readonly control: Duplex;
   readonly stdin: Socket;

@@ -8,7 +8,7 @@ import { clampTerminalSize, type SessionSpec, type TerminalSize } from './spec.t
 import { maxSupervisorReplyBytes, parseStartReply, startTimeoutError } from './start-reply.ts';
 import { decodeStatus } from './state-files.ts';
 
-/** How the process of a supervisor session exited. */
+/** How an interactive supervised process, such as an exec session, exited. */
 export interface SessionExit {
   /** 128 + signal if a signal killed it, or -1 if unknown (see `error`). */
   readonly exitCode: number;
@@ -80,7 +80,10 @@ interface Opening {
   readonly timeoutMs: number;
 }
 
-/** Starts a process in a supervisor session. @throws AppError that says why it could not be started */
+/**
+ * Starts an interactive process, such as an exec session, under its own supervisor. @throws AppError that says why it
+ * could not be started
+ */
 export async function openSession(opening: Opening, clock: Clock): Promise<SupervisorSession> {
   const { launcher, helper, spec, input, timeoutMs } = opening;
   const streams = await launcher.startSession({ helper, spec });

@@ -41,8 +41,8 @@ export interface ProcessSpec {
 }
 
 /**
- * The OCI runtime command that creates or joins a container and starts the helper in it, detached. The helper then starts
- * the process, whose paths are those inside the container.
+ * The OCI runtime command that creates or joins a container and starts the native task supervisor in it, detached. The
+ * supervisor then starts the process, whose paths are those inside the container.
  */
 export type ContainerRuntime = readonly [string, ...string[]];
 
@@ -58,6 +58,7 @@ export interface LaunchSpec extends ProcessSpec {
   readonly container?: ContainerRuntime | undefined;
 }
 
+/** The size of an interactive process's terminal, in rows and columns. */
 export interface TerminalSize {
   readonly rows: number;
   readonly columns: number;
@@ -114,7 +115,10 @@ export function encodeSpec(
   return fields.addProcess(spec, resolved.cgroupPath).encode();
 }
 
-/** Encodes a session specification. With a runtime there are two parts: one for the outer helper, and one for the inner. */
+/**
+ * Encodes the specification of an interactive process for its supervisor. With an OCI runtime there are two parts: one
+ * for the supervisor outside the container, and one for the supervisor inside.
+ */
 export function encodeSession(spec: SessionSpec): Buffer {
   if (spec.runtime) {
     const outer = new Fields().addRuntime(spec.runtime).encode();

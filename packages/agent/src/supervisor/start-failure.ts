@@ -6,7 +6,10 @@ import { getSystemErrorMap } from 'node:util';
 import { AppError, type ErrorCode, isResourceExhaustion } from '#base';
 import type { LaunchSpec, ProcessSpec } from './spec.ts';
 
-/** The specification of a task or session that is being started. A session has no logs or state directory. */
+/**
+ * The specification of a task or interactive process that a supervisor is starting. An interactive one has no logs or
+ * state directory.
+ */
 export type StartingProcess = ProcessSpec & Partial<Pick<LaunchSpec, 'logs' | 'stateDir'>>;
 
 /** The step at which the supervisor failed to start a process, and its errno. */

@@ -46,7 +46,9 @@ export interface SupervisedTaskRef {
   readonly record: ProcessRecord;
 }
 
-/** Dependencies of a supervised task. */
+/**
+ * The clock, cgroups and settings with which the agent measures and kills a task that runs under a supervisor process.
+ */
 export interface TaskDependencies {
   readonly clock: Clock;
   readonly cgroups: Cgroups;

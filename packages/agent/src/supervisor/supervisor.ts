@@ -25,6 +25,10 @@ const defaultKillGraceMs = 10_000;
 /** Retries for reattaching to a task while the host is out of file descriptors or memory. */
 const shortageRetries = { attempts: 300, pauseMs: 200 };
 
+/**
+ * Settings for running tasks under supervisor processes: native binary paths, cgroup locations and the kill grace
+ * period.
+ */
 export interface SupervisorOptions {
   /** A private directory for a copied or compiled helper. It must allow execution. */
   readonly cacheDir: string;
@@ -42,6 +46,7 @@ export interface SupervisorOptions {
   readonly killGraceMs?: number;
 }
 
+/** The clock and logger of `Supervisor`, which starts tasks under supervisor processes. */
 export interface SupervisorDependencies {
   readonly clock: Clock;
   readonly log: Logger;

@@ -45,7 +45,10 @@ function sameText(a: NativeObject, b: NativeObject): boolean {
   return typeof text === 'string' && text === b.field('string');
 }
 
-/** Compares two numbers, or two strings by their bytes. Returns a sign, or undefined if they have no order. */
+/**
+ * Orders two Sentinel values: two numbers, or two strings by their bytes. Returns a sign, or undefined if they have no
+ * order.
+ */
 export function compareValues(a: Value, b: Value, meter: StepMeter): number | undefined {
   if (isNumber(a) && isNumber(b)) {
     // exact, also between a large integer and a float

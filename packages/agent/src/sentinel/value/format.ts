@@ -22,7 +22,10 @@ interface Output {
   readonly meter: StepMeter | undefined;
 }
 
-/** Formats a value. The work depends on `limit`, not on the size of the value. */
+/**
+ * Formats a Sentinel value for `print` and traces, truncated to `limit` characters. The work depends on `limit`, not on
+ * the size of the value.
+ */
 export function formatPolicyValue(value: Value, limit = maxShown, meter?: StepMeter): string {
   const parts: string[] = [];
   let length = 0;
@@ -73,7 +76,9 @@ function show(value: Value, output: Output): boolean {
   return write(String(value));
 }
 
-/** Formats the arguments of `print`: strings without quotes. Stops after the argument that exceeds `limit`. */
+/**
+ * Formats the arguments of Sentinel's `print`: strings without quotes. Stops after the argument that exceeds `limit`.
+ */
 export function formatPrintArguments(values: readonly Value[], limit: number, meter: StepMeter): string {
   const parts: string[] = [];
   let left = limit;

@@ -72,7 +72,7 @@ function scalarJson(value: Exclude<Value, ListValue | MapValue>, caller: JsonCal
   return caller.fail(`JSON can't hold ${value instanceof NativeObject ? value.name : 'a function'}`);
 }
 
-/** Returns a deep copy, charging for each element. */
+/** Returns a deep copy of a Sentinel value. Each element counts against the policy's step limit. */
 export function deepCopy(value: Value, meter: StepMeter): Value {
   if (!(value instanceof ListValue || value instanceof MapValue)) return value;
   meter.charge(1 + sizeOf(value));

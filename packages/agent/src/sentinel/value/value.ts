@@ -55,13 +55,13 @@ export class FunctionValue {
   }
 }
 
-/** Counts work against the policy's step limit. */
+/** Counts the work of a running Sentinel policy against its limit on evaluation steps. */
 export interface StepMeter {
   /** @throws PolicyError when the policy has used up its steps */
   charge(steps: number): void;
 }
 
-/** The interpreter services available to a native function during one call. */
+/** The Sentinel interpreter's services that a function implemented in TypeScript can use during one call. */
 export interface CallContext extends StepMeter {
   /** offset of the call */
   readonly at: number;
@@ -86,7 +86,9 @@ export class NativeFunction {
   }
 }
 
-/** A read-only object with computed fields: an import, or a time, version or decimal that one created. */
+/**
+ * A read-only Sentinel object with computed fields: an import, or a time, version or decimal that an import created.
+ */
 export class NativeObject {
   readonly name: string;
   /** undefined: there is no such field */
@@ -113,11 +115,12 @@ export function typeOf(value: Value): string {
   return typeof value === 'boolean' ? 'bool' : 'string';
 }
 
+/** Whether a Sentinel value is an int or a float. */
 export function isNumber(value: Value): value is bigint | number {
   return typeof value === 'bigint' || typeof value === 'number';
 }
 
-/** Converts a value to a map key. Returns undefined if its type cannot be a key. */
+/** Converts a Sentinel value to a map key. Returns undefined if its type cannot be a key. */
 export function keyOf(value: Value): MapKey | undefined {
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   if (typeof value === 'number') return Number.isInteger(value) ? keyOf(BigInt(value)) : value;
@@ -126,12 +129,15 @@ export function keyOf(value: Value): MapKey | undefined {
   return Number.isSafeInteger(small) ? small : value;
 }
 
-/** Steps for reading a string once; other values cost nothing. */
+/** Returns how many evaluation steps it costs a Sentinel policy to read a string once. Other values cost nothing. */
 export function stringSteps(value: Value | undefined): number {
   return typeof value === 'string' ? value.length >> 4 : 0;
 }
 
-/** Steps for searching `text` for `part`. In the worst case, all of `part` is compared at each position. */
+/**
+ * Returns how many evaluation steps it costs a Sentinel policy to search `text` for `part`. In the worst case, all of
+ * `part` is compared at each position.
+ */
 export function searchSteps(text: string, part: string): number {
   return Math.floor((Math.max(0, text.length - part.length) * part.length) / 1_024);
 }

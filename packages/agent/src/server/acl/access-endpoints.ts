@@ -22,7 +22,10 @@ const maxOperation = 128;
 /** Timeout for looking up a denied request on another server, in milliseconds. */
 const lookupTimeoutMs = 3_000;
 
-/** Returns the endpoints that authorize agent requests and look up denied requests. */
+/**
+ * Returns the RPC endpoints ACL.Authorize, with which an agent checks a token for a request that it serves itself, and
+ * ACL.GetRefusal, which explains a denied request.
+ */
 export function accessEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     // Any token may query its own permissions.

@@ -22,7 +22,9 @@ export function aclEndpoint<M extends RpcMethod>(
   });
 }
 
-/** Returns the ACL objects of a request. Throws if there are none or too many. */
+/**
+ * Returns the ACL objects (such as policies or tokens) in a batch RPC request. Throws if there are none or too many.
+ */
 export function requireAclObjects<T>(items: readonly T[] | null, what: string): readonly T[] {
   if (!items || items.length === 0) throw new AppError('invalid', `must specify as least one ${what}`);
   if (items.length <= maxAclObjectsPerRequest) return items;

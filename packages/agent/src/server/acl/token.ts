@@ -136,7 +136,7 @@ export function toApiToken(
   return { ...row, SecretID: secret };
 }
 
-/** Returns a token's role links with current names, omitting deleted roles. */
+/** Returns an ACL token's role links with the roles' current names, omitting deleted roles. */
 export function currentRoles(
   state: StateReader,
   row: Pick<AclTokenRow, 'Roles'>,

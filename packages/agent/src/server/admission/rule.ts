@@ -15,7 +15,7 @@ export interface AdmissionResult {
   readonly warnings?: readonly string[];
 }
 
-/** The caller that submits a job. */
+/** The caller that submits a job, as the job admission rules see it. */
 export interface Submitter {
   /** Accessor ID of the caller's token. */
   readonly accessorId: string;

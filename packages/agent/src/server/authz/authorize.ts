@@ -5,7 +5,7 @@ import { type Access, type AgentPermission, agentPermissions, reads } from '@ser
 import type { Caller } from './caller.ts';
 import { AccessGuard, type GuardDependencies } from './guard.ts';
 
-/** A request that an agent serves itself and needs authorized. */
+/** The token and required permission of an API request that an agent serves itself, without a server RPC method. */
 export interface AgentRequest {
   readonly token: string;
   /** The required permission, or '' to only identify the caller. */

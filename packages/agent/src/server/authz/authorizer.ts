@@ -12,7 +12,7 @@ import { TokenHasher } from './token-hash.ts';
 /** Maximum number of cached resolved tokens. The oldest is evicted first. */
 const maxCachedCallers = 10_000;
 
-/** Looks up callers and their ACLs in the state. */
+/** Finds the identity and ACL permissions behind a request's credentials in the server's state. */
 export interface CallerLookup {
   /** The tables that lookups depend on. Results stay valid while these objects are identical. */
   tables(state: StateReader): readonly unknown[];

@@ -35,7 +35,7 @@ export interface Caller {
   readonly expiresMs?: number | undefined;
 }
 
-/** The ID of callers without a token, and the name of the policy that applies to them. */
+/** The ID of API callers without an ACL token, and the name of the ACL policy that applies to them. */
 export const anonymousId = 'anonymous';
 
 /** Creates the caller for requests without a token. */

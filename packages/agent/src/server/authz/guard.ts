@@ -23,7 +23,7 @@ interface GuardedCall {
   readonly fromServer: boolean;
 }
 
-/** Services that an `AccessGuard` needs. */
+/** The services with which an `AccessGuard` checks an RPC call's ACL permissions and records denials. */
 export interface GuardDependencies {
   readonly authorizer: RegionAuthorizer;
   readonly denials: DenialLog;

@@ -7,13 +7,19 @@ import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 /** Permissions that depend on the object, which only the handler knows. */
 const byHandler = /^(node_pool:|variables:|by_kind$|holder$|quota_user$)/;
 
-/** Whether a requirement includes a permission that only the method's handler can check. */
+/**
+ * Whether an RPC method's declared ACL requirement includes a permission that depends on the requested object, so that
+ * only the method's handler can check it.
+ */
 export function isCheckedByHandler(requirement: Requirement): boolean {
   if (typeof requirement === 'string') return byHandler.test(requirement);
   return ('anyOf' in requirement ? requirement.anyOf : requirement.allOf).some(isCheckedByHandler);
 }
 
-/** Converts a declared permission to an ACL action. Returns undefined if there is none or it depends on the object. */
+/**
+ * Converts a permission that an RPC method declares to an ACL action. Returns undefined if there is none or it depends
+ * on the requested object.
+ */
 export function actionForPermission(right: Permission, namespace: string): Action | undefined {
   if (right === 'none' || byHandler.test(right)) return undefined;
   if (right === 'management') return { on: 'management' };
@@ -26,7 +32,10 @@ export function actionForPermission(right: Permission, namespace: string): Actio
   };
 }
 
-/** Returns the first required action that the ACL denies, or undefined if the requirement is met. */
+/**
+ * Returns the first action of an RPC method's declared requirement that the ACL denies, or undefined if the requirement
+ * is met.
+ */
 export function missingPermission(acl: Acl, requirement: Requirement, namespace: string): Action | undefined {
   if (typeof requirement === 'string') {
     const action = actionForPermission(requirement, namespace);
@@ -48,7 +57,9 @@ export function missingPermission(acl: Acl, requirement: Requirement, namespace:
   return first;
 }
 
-/** Returns the ACL actions that satisfy a requirement, choosing the first allowed alternative. */
+/**
+ * Returns the ACL actions that satisfy an RPC method's declared requirement, choosing the first allowed alternative.
+ */
 export function permissionsUsed(acl: Acl, requirement: Requirement, namespace: string): readonly Action[] {
   if (typeof requirement === 'string') {
     const action = actionForPermission(requirement, namespace);

@@ -12,7 +12,10 @@ const purpose = 'serai one-time token';
 const keyOf = (oneTimeSecret: string): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', oneTimeSecret, '', purpose, 32));
 
-/** Encrypts `secret` under a key derived from `oneTimeSecret` and returns base64. */
+/**
+ * Encrypts an ACL token's `secret` under a key derived from the secret of a one-time token or web UI session, and
+ * returns base64.
+ */
 export function sealWithSecret(
   secret: string,
   oneTimeSecret: string,
@@ -24,7 +27,10 @@ export function sealWithSecret(
   return Buffer.concat(sealed).toString('base64');
 }
 
-/** Decrypts the result of `sealWithSecret`. @throws Error if it was modified or the secret is wrong */
+/**
+ * Decrypts an ACL token's secret that `sealWithSecret` encrypted for a one-time token or web UI session. @throws Error
+ * if it was modified or the secret is wrong
+ */
 export function openWithSecret(sealed: string, oneTimeSecret: string): string {
   const bytes = Buffer.from(sealed, 'base64');
   const decipher = createDecipheriv('aes-256-gcm', keyOf(oneTimeSecret), bytes.subarray(0, nonceBytes));

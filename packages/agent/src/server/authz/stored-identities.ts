@@ -10,7 +10,7 @@ import { anonymousCaller, type Caller } from './caller.ts';
 /** The policy that applies to requests without a token. */
 const anonymousPolicy = 'anonymous';
 
-/** Creates the caller lookup backed by the ACL tables. */
+/** Creates the lookup that finds a request's identity and permissions in the stored ACL tables. */
 export function storedCallerLookup(): CallerLookup {
   const aclCache = new AclCache();
   return {

@@ -9,14 +9,17 @@ import type { StateStore } from '#state';
 /** Timeout for a consistent read to fetch and reach the committed index, in milliseconds. */
 export const readIndexTimeoutMs = 5_000;
 
-/** Services that `ReadIndex` needs. */
+/** The storage engine, state store and clock that a server needs for consistent reads (`ReadIndex`). */
 export interface ReadIndexDependencies {
   readonly engine: Pick<Engine, 'committedIndex'>;
   readonly store: StateStore;
   readonly clock: Clock;
 }
 
-/** Makes local reads consistent by waiting until the tables reach the engine's committed index. */
+/**
+ * Makes a server's local reads consistent by waiting until its in-memory state reaches the storage engine's committed
+ * index.
+ */
 export class ReadIndex {
   readonly #deps: ReadIndexDependencies;
   #running: Promise<number> | undefined;

@@ -8,7 +8,7 @@ import type { Peer } from './peers.ts';
 
 type Context = CoreContext & Pick<ClusterContext, 'servers' | 'stateMembers'>;
 
-/** One server of this region, as operators see it. */
+/** One entry in the list of this region's servers: its ID, name, address, gossip status and whether it leads. */
 export interface ServerEntry {
   readonly id: string;
   /** `<name>.<region>` */

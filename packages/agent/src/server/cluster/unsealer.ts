@@ -26,7 +26,10 @@ const fetchTimeoutMs = 5_000;
 /** Delay between attempts to unseal the root keys, in milliseconds. */
 const retryMs = 250;
 
-/** Obtains the sealing key if necessary, and decrypts the root keys and CA keys at startup. */
+/**
+ * Decrypts the keyring's root keys and the CA keys when a server starts. If necessary, it first obtains the sealing
+ * key, which encrypts the root keys.
+ */
 export class Unsealer {
   readonly #wrapping: SealingKeyOptions;
   readonly #deps: UnsealerDependencies;

@@ -8,7 +8,7 @@ import type { Keyring } from '../keyring/keyring.ts';
 import type { CatalogTokenResolver } from './acl/token-resolver.ts';
 import type { SessionTimers } from './session-timers.ts';
 
-/** Dependencies of the catalog's endpoints and leader duties. */
+/** Server dependencies of the Consul-compatible catalog's RPC endpoints and of its background work on the leader. */
 export interface CatalogContext extends CoreContext {
   readonly authorizer: RegionAuthorizer;
   readonly catalogTokenResolver: CatalogTokenResolver;

@@ -13,7 +13,10 @@ import { query } from '../core/query.ts';
 import type { CatalogContext } from './context.ts';
 import { TaskAccess, taskPolicyName, type VerifiedTask } from './task-access.ts';
 
-/** Resolves a catalog RPC's token to its authorizer. @throws AppError `denied` for an unknown token */
+/**
+ * Resolves the token of a Consul-compatible RPC to the object that checks its ACL permissions. @throws AppError
+ * `denied` for an unknown token
+ */
 export function authorizerOf(
   { catalogTokenResolver }: Pick<CatalogContext, 'catalogTokenResolver'>,
   args: { readonly AuthToken: string },
@@ -96,7 +99,10 @@ function optionalAuthorizer(context: CatalogContext, args: CatalogRead): Authori
   }
 }
 
-/** Filters a list to the items that the caller may see. Returns the same array if that is all of them. */
+/**
+ * Filters the results of a Consul-compatible read to the items that the caller may see. Returns the same array if that
+ * is all of them.
+ */
 export function visible<T>(items: readonly T[], maySee: (item: T) => boolean): readonly T[] {
   return items.every(maySee) ? items : items.filter(maySee);
 }
@@ -104,7 +110,10 @@ export function visible<T>(items: readonly T[], maySee: (item: T) => boolean): r
 /** Filtered lists by authorizer and source list. Both are immutable, so entries never go stale. */
 const seen = new WeakMap<Authorizer, WeakMap<object, readonly unknown[]>>();
 
-/** Filters a shared list like `visible`, but caches the result per authorizer, so that its encoding can be cached too. */
+/**
+ * Filters a shared list of Consul catalog results to the items that the caller may see. The result is cached per
+ * authorizer, so that its encoding can be cached too.
+ */
 export function visibleCached<T>(
   authorizer: Authorizer,
   items: readonly T[],

@@ -5,7 +5,7 @@ import { type CatalogSession, parseDuration } from '@serai/api';
 import type { Clock, Timer } from '#base';
 import type { RowChange, StateReader } from '#state';
 
-/** The multiple of its TTL after which a session expires, which allows for clock drift and late renewals. */
+/** The multiple of its TTL after which a Consul session expires, which allows for clock drift and late renewals. */
 export const sessionGrace = 2;
 
 /** The leader's expiration timers for Consul sessions with a TTL. */

@@ -17,7 +17,7 @@ export interface VerifiedTask extends Required<Pick<Caller, 'namespace' | 'jobId
   readonly policy: Authorizer | undefined;
 }
 
-/** The credentials of a task's catalog read. */
+/** The workload identity and fallback token permissions with which a task reads the Consul-compatible catalog. */
 export interface TaskCredentials {
   readonly request: CatalogTask;
   /** Undefined if the region has no ACLs, or the request has no identity, as from another region. */

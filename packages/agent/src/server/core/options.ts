@@ -46,7 +46,7 @@ export const noAcls: AclOptions = {
   tokenGcThresholdMs: 3_600_000,
 };
 
-/** The settings that every server feature may read. */
+/** The server settings that all of its subsystems may read, such as its region, name and advertised addresses. */
 export interface CoreOptions {
   readonly region: string;
   readonly datacenter: string;

@@ -4,7 +4,10 @@
 import { createHash } from 'node:crypto';
 import type { Clock, Random } from '#base';
 
-/** The current time and a UUID generator, passed into state operations. */
+/**
+ * A fixed time and a repeatable UUID sequence. State writes use it instead of the clock and randomness, because they
+ * may run more than once.
+ */
 export interface Stamp {
   /** A fixed time and a repeatable UUID sequence, used by state operations instead of the clock and randomness. */
   readonly nowMs: number;
@@ -20,7 +23,10 @@ interface Sources {
   readonly random: Random;
 }
 
-/** Captures the time and a seed. Call the result once inside the operation: each call restarts the same UUID sequence. */
+/**
+ * Captures the time and a UUID seed for a state write that may run more than once. Call the result once inside the
+ * write: each call restarts the same UUID sequence.
+ */
 export function stampFor({ clock, random }: Sources): () => Stamp {
   const salt = random.uuid();
   const times = { nowMs: clock.nowMs(), nowNs: clock.nowNs(), nowIso: clock.nowIso() };

@@ -25,7 +25,7 @@ export const failedByUser = 'Deployment marked as failed';
 
 const deploymentTrigger = 'deployment-watcher';
 
-/** Inputs shared by the operations that advance or fail a deployment. */
+/** The time, UUID source and job version limit for the state writes that advance or fail a deployment. */
 export interface DeploymentStepOptions {
   /** Number of job versions to keep (`job_tracked_versions`). */
   readonly trackedVersions: number;

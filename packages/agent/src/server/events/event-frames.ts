@@ -7,7 +7,10 @@ import type { EventDelivery } from './subscription.ts';
 
 /** Maximum size of the cache of encoded event frames, in bytes. The oldest are evicted first. */
 export const maxEncodedBytes = 8 * 1024 * 1024;
-/** Maximum number of events per frame. A large commit is sent as several frames with the same index. */
+/**
+ * Maximum number of events per JSON frame of the event stream. A large commit is sent as several frames with the same
+ * index.
+ */
 export const maxFrameEvents = 32;
 /** Length at which an event frame is sent without adding more events, in characters. */
 export const maxFrameLength = 1024 * 1024;

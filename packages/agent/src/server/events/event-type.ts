@@ -5,7 +5,7 @@ import type { Allocation, Deployment, Job } from '@serai/api';
 import type { RowChange } from '#state';
 import { aclEventNames } from './acl-events.ts';
 
-/** The event type for each write loop operation name. */
+/** Maps the name of a state write, such as `register job`, to the type of the event stream events that it publishes. */
 export const typeOfOperation: Readonly<Record<string, string>> = {
   'register node': 'NodeRegistration',
   'deregister nodes': 'NodeDeregistration',

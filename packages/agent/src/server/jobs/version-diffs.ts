@@ -20,7 +20,9 @@ type Pair = readonly [old: Job, next: Job];
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 const totalBytes = (jobs: readonly Job[]): number => jobs.reduce((sum, job) => sum + jobBytes(job), 0);
 
-/** @throws AppError `invalid` if the versions are too large for one response */
+/**
+ * Checks that a job's version history fits in one response. @throws AppError `invalid` if the versions are too large
+ */
 export function checkHistorySize(versions: readonly Job[]): void {
   const bytes = totalBytes(versions);
   if (bytes > maxHistoryBytes)

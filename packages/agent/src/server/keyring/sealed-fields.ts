@@ -21,7 +21,7 @@ function field<N extends TableName>(declared: SealedField<N>): SealedField {
   return declared as unknown as SealedField;
 }
 
-/** Returns the associated data for encrypting a variable. */
+/** Returns the associated data (AEAD) that binds an encrypted Nomad variable to its namespace and path. */
 export const variablePurpose = (of: Pick<VariableRow, 'Namespace' | 'Path'>): string =>
   `variable ${of.Namespace}/${of.Path}`;
 /** Returns the associated data for encrypting a CSI volume's secrets. */
@@ -123,7 +123,10 @@ export function resealFields(
   return moves;
 }
 
-/** Stores re-encrypted fields without changing row indexes. Skips fields that were modified in the meantime. */
+/**
+ * Stores the state fields that were re-encrypted with the active root key, without changing row indexes. Skips fields
+ * that were modified in the meantime.
+ */
 export function applyResealed(tx: Tx, moves: readonly Move[]): void {
   for (const { field: each, key, from, to } of moves) {
     const row = tx.get(each.table, key);

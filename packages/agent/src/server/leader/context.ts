@@ -16,7 +16,7 @@ import type { Keyring } from '../keyring/keyring.ts';
 import type { HeartbeatOptions, Heartbeats } from '../nodes/heartbeats.ts';
 import type { VariableLocks } from '../variables/variable-locks.ts';
 
-/** Dependencies of the leader's duties. */
+/** Server dependencies of the background services that only the leader runs. */
 export interface LeaderContext extends CoreContext {
   readonly options: CoreOptions & { readonly heartbeat: HeartbeatOptions };
   readonly catalogTokenResolver: CatalogTokenResolver;

@@ -24,7 +24,7 @@ export interface GcCutoffs {
   readonly nodes: number;
 }
 
-/** A collectable job, with the IDs of its evaluations and allocations. */
+/** A dead job that may be garbage collected, with the IDs of its evaluations and allocations. */
 export interface DeadJob {
   readonly namespace: string;
   readonly id: string;
@@ -51,12 +51,16 @@ export const maxCollected = 5_000;
 /** Rows scanned between two yields, which takes a few milliseconds. */
 const rowsPerSlice = 5_000;
 
-/** Finds the collectable objects without yielding. */
+/**
+ * Finds the jobs, evaluations, allocations and other objects to garbage collect, without yielding to the event loop.
+ */
 export function findGarbage(state: StateReader, cutoffs: GcCutoffs): Garbage {
   return runToCompletion(gatherGarbage(state, cutoffs));
 }
 
-/** Finds the collectable objects, yielding regularly to the event loop. */
+/**
+ * Finds the jobs, evaluations, allocations and other objects to garbage collect, yielding regularly to the event loop.
+ */
 export function* gatherGarbage(state: StateReader, cutoffs: GcCutoffs): SlicedWork<Garbage> {
   const found = new Found();
   const jobs = yield* deadJobs(state, cutoffs.jobs, found);
@@ -126,7 +130,7 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
   return jobs;
 }
 
-/** Whether a dead job may be collected. A failed service job stays visible until its user stops it. */
+/** Whether a dead job may be garbage collected. A failed service job stays visible until its user stops it. */
 export function isJobCollectable(job: Job): boolean {
   if (job.Periodic !== null || isParameterized(job)) return job.Stop;
   return job.Stop || job.Type === 'batch' || job.Type === 'sysbatch';

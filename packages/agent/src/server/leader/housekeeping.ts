@@ -12,7 +12,10 @@ const maxPerWrite = 1_000;
 /** ACL tokens that expire within this time count in the `expires_soon` metric, in milliseconds. */
 const expiresSoonMs = 24 * 3_600_000;
 
-/** Marks superseded evaluations as canceled in the state and publishes the leader's gauges. */
+/**
+ * The leader's once-per-second task that marks superseded evaluations as canceled in the state and publishes its
+ * gauges.
+ */
 export class Housekeeping {
   readonly #context: LeaderContext;
   /** Evaluations canceled in memory but not yet in the state. They are kept until the write succeeds. */

@@ -20,7 +20,10 @@ import {
 import { putImportedVolumes } from './imported-volumes.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
-/** The imported rows that must be prepared outside the transaction, because they need time, keys or randomness. */
+/**
+ * The rows of an imported Nomad cluster that must be prepared outside the transaction, because they need time, keys or
+ * randomness.
+ */
 export interface PreparedRows {
   readonly cluster: ImportedCluster;
   /** The latest version of each job. */
@@ -39,7 +42,10 @@ export interface PreparedRows {
 /** Number of conflicting objects that an error lists. */
 const listedConflicts = 10;
 
-/** Writes all imported objects in a transaction. @throws AppError `conflict` if a job, node or allocation exists */
+/**
+ * Writes all objects of an imported Nomad cluster in a transaction. @throws AppError `conflict` if a job, node or
+ * allocation exists
+ */
 export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void {
   refuseKnown(tx, of, prepared);
   putSettings(tx, of, prepared);

@@ -6,7 +6,7 @@ import type { RegionServers } from '../cluster/region-servers.ts';
 import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
 
-/** Dependencies of the overview endpoints. */
+/** Server dependencies of the Overview.* RPC endpoints, which return aggregated views of the cluster. */
 export interface OverviewContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

@@ -8,7 +8,7 @@ import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import type { CoreContext } from '../core/context.ts';
 
-/** Dependencies of the posture endpoints. */
+/** Server dependencies of the RPC endpoints that audit the cluster's security posture. */
 export interface PostureContext extends CoreContext {
   readonly authorizer: RegionAuthorizer;
   readonly catalogTokenResolver: CatalogTokenResolver;

@@ -18,7 +18,7 @@ interface FuzzyLimits {
   readonly limitResults: number;
 }
 
-/** Fuzzy search matches and truncation flags, by context. */
+/** Fuzzy search matches and truncation flags, by kind of object (search context). */
 export interface FuzzyResults {
   readonly matches: Readonly<Record<string, readonly FuzzyMatch[]>>;
   readonly truncations: Readonly<Record<string, boolean>>;

@@ -5,7 +5,7 @@ import type { StateReader } from '#state';
 import type { SearchContext } from './search-contexts.ts';
 import type { SearchFilter, SearchObject } from './visibility.ts';
 
-/** Maximum number of IDs per context in a prefix search. Beyond it the result is marked as truncated. */
+/** Maximum number of IDs per kind of object in a prefix search. Beyond it the result is marked as truncated. */
 export const maxPrefixMatches = 20;
 /** Maximum number of rows per context that a prefix search scans, including those that the caller may not see. */
 const maxPrefixRows = 50_000;
@@ -24,7 +24,7 @@ interface PrefixQuery {
   readonly visible: SearchFilter;
 }
 
-/** Finds the visible objects of one context whose IDs start with the prefix. */
+/** Finds the objects of one kind (search context) that the caller may see and whose IDs start with the prefix. */
 export function prefixMatches(
   state: StateReader,
   context: SearchContext,

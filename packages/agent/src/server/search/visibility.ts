@@ -32,7 +32,10 @@ const needs: Readonly<Record<SearchContext, Requirement>> = {
   scaling_policy: anyOf('list-scaling-policies', readJobs),
 };
 
-/** Returns the contexts that the caller may search. @throws AppError `denied` if there are none */
+/**
+ * Returns the kinds of objects (search contexts) that the caller may search. @throws AppError `denied` if there are
+ * none
+ */
 export function searchableContexts(
   guard: AccessGuard,
   contexts: readonly SearchContext[],

@@ -15,7 +15,10 @@ interface InstanceChoice {
 /** Maximum length of the `choose` parameter, in characters. */
 const maxChoiceLength = 1_024;
 
-/** Parses a `choose` parameter. Returns undefined if it is empty. @throws AppError unless it is `<number>|<key>` */
+/**
+ * Parses the `choose` parameter of a service lookup, which selects a stable subset of instances. Returns undefined if
+ * it is empty. @throws AppError unless it is `<number>|<key>`
+ */
 export function parseChoice(text: string): InstanceChoice | undefined {
   if (text === '') return undefined;
   const match = text.length > maxChoiceLength ? null : /^(\d{1,9})\|(.+)$/s.exec(text);

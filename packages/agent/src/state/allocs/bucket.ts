@@ -6,13 +6,19 @@ import { type NodeUsage, noNodeUsage } from '#model';
 import type { Edit } from '../tree/tree.ts';
 import { byId } from './id-index.ts';
 
-/** Returns the row in a slot if it still has the bucket's index value. */
+/**
+ * A lookup for a secondary index of the allocations table: returns the row in a slot (row number) if it still has the
+ * indexed value.
+ */
 export type RowAt<R> = (slot: number) => R | undefined;
 
 /** A bucket is compacted when its stale entries outnumber the live ones by more than this. */
 const spareEntries = 8;
 
-/** The slots of the allocations that share one index value. */
+/**
+ * One entry of a secondary index of the allocations table: the slots (row numbers) of the allocations that share a
+ * value, such as a node ID.
+ */
 export class IndexBucket {
   size = 0;
   /** For the node index: the allocations' total resource use. */

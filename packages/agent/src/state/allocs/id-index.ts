@@ -16,7 +16,7 @@ const maxLoad = 0.75;
 /** Capacity of the smallest hash table. */
 const minPlaces = 4;
 
-/** The rows of one table version, looked up by slot. */
+/** The rows of one version of the allocations table, looked up by slot (row number). */
 export interface SlotsWithIds {
   get(slot: number): { readonly ID: string } | undefined;
 }
@@ -68,7 +68,10 @@ class Shard {
   }
 }
 
-/** Hash index from IDs to slots, sharded in order by the first two characters of the ID. UUIDs use 256 shards. */
+/**
+ * The allocations table's hash index from IDs to slots (row numbers), sharded in order by the first two characters of
+ * the ID. UUIDs use 256 shards.
+ */
 export type IdIndex = readonly (Shard | undefined)[];
 
 /** The empty allocation ID index. */
@@ -78,7 +81,7 @@ function placeOf(id: string): number {
   return Math.floor(keyRank(id) / ranksOfTwoChars);
 }
 
-/** Returns the slot of an ID in this table version, or 0 if it is absent. */
+/** Returns the slot (row number) of an allocation ID in this version of the allocations table, or 0 if it is absent. */
 export function slotOf(index: IdIndex, rows: SlotsWithIds, id: string): number {
   const shard = index[placeOf(id)];
   if (!shard) return 0;
@@ -90,7 +93,10 @@ export function slotOf(index: IdIndex, rows: SlotsWithIds, id: string): number {
   }
 }
 
-/** Returns the index with an ID added. The ID must be absent from `rows`, and the slot must never have been used. */
+/**
+ * Returns the allocation ID index with an ID added. The ID must be absent from `rows`, and the slot (row number) must
+ * never have been used.
+ */
 export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: number): IdIndex {
   const place = placeOf(id);
   const known = index[place];
@@ -102,13 +108,13 @@ export function withId(index: IdIndex, rows: SlotsWithIds, id: string, slot: num
   return next;
 }
 
-/** Records that an ID was deleted. Its entry is dropped when the shard is next rebuilt. */
+/** Records in the allocation ID index that an ID was deleted. Its entry is dropped when the shard is next rebuilt. */
 export function markIdDeleted(index: IdIndex, id: string): void {
   const shard = index[placeOf(id)];
   if (shard) shard.hasGaps = true;
 }
 
-/** Iterates in ID order over the rows whose ID is at least `from`. */
+/** Iterates in ID order over the rows of the allocations table whose ID is at least `from`. */
 export function* inIdOrder<R extends { readonly ID: string }>(
   index: IdIndex,
   rows: { get(slot: number): R | undefined },

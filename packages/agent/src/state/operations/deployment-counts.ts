@@ -10,7 +10,10 @@ function healthOf(alloc: Allocation | undefined): boolean | undefined {
   return alloc?.DeploymentStatus?.Healthy ?? undefined;
 }
 
-/** Collects what the allocations of one operation change, so that each deployment is written once. */
+/**
+ * Collects how one state write's allocation changes affect deployment counters and progress deadlines, so that each
+ * deployment is written once.
+ */
 export class DeploymentCounts {
   readonly #tx: Tx;
   /** states with the changes so far, by id and group */

@@ -57,7 +57,7 @@ interface SpoolOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Writes a stream to a temporary file below `directory`. */
+/** Writes a stream of snapshot data to a temporary file below `directory`. */
 export async function spool(
   source: Readable,
   directory: string,

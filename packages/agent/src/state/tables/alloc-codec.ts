@@ -145,7 +145,10 @@ const unset: Allocation['DesiredTransition'] = Object.freeze({
   NoShutdownDelay: null,
 });
 
-/** Converts the parsed JSON of either stored form to an allocation whose `Job` is still only a reference. */
+/**
+ * Converts the parsed JSON of a stored allocation, in compact array form or object form, to an allocation whose `Job`
+ * is still only a reference.
+ */
 export function unpackAlloc(parsed: unknown): Allocation {
   if (!Array.isArray(parsed)) {
     const alloc = parsed as Allocation;

@@ -82,7 +82,7 @@ export function decodeAlloc(value: Uint8Array): Allocation {
   return unpackAlloc(parseJson('allocs', value));
 }
 
-/** Parses a stored row's JSON bytes. `what` names its table in the error. */
+/** Parses the JSON bytes of a stored state row. `what` names its table in the error. */
 export function parseJson(what: string, value: Uint8Array): unknown {
   try {
     return JSON.parse(Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('utf8'));

@@ -5,7 +5,7 @@ import { type Schema, zeroTime } from '@serai/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns a value without its zero-valued fields. `restoreZeroFields` reverses it. */
+/** Returns an API object without its zero-valued fields, for compact storage. `restoreZeroFields` reverses it. */
 export function stripZeroFields(schema: Schema, value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   switch (schema.kind) {

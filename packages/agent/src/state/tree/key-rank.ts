@@ -8,12 +8,15 @@ const rankedChars = 7;
 const base = 19;
 const [below, between, above] = [0, 11, 18];
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
-/** Size of the range of ranks for keys that share their first two characters. */
+/**
+ * The number of ranks (see `keyRank`, which maps a B+tree key to a sortable number) that keys with the same first two
+ * characters can have.
+ */
 export const ranksOfTwoChars = base ** (rankedChars - 2);
 
 /**
- * Returns a number that orders keys by their first characters. A smaller rank means a smaller key, and equal ranks are
- * inconclusive.
+ * Returns a number (rank) that orders B+tree keys by their first characters, to avoid string comparisons. A smaller
+ * rank means a smaller key, and equal ranks are inconclusive.
  */
 export function keyRank(key: string): number {
   const length = Math.min(key.length, rankedChars);

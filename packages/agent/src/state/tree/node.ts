@@ -4,10 +4,10 @@
 // A leaf appends new keys and is sorted lazily, on an ordered read. Its versions can therefore share the arrays, each
 // knowing how much of them it owns. Copying them for each key caused a third of the garbage in a large region.
 
-/** Ownership token of one edit. Tree nodes that carry it may be mutated in place. */
+/** Ownership token of one batch of changes to a persistent B+tree. Tree nodes that carry it may be mutated in place. */
 export type Edit = { readonly open: true };
 
-/** Creates the ownership token for one batch of in-place changes. */
+/** Creates the ownership token that lets one batch of changes mutate its own nodes of a persistent B+tree in place. */
 export function newEdit(): Edit {
   return { open: true };
 }
@@ -50,7 +50,7 @@ export interface Inner<T> extends NodeKeys {
 /** A B+tree node. */
 export type Node<T> = Leaf<T> | Inner<T>;
 
-/** Creates a leaf from sorted arrays that nothing else uses. */
+/** Creates a B+tree leaf from sorted arrays that nothing else uses. */
 export function newLeaf<T>(edit: Edit | undefined, { keys, ranks }: NodeKeys, values: T[]): Leaf<T> {
   const size = keys.length;
   return {
@@ -75,7 +75,7 @@ export function newInner<T>(
   return { edit, keys, ranks, children, flat: undefined };
 }
 
-/** Returns a version of the leaf that this edit may mutate, copying it if necessary. */
+/** Returns a version of a B+tree leaf that the batch of changes `edit` may mutate, copying it if necessary. */
 export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
   if (edit && node.edit === edit) {
     node.flat = undefined;
@@ -85,7 +85,7 @@ export function ownLeaf<T>(node: Leaf<T>, edit: Edit | undefined): Leaf<T> {
   return { edit, keys, ranks, size, sorted, values, ownsValues: false, children: undefined, flat: undefined };
 }
 
-/** Returns a version of the inner node that this edit may mutate, copying it if necessary. */
+/** Returns a version of an inner B+tree node that the batch of changes `edit` may mutate, copying it if necessary. */
 export function ownInner<T>(node: Inner<T>, edit: Edit | undefined): Inner<T> {
   if (!edit || node.edit !== edit) return newInner(edit, node, node.children.slice());
   node.flat = undefined;
@@ -109,27 +109,27 @@ export function searchKeys({ keys, ranks }: NodeKeys, count: number, key: string
   return ~low;
 }
 
-/** Returns the position of the child whose range contains the key. */
+/** Returns the position of the child of an inner B+tree node whose range contains the key. */
 export function childFor<T>(node: Inner<T>, key: string, rank: number): number {
   const at = searchKeys(node, node.ranks.length, key, rank);
   return at < 0 ? ~at : at + 1;
 }
 
-/** Returns the position of a key in a leaf, or a negative number if it is absent. */
+/** Returns the position of a key in a B+tree leaf, or a negative number if it is absent. */
 export function positionIn<T>(node: Leaf<T>, key: string, rank: number): number {
   const { keys, ranks, size, sorted } = node;
   for (let at = sorted; at < size; at++) if (ranks[at] === rank && keys[at] === key) return at;
   return searchKeys(node, sorted, key, rank);
 }
 
-/** Replaces a value in a leaf that the caller owns, first copying shared values. */
+/** Replaces a value in a B+tree leaf that the caller may mutate, first copying shared values. */
 export function replaceValue<T>(own: Leaf<T>, at: number, value: T): void {
   if (!own.ownsValues) own.values = own.values.slice(0, own.size);
   own.ownsValues = true;
   own.values[at] = value;
 }
 
-/** Appends an entry to a leaf that the caller owns. The key must not be in it already. */
+/** Appends an entry to a B+tree leaf that the caller may mutate. The key must not be in it already. */
 export function appendToLeaf<T>(own: Leaf<T>, key: string, rank: number, value: T): void {
   const { size } = own;
   // Another version has appended here: a rolled-back write, or one on an older tree.
@@ -150,7 +150,7 @@ function isBefore({ keys, ranks }: NodeKeys, a: number, b: number): boolean {
   return first === second ? (keys[a] as string) < (keys[b] as string) : first < second;
 }
 
-/** Sorts a leaf in place and returns it. This is not observable, so it is safe for shared leaves too. */
+/** Sorts a B+tree leaf in place and returns it. This is not observable, so it is safe for shared leaves too. */
 export function sortLeaf<T>(node: Leaf<T>): Leaf<T> {
   const { size, sorted } = node;
   if (sorted === size) return node;

@@ -33,13 +33,19 @@ import {
   variableView,
 } from './views.ts';
 
-/** The fetched data of a dependency: its current `value` (null if it does not exist) and the `last` non-null one. */
+/**
+ * External data fetched for a task's template, such as a variable or secret: its current `value` (null if it does not
+ * exist) and the `last` non-null one.
+ */
 export interface FetchedValue {
   readonly value: unknown;
   readonly last: unknown;
 }
 
-/** Looks up dependency data during one rendering, and records which dependencies were used and which are missing. */
+/**
+ * Looks up the external data (dependencies) that a task's template reads during one rendering, and records what was
+ * used and what is not fetched yet.
+ */
 export class DependencyTracker {
   readonly #recall: (dependency: Dependency) => FetchedValue | undefined;
   readonly used = new Map<string, Dependency>();

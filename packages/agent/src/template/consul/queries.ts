@@ -54,7 +54,10 @@ export function servicesQuery(text: string, defaults: QueryDefaults): Of<'nomad.
   return { kind: 'nomad.services', region };
 }
 
-/** Formats a dependency as consul-template does, such as `kv.block(app/key)`. `waits` selects the blocking form. */
+/**
+ * Formats a template's data dependency as consul-template does, such as `kv.block(app/key)`. `waits` selects the
+ * blocking form.
+ */
 export function dependencyLabel(of: Dependency, waits: boolean): string {
   const action = waits ? 'block' : 'get';
   switch (of.kind) {

@@ -4,7 +4,7 @@
 import { defineFunction, stringArg } from '../values/arguments.ts';
 import { GoMap, GoStruct, type Value } from '../values/value.ts';
 
-/** Creates the key-value store that `scratch` returns. It lasts for one rendering. */
+/** Creates the key-value store that the template function `scratch` returns. It lasts for one rendering. */
 export function scratchPad(): GoStruct {
   const values = new Map<string, Value>();
   const inMap = (key: Value): GoMap => {

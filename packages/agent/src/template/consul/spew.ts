@@ -33,7 +33,10 @@ function dumped(value: Value, pad: string): string {
   return `(${typeName(value)}) ${formatGoValue(value)}`;
 }
 
-/** Functions that format values with their types. Those that print to stdout in consul-template do nothing here. */
+/**
+ * consul-template's `spew` functions, which format values with their types. Those that print to stdout in
+ * consul-template do nothing here.
+ */
 export const spewFunctions: FunctionTable = {
   spew_dump: defineFunction([0, variadic], () => ''),
   spew_printf: defineFunction([1, variadic], () => ''),

@@ -47,7 +47,7 @@ export interface RenderInput extends QueryDefaults {
   readonly sockaddr: (template: string) => string;
 }
 
-/** The output of one rendering and the dependencies that it used. */
+/** The output of one rendering of a task's template, and the external data (dependencies) that it read. */
 export interface RenderedTemplate {
   readonly bytes: Buffer;
   readonly used: readonly Dependency[];

@@ -29,7 +29,7 @@ const metadataFields = (of: VariableMetadata): readonly (readonly [string, Value
   ['ModifyTime', moment(of.ModifyTime)],
 ];
 
-/** Converts a variable's metadata to an element of `nomadVarList`. */
+/** Converts a Nomad variable's metadata to an element of the result of the template function `nomadVarList`. */
 export function metadataView(of: VariableMetadata): GoStruct {
   return new GoStruct('*dependency.NomadVarMeta', new Map(metadataFields(of)), null, { text: of.Path });
 }
@@ -98,7 +98,7 @@ export function serviceNamesView(services: readonly Stub[]): readonly Value[] {
     );
 }
 
-/** Converts a Vault secret to the result of `secret`. */
+/** Converts a Vault secret to the result of the template function `secret`. */
 export function secretView(secret: VaultSecret): GoStruct {
   const { LeaseDuration } = secret;
   const fields = Object.entries(secret).map(
@@ -123,7 +123,7 @@ export function certificateView({ Cert, Key, CA }: VaultCertificate): GoStruct {
   return view;
 }
 
-/** Converts a KV pair to an element of `ls` or `tree`. */
+/** Converts a Consul KV pair to an element of the result of the template function `ls` or `tree`. */
 export function pairView({ Path, Key, Value }: ConsulKeyPair): GoStruct {
   return struct('*dependency.KeyPair', { Path, Key, Value });
 }

@@ -5,7 +5,10 @@
 import type { TaskTemplateOptions } from '../consul/task-template.ts';
 import type { Dependency } from '../source/dependency.ts';
 
-/** The data of one dependency, serialized with `v8.serialize` so that the agent holds it outside of its heap. */
+/**
+ * External data that a task's template reads, such as a variable or secret, serialized with `v8.serialize` so that the
+ * agent holds it outside of its heap.
+ */
 export interface StoredValue {
   /** The most recent value that was not null; undefined if there never was one. */
   readonly bytes: Uint8Array | undefined;
@@ -13,7 +16,7 @@ export interface StoredValue {
   readonly exists: boolean;
 }
 
-/** Everything that an evaluator needs to render one template. */
+/** The source, environment and fetched data that a separate evaluator process needs to render one task template. */
 export interface RenderRequest {
   readonly source: Uint8Array;
   readonly options: TaskTemplateOptions;
@@ -42,7 +45,7 @@ export interface RenderResult {
   readonly secrets: readonly string[];
 }
 
-/** The job that a rendering belongs to, for fair scheduling and cancellation. */
+/** The job for which a task template is rendered, used for fair scheduling and cancellation. */
 export interface RenderOwner {
   readonly namespace: string;
   readonly job: string;
@@ -56,7 +59,10 @@ export interface TemplateEvaluator {
   render(request: RenderRequest, owner: RenderOwner): Promise<RenderResult>;
 }
 
-/** A message from an evaluator process. `residentBytes` is its memory use after the request. */
+/**
+ * A message to the agent from a child process that renders task templates. `residentBytes` is its memory use after the
+ * request.
+ */
 export type EvaluatorMessage =
   | { readonly kind: 'ready' }
   | { readonly kind: 'rendered'; readonly result: RenderResult; readonly residentBytes: number }

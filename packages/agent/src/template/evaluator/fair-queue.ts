@@ -9,7 +9,10 @@ interface Owned {
   readonly job: string;
 }
 
-/** A queue that serves namespaces round-robin, and jobs round-robin within each. A namespace runs one item at a time. */
+/**
+ * A queue of template render requests that serves namespaces round-robin, and jobs round-robin within each. A namespace
+ * runs one item at a time.
+ */
 export class FairQueue<T extends Owned> {
   /** In the order of their turns. */
   readonly #namespaces = new Map<string, Jobs<T>>();

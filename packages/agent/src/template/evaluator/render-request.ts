@@ -16,7 +16,7 @@ import {
   maxTemplateDependencies,
 } from './limits.ts';
 
-/** The host services that rendering a template needs. */
+/** The callbacks that rendering a task template needs from its process: go-sockaddr evaluation and progress reports. */
 export interface RenderHost {
   /** Evaluates a go-sockaddr template against this machine's interfaces. */
   readonly sockaddr: (template: string) => string;

@@ -30,7 +30,10 @@ const accessOf: ReadonlyMap<string, Access> = new Map(
   ),
 );
 
-/** Returns the steps to charge before a template function call. @throws Error if an argument is too large */
+/**
+ * Returns how many steps to count against a template's evaluation limit before a function call. @throws Error if an
+ * argument is too large
+ */
 export function callCost(name: string, known: TemplateFunction, args: readonly Value[]): number {
   const access = accessOf.get(name);
   const size =
@@ -38,7 +41,10 @@ export function callCost(name: string, known: TemplateFunction, args: readonly V
   return Math.floor((known.cost?.(args) ?? 0) + size * (known.weight ?? 1));
 }
 
-/** Returns the steps to charge for a template function's result. @throws Error if it is too large */
+/**
+ * Returns how many steps a function's result counts against a template's evaluation limit. @throws Error if it is too
+ * large
+ */
 export function resultCost(name: string, result: Value): number {
   if (typeof result === 'string' && result.length > maxTemplateOutput) throw tooLong();
   const access = accessOf.get(name);
@@ -52,8 +58,9 @@ function sizeOf(value: Value, access: Access | undefined): number {
 }
 
 /**
- * The steps to print or encode values. A list or map that is referenced several times counts each time, as it is printed each
- * time. @throws Error as soon as a limit is exceeded, so the walk itself is bounded.
+ * Returns how many evaluation steps it costs a template to print or encode values. A list or map that is referenced
+ * several times counts each time, as it is printed each time. @throws Error as soon as a limit is exceeded, so the walk
+ * itself is bounded.
  */
 export function deepSize(values: readonly Value[]): number {
   let [items, characters] = [0, 0];

@@ -12,6 +12,7 @@ import { parseTree } from './parser.ts';
 const commandLineFunctions: FunctionTable = { ...extraFunctions, ...builtinFunctions };
 const commandLineNames: ReadonlySet<string> = new Set(Object.keys(commandLineFunctions));
 
+/** The allowed function names and the action delimiters for parsing a Go template. */
 export interface GoTemplateOptions {
   /** Names of the functions that may be called. Default: those of the CLI's `-t` flag. */
   readonly functions?: ReadonlySet<string>;

@@ -49,6 +49,7 @@ export function characterCode(literal: string): number | undefined {
   return only === undefined || more.length > 0 ? undefined : only.codePointAt(0);
 }
 
+/** The type and value of an integer or float literal in a Go template. */
 export interface NumberLiteral {
   readonly kind: 'int' | 'float';
   readonly value: number;

@@ -38,7 +38,7 @@ export interface Pipeline extends At {
   readonly commands: readonly Command[];
 }
 
-/** An `if`, `with` or `range` action. `otherwise` is its `else` branch. */
+/** An `if`, `with` or `range` action of a Go template. `otherwise` is its `else` branch. */
 export interface Branch extends At {
   readonly kind: 'if' | 'with' | 'range';
   readonly pipe: Pipeline;

@@ -88,12 +88,15 @@ export interface ConsulKeyPair {
   readonly Path: string;
 }
 
-/** Returns the name of the source that provides a dependency. */
+/** Returns the system (Nomad, Vault, Consul or local) that provides a piece of data that a template reads. */
 export function dependencySource({ kind }: Dependency): SourceName {
   return kind.slice(0, kind.indexOf('.')) as SourceName;
 }
 
-/** Returns a canonical key for a dependency. Dependencies with equal keys share one watch. */
+/**
+ * Returns a canonical key for a piece of external data that a template reads. Dependencies with equal keys share one
+ * watch.
+ */
 export function dependencyKey(dependency: Dependency): string {
   return JSON.stringify(Object.entries(dependency).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -17,7 +17,7 @@
 
 import type { Dependency } from './dependency.ts';
 
-/** One version of a dependency's data. */
+/** One version of a piece of external data that a template watches, such as a variable or secret. */
 export interface SourceReading {
   /** grows with each change */
   readonly index: number;

@@ -9,6 +9,7 @@ import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
 import type { FunctionTable, TemplateFunction } from '../values/value.ts';
 
+/** A source of `count` random bytes for sprig's random and cryptographic template functions. */
 export type RandomBytes = (count: number) => Uint8Array;
 
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';

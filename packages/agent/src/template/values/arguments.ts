@@ -33,7 +33,7 @@ export function defineStringFunction(
   return { min: count, max: count, call: (args) => call(...args.map(stringArg)) };
 }
 
-/** Returns the functions with a prefix added to each name. */
+/** Returns a table of template functions with a prefix added to each name. */
 export function prefixed(prefix: string, table: FunctionTable): FunctionTable {
   return Object.fromEntries(Object.entries(table).map(([name, known]) => [prefix + name, known]));
 }

@@ -34,7 +34,7 @@ function characterLength(bytes: Buffer, at: number): number {
   return length > 0 && at + length <= bytes.length && isUtf8(bytes.subarray(at, at + length)) ? length : 0;
 }
 
-/** Encodes a template string as UTF-8, restoring the raw bytes that `textOfBytes` escaped. */
+/** Encodes a template string as UTF-8, restoring the non-UTF-8 bytes that `textOfBytes` stored as lone surrogates. */
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
   const parts: Buffer[] = [];
@@ -47,7 +47,10 @@ export function bytesOfText(text: string): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Returns the raw byte that a lone surrogate represents, or undefined for an ordinary character. */
+/**
+ * Returns the non-UTF-8 byte that a lone surrogate in a template string represents, or undefined for an ordinary
+ * character.
+ */
 export function escapedByte(character: string): number | undefined {
   const code = character.length === 1 ? character.charCodeAt(0) : 0;
   return code >= escapeBase + 0x80 && code <= escapeBase + 0xff ? code - escapeBase : undefined;

@@ -38,7 +38,7 @@ export function fromJson(value: unknown, numberOf: NumberOf = asFloat, depth = 0
   return new GoMap(new Map(entries));
 }
 
-/** Whether JSON output is indented, and whether `<`, `>` and `&` are escaped. */
+/** Whether a template function's JSON output is indented, and whether `<`, `>` and `&` are escaped. */
 export interface JsonStyle {
   readonly pretty: boolean;
   readonly html: boolean;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import { GoMap, isTrue } from './value.ts';
 
-/** Deep-merges two maps into a new one. Without `overwrites`, `from` only fills keys that are missing or empty. */
+/**
+ * Deep-merges two template maps into a new one. Without `overwrites`, `from` only fills keys that are missing or empty.
+ */
 export function mergeMaps(into: GoMap, from: GoMap, overwrites: boolean): GoMap {
   const entries = new Map(into.entries);
   for (const [key, value] of from.entries) {

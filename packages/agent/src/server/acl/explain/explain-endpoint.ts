@@ -35,7 +35,7 @@ export function explainEndpoint(context: AclContext): Endpoint {
   });
 }
 
-/** Parses an action or API operation name and returns the ACL's decision on it. */
+/** Parses the name of an ACL action or API operation and returns whether `acl` allows it, and why. */
 export function decideAction(acl: Acl, text: string, namespace: string): Decision {
   if (text.length > maxActionLength)
     throw new AppError('invalid', `the action is longer than ${maxActionLength} characters`);

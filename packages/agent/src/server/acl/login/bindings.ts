@@ -10,7 +10,10 @@ import { type MappedClaims, ownStringProperty } from './claims.ts';
 
 const placeholder = /\$\{((?:(?!\$\{)[^}])*)\}/g;
 
-/** Substitutes `${value.<name>}` and the `known` variables in a template. Returns undefined if a placeholder has no value. */
+/**
+ * Substitutes login claims (`${value.<name>}`) and the `known` variables in a template such as an ACL binding rule's
+ * bind name. Returns undefined if a placeholder has no value.
+ */
 export function fillClaimTemplate(
   template: string,
   values: MappedClaims['value'],

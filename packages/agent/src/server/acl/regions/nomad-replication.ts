@@ -21,13 +21,13 @@ import {
 } from '@serai/api';
 import { type AclTokenRow, builtInNodePools, type GlobalAcl, secretHash } from '#state';
 
-/** Calls an RPC method in the authoritative region with the replication token. */
+/** A function that calls an RPC method in the authoritative region with the ACL replication token. */
 export type RegionCall = <M extends RpcMethod>(method: M, args: Partial<RequestOf<M>>) => Promise<ReplyOf<M>>;
 
 const all = <T>(found: Readonly<Record<string, T | null>> | null): T[] =>
   Object.values(found ?? {}).filter((each) => each !== null);
 
-/** Reads all replicated objects from an authoritative region that runs Nomad. */
+/** Reads all objects that ACL replication copies from an authoritative region that runs Nomad. */
 export async function fetchGlobalAclFromNomad(ask: RegionCall): Promise<Partial<GlobalAcl>> {
   const [policies, tokens, roles, methods, rules, namespaces, pools] = await Promise.all([
     ask(ACL_ListPolicies, {}),

@@ -9,10 +9,16 @@ function* check(job: Job): SlicedWork<AdmissionResult> {
   return error === undefined ? {} : { errors: [error] };
 }
 
-/** Admission rule: each group must reserve memory in proportion to the size of its specification on a client. */
+/**
+ * Job admission rule: each task group must reserve memory in proportion to the size of its specification, which a
+ * client has to hold.
+ */
 export const footprintRule: AdmissionRule = { name: 'footprint', skipForDerivedJobs: true, check };
 
-/** Admission rule: repeats the footprint check for a dispatched job, which adds meta and a payload. */
+/**
+ * Job admission rule: a dispatched job must reserve memory in proportion to the size of its specification, including
+ * the meta and payload that the dispatch added.
+ */
 export const dispatchFootprintRule: AdmissionRule = {
   name: 'dispatch footprint',
   standaloneError: true,

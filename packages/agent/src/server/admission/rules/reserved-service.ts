@@ -2,7 +2,10 @@
 import { isReservedService } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
-/** Reports services that the catalog will not list because their name is reserved for the servers. */
+/**
+ * Job admission rule: reports services that the Consul-compatible catalog will not list because their name is reserved
+ * for the servers.
+ */
 export const reservedServiceRule: AdmissionRule = {
   name: 'reserved service',
   skipForDerivedJobs: true,

@@ -22,7 +22,7 @@ interface SelfCheckDependencies {
   readonly machine: () => readonly HealthCondition[];
 }
 
-/** Tracks this server's health conditions: those of its host, and whether its etcd responds. */
+/** Tracks this server's own health problems: those of its host, and whether its etcd responds. */
 export class SelfCheck {
   readonly #deps: SelfCheckDependencies;
   readonly #tasks: TaskSet;

@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { type AccessLevel, requirePermission } from '#consul';
 import type { CatalogTokenResolver } from './token-resolver.ts';
 
-/** The part of the server context that resolves Consul tokens. */
+/** The server dependency that resolves Consul ACL tokens to their permissions. */
 export interface CatalogAuthContext {
   readonly catalogTokenResolver: CatalogTokenResolver;
 }

@@ -62,7 +62,7 @@ export const catalogAclDefaults = (of: {
   resetFile: '',
 });
 
-/** The identity and permissions that a token resolves to in the catalog. */
+/** The identity and permissions that an ACL token resolves to in the Consul-compatible API. */
 export interface CatalogCaller {
   /** '' for a caller without a catalog token, such as a node or a management token of the region. */
   readonly accessorId: string;
@@ -75,6 +75,7 @@ export interface CatalogCaller {
 /** The encryption purpose of the token that identifies a server's own agent. Only servers have the root keys. */
 const agentPurpose = 'agent of a server';
 
+/** The services that `CatalogTokenResolver` needs to resolve ACL tokens for the Consul-compatible API. */
 export interface CatalogTokenResolverDependencies {
   readonly store: StateStore;
   readonly clock: Clock;

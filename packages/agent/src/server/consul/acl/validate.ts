@@ -18,12 +18,12 @@ import { catalogGrant, catalogGrantByName, type StateReader } from '#state';
 import { builtInPolicy, policyById, policyByName } from './built-in.ts';
 import { jwtConfig } from './jwt-config.ts';
 
-/** Creates a validation error with status 500, as Consul returns them. */
+/** Creates the error for an invalid Consul ACL request, with status 500 as in Consul. */
 export const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 const name = /^[A-Za-z0-9_-]{1,128}$/;
 const onlyThese = "Only alphanumeric characters, '-' and '_' are allowed";
-/** Matches a UUID in either case. */
+/** A regular expression that matches a whole UUID, in upper or lower case. */
 export const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /** Maximum number of policies, roles and identities on one Consul token or role. More are rejected. */

@@ -4,7 +4,10 @@
 import type { Evaluation } from '@serai/api';
 import type { StateReader } from '#state';
 
-/** Maximum number of desired or live allocations of a job whose evaluations count as quick. */
+/**
+ * Maximum number of desired or live allocations of a job whose evaluations count as quick, and may therefore overtake
+ * those of large jobs in the evaluation broker.
+ */
 export const maxQuickAllocs = 20;
 
 /** Whether an evaluation is for a small service or batch job, and may therefore overtake large ones. */

@@ -4,7 +4,10 @@
 import type { Evaluation } from '@serai/api';
 import { PriorityQueue } from './priority-queue.ts';
 
-/** Maximum number of consecutive quick evaluations before a long one of the same priority is delivered. */
+/**
+ * Maximum number of consecutive evaluations of small jobs that the broker delivers before one of a large job with the
+ * same priority.
+ */
 export const maxQuickInRow = 8;
 
 interface Lane {
@@ -23,7 +26,10 @@ interface Head {
 const outranks = (a: Evaluation, b: Evaluation): boolean =>
   a.Priority === b.Priority ? a.CreateIndex < b.CreateIndex : a.Priority > b.Priority;
 
-/** The broker's ready evaluations by scheduler type, ordered by priority. At equal priority, quick ones go first. */
+/**
+ * The evaluation broker's ready evaluations by scheduler type, ordered by priority. At equal priority, those of small
+ * jobs go first.
+ */
 export class ReadyEvals {
   readonly #byName = new Map<string, Lane>();
   readonly #isQuick: (evaluation: Evaluation) => boolean;

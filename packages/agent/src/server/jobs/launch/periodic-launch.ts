@@ -30,7 +30,10 @@ export function launchChild(
   return tx.evaluation(evaluation.ID) ?? evaluation;
 }
 
-/** Why the job's namespace does not allow a launch. Its rules may have changed since the job was registered. */
+/**
+ * Returns the reasons why a periodic job's namespace does not allow launching a child. Its rules may have changed since
+ * the job was registered.
+ */
 export function launchErrors(tx: Tx, job: Job): readonly string[] {
   const namespace = tx.namespace(job.Namespace);
   return namespace ? checkJobInNamespace(job, namespace) : [];

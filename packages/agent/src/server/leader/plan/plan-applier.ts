@@ -15,7 +15,7 @@ import { volumesAreFree } from './volume-check.ts';
 
 type ByNode = ReadonlyMap<string, readonly Allocation[]>;
 
-/** The accepted part of a plan, before its commit index is known. */
+/** The part of a scheduler's plan that the leader accepted, before its commit index is known. */
 export interface AppliedPlan extends Omit<PlanResult, 'refreshIndex' | 'allocIndex'> {
   /** Whether something was rejected, so that the scheduler must refresh its state. */
   readonly refresh: boolean;
@@ -47,7 +47,10 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
   return { ...result, allocIndex: index, refreshIndex: result.refresh ? index : 0 };
 }
 
-/** The position of a slice within its plan (see `splitPlan`), and the operation's stamp. */
+/**
+ * Which of the slices of a large scheduler plan is being applied (see `splitPlan`), with the write's time and UUID
+ * source.
+ */
 export interface SlicePosition {
   readonly stamp: Stamp;
   readonly at: number;

@@ -7,7 +7,7 @@
 import type { Allocation } from '@serai/api';
 import type { Plan } from '#model';
 
-/** Target number of allocations per plan slice. Each takes about 20 us of event loop time. */
+/** Target number of allocations in each slice of a large scheduler plan. Each takes about 20 us of event loop time. */
 export const sliceRows = 200;
 
 interface Slice {
@@ -18,7 +18,10 @@ interface Slice {
 
 const kinds = ['nodeUpdate', 'nodeAllocation', 'nodePreemptions'] as const;
 
-/** Splits a plan into slices of about `maxAllocs` allocations. Small and all-at-once plans stay whole. */
+/**
+ * Splits a scheduler's plan into slices of about `maxAllocs` allocations, so that applying it doesn't block the event
+ * loop. Small and all-at-once plans stay whole.
+ */
 export function splitPlan(plan: Plan, maxAllocs = sliceRows): readonly Plan[] {
   const most = Math.min(sliceRows, maxAllocs);
   if (plan.allAtOnce || rowsIn(plan) <= most) return [plan];

@@ -6,9 +6,15 @@ import type { Clock, Timer } from '#base';
 
 /** Longest time that backpressure delays a client's allocation update, in milliseconds. */
 export const maxBackpressureMs = 10_000;
-/** Interval for checking whether the write loop has capacity for more client reports, in milliseconds. */
+/**
+ * Interval in milliseconds at which a server checks whether its state writes have caught up enough to notify more
+ * clients of new allocations.
+ */
 export const releaseIntervalMs = 10;
-/** Number of allocations released to clients per backpressure check. */
+/**
+ * Number of new allocations that a server announces to clients per backpressure check, which keeps their status reports
+ * from flooding its write queue.
+ */
 export const allocsPerRelease = 400;
 
 /** A client whose allocation update is delayed by backpressure. */
@@ -18,7 +24,7 @@ interface WaitingClient {
   readonly notify: () => void;
 }
 
-/** Services that allocation update backpressure needs. */
+/** The clock and write queue status with which a server paces its allocation updates to clients. */
 export interface BackpressureDependencies {
   readonly clock: Clock;
   readonly writes: { readonly isBehind: boolean };

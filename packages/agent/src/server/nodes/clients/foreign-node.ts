@@ -10,7 +10,7 @@ import type { CoreContext } from '../../core/context.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** Sets a migrated node's secret to the first one that is presented for it. */
+/** Sets the secret ID of a node imported from Nomad to the first one that a client presents for it. */
 export async function claimMigratedNode(
   { store, writes, log }: Pick<CoreContext, 'store' | 'writes' | 'log'>,
   nodeId: string,

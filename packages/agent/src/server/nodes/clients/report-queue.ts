@@ -16,7 +16,7 @@ interface AllocReport {
   readonly allocs: readonly Allocation[];
 }
 
-/** Maximum number of reported allocations per write. Each takes about 20 us of event loop time. */
+/** Maximum number of client-reported allocation statuses per state write. Each takes about 20 us of event loop time. */
 export const reportRowsMax = 256;
 
 /** A queued write that still accepts reports. */

@@ -25,7 +25,10 @@ interface AttentionInput {
   readonly details: DetailSource;
 }
 
-/** Merges and sorts the current issues and returns them as the Overview.Attention response. */
+/**
+ * Merges and sorts the cluster problems that need an operator's attention, and returns them as the Overview.Attention
+ * response.
+ */
 export function attentionOf({ issues, hidden, nowMs, details }: AttentionInput): Attention {
   const due = folded(issues, nowMs).sort(compareIssues);
   const Totals = Object.fromEntries(

@@ -3,9 +3,9 @@
 
 import { type AttentionItem, make, AttentionItem as Schema, zeroTime } from '@serai/api';
 
-/** The severities of attention issues, highest first. */
+/** The severities of the cluster problems that are reported to operators as needing attention, highest first. */
 export const severities = ['high', 'medium', 'low'] as const;
-/** How urgently an issue needs attention. */
+/** How urgently a cluster problem needs an operator's attention. */
 export type Severity = (typeof severities)[number];
 
 /** A problem that needs an operator's attention: what is wrong, why, and the next step. */
@@ -31,17 +31,17 @@ export interface Issue {
   readonly detail?: (state: DetailSource) => Partial<Pick<Issue, 'why' | 'next'>>;
 }
 
-/** Explains why a task group can't be placed. */
+/** Supplies the cause and next step that operators are shown for a task group that can't be placed. */
 export interface DetailSource {
   placement(namespace: string, jobId: string, group: string): { readonly why: string; readonly next: string };
 }
 
-/** Whether an attention issue should be reported at this time. */
+/** Whether a cluster problem should be listed as needing an operator's attention at this time. */
 export function isIssueActive({ fromMs = 0, goneMs = Infinity }: Issue, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < goneMs;
 }
 
-/** Sorts issues by severity, then by nearest deadline, then newest first. */
+/** Sorts the problems that need an operator's attention by severity, then by nearest deadline, then newest first. */
 export function compareIssues(a: Issue, b: Issue): number {
   return (
     severities.indexOf(a.severity) - severities.indexOf(b.severity) ||

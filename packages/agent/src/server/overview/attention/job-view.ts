@@ -6,7 +6,7 @@ import { shellQuote } from '#base';
 import type { StateReader } from '#state';
 import type { Issue } from './issue.ts';
 
-/** A job and its allocations, as the attention checks inspect them. */
+/** A job and its allocations, as input to the checks for problems that need an operator's attention. */
 export interface JobView {
   readonly state: StateReader;
   readonly job: Job;

@@ -6,7 +6,7 @@ import type { Change, Job, JobDiff, RecentCall } from '@serai/api';
 import { diffJobs, jobBytes } from '#model';
 import type { StateReader } from '#state';
 
-/** Maximum number of entries in the change timeline. */
+/** Maximum number of entries in the cluster overview's timeline of recent changes. */
 export const maxChanges = 300;
 /** Maximum time between a job version and the call that is credited with it, in milliseconds. */
 const sameMomentMs = 5_000;
@@ -24,7 +24,7 @@ interface ChangesQuery {
   readonly calls: readonly RecentCall[];
 }
 
-/** Returns the timeline of recent changes, newest first. */
+/** Returns the cluster overview's timeline of recent changes, newest first. */
 export function changeTimeline(state: StateReader, wanted: ChangesQuery): readonly Change[] {
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
   return [...versions(state, wanted), ...scalings(state, wanted), ...calls(state, wanted), ...ofTables]

@@ -35,7 +35,10 @@ class Names {
   }
 }
 
-/** Builds the columnar node map. If `since` is a recent index, it only includes the nodes changed after it. */
+/**
+ * Builds the Overview.NodeMap response: the state and utilization of all nodes, as one array per field. If `since` is a
+ * recent index, it only includes the nodes changed after it.
+ */
 export function nodeMap(state: StateSnapshot, since: number): NodeMap {
   const changed = since > 0 && since <= state.index ? state.changedNodesSince(since) : undefined;
   const ids = changed && [...new Set(changed)];

@@ -23,6 +23,7 @@ export const catalogToken = (state: StateReader, accessorId: string): CatalogTok
 export const catalogTokenByHash = (state: StateReader, hash: string): CatalogTokenRow | undefined =>
   hash === '' ? undefined : state.byIndex('catalogTokens', 'secret', hash)[0];
 
+/** Whether a Consul ACL token has expired at this time. */
 export const isCatalogTokenExpired = (
   token: Pick<CatalogTokenRow, 'ExpirationTime'>,
   nowMs: number,
@@ -51,13 +52,14 @@ export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): 
   return row;
 }
 
+/** Deletes a Consul ACL token from the state by accessor ID. */
 export function deleteCatalogToken(tx: Tx, accessorId: string): void {
   tx.delete('catalogTokens', accessorId);
 }
 
 /**
- * Creates the first management token. It can be repeated with the index from the reset file, or by an authorized caller after
- * an unauthenticated bootstrap.
+ * Creates the first Consul ACL management token. It can be repeated with the index from the reset file, or by an
+ * authorized caller after an unauthenticated bootstrap.
  */
 export function bootstrapCatalogAcl(
   tx: Tx,

@@ -17,8 +17,8 @@ export const maxKeysDeletedAtOnce = 1_000;
 export const kvTombstoneTtlMs = 15 * 60_000;
 
 /**
- * Defers the operation to the next batch if one of the keys already changed in this one, because check-and-set could
- * not distinguish two changes with the same index. Call it before writing.
+ * Defers a Consul KV write to the next commit if one of the keys already changed in this one, because check-and-set
+ * could not distinguish two changes with the same index. Call it before writing.
  */
 export function withOwnIndex(tx: Tx, keys: Iterable<string>): void {
   for (const key of keys) if (tx.get('kvPairs', key)?.ModifyIndex === tx.index) tx.defer();
@@ -167,7 +167,7 @@ export function treeIndex(state: StateReader, prefix: string, pairs: readonly Kv
   return index === 0 ? state.tableIndex('kvPairs', 'kvTraces') : index;
 }
 
-/** Approximate size of a key and its value in a JSON response. */
+/** Returns the approximate size in bytes of a Consul KV pair in a JSON response. */
 export function pairBytes({ Key, Value }: Pick<KvPair, 'Key' | 'Value'>): number {
   const otherFields = 100;
   return otherFields + Key.length + (Value?.length ?? 0);

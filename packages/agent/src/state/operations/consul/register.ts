@@ -10,7 +10,10 @@ import { removeNode } from './deregister.ts';
 import { touchService, touchServicesOf } from './service-index.ts';
 import { endSessionsOf } from './session.ts';
 
-/** The time and origin of a catalog write. */
+/**
+ * The time of a write to the Consul-compatible catalog, and whether it mirrors the region's own nodes or jobs or comes
+ * from a user.
+ */
 export interface CatalogStamp {
   readonly nowMs: number;
   /** Whether it mirrors the region's own nodes or jobs, rather than coming from a user. */

@@ -5,7 +5,10 @@ import type { StateReader } from '../../reader.ts';
 import { catalogNodeKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Advances a service's index after a change that its readers can see. */
+/**
+ * Advances a Consul catalog service's modify index after a change that its readers can see, which wakes its blocking
+ * queries.
+ */
 export function touchService(tx: Tx, name: string): void {
   const Name = name.toLowerCase();
   if (tx.byIndex('catalogServices', 'name', Name).length > 0) {
@@ -16,7 +19,7 @@ export function touchService(tx: Tx, name: string): void {
   tx.put('serviceIndexes', { Name: '', ModifyIndex: tx.index });
 }
 
-/** Advances the index of every service on a catalog node. */
+/** Advances the modify index of every service on a Consul catalog node, which wakes their blocking queries. */
 export function touchServicesOf(tx: Tx, node: string): void {
   const names = tx
     .byIndex('catalogServices', 'node', catalogNodeKey(node))
@@ -25,8 +28,8 @@ export function touchServicesOf(tx: Tx, node: string): void {
 }
 
 /**
- * Returns a service's index. For an unknown service it is the index of the last service removal, so that a blocking
- * query does not wake on unrelated changes.
+ * Returns a Consul catalog service's modify index. For an unknown service it is the index of the last service removal,
+ * so that a blocking query does not wake on unrelated changes.
  */
 export function serviceIndexOf(state: StateReader, name: string): number {
   const row = state.get('serviceIndexes', name.toLowerCase()) ?? state.get('serviceIndexes', '');

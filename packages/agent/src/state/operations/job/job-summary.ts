@@ -19,7 +19,7 @@ const noCounts: TaskGroupSummary = {
 
 type Counts = { -readonly [K in keyof TaskGroupSummary]: number };
 
-/** Collects what the allocations of one operation change in the summaries, so that each summary is written once. */
+/** Collects how one state write's allocation changes affect job summaries, so that each summary is written once. */
 export class SummaryChanges {
   readonly #tx: Tx;
   /** job key → task group → difference */

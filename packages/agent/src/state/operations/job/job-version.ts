@@ -20,7 +20,10 @@ export function storedVersion(tx: Tx, job: Job): Job {
   return row.Job;
 }
 
-/** Deletes versions (and their source) that are neither tracked nor referred to. */
+/**
+ * Deletes a job's old versions and their source, except for the newest `tracked` ones, the newest stable one, tagged
+ * ones and those that allocations refer to.
+ */
 export function pruneVersions(tx: Tx, namespace: string, jobId: string, tracked = trackedVersions): void {
   const rows = tx.jobVersionRows(namespace, jobId);
   const kept = keptVersions(tx.job(namespace, jobId), rows, tracked);

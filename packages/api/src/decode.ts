@@ -6,7 +6,7 @@ import { parseDuration } from './duration.ts';
 import { ExactNumber } from './exact-json.ts';
 import { type Input, type Schema, type Static, zero } from './schema.ts';
 
-/** A value has the wrong type. `path` reads like `Job.TaskGroups[1].Count`. */
+/** The error thrown when a JSON value doesn't match its API schema. `path` reads like `Job.TaskGroups[1].Count`. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
   readonly path: string;

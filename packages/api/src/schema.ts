@@ -5,7 +5,10 @@
 // In memory an object looks as it does in JSON: every field present, a nil list or map is null, a duration is a
 // number of nanoseconds, a time is an RFC 3339 string, bytes are base64. So JSON.stringify is the encoder.
 
-/** Shape of a value. `T` is the in-memory type. */
+/**
+ * The runtime description of an API value's Go type, from which its TypeScript type, zero value and decoding are
+ * derived. `T` is the in-memory type.
+ */
 export interface Schema<T = unknown> {
   readonly kind: Kind;
   /** Element of a list, map or pointer; for a pointer to a struct the struct itself. */
@@ -26,7 +29,7 @@ export interface Schema<T = unknown> {
   readonly _type?: T;
 }
 
-/** The kinds of value that a schema can describe. */
+/** The kinds of value that an API schema can describe, such as string, duration, list or struct. */
 export type Kind =
   | 'string'
   | 'bool'
@@ -129,7 +132,7 @@ export function zero<T>(schema: Schema<T>): T {
   return zeroOf(schema) as T;
 }
 
-/** A new object of this struct: the given fields, zero for the rest. */
+/** Creates an API object of a struct schema from the given fields, with Go's zero values for the rest. */
 export function make<T>(schema: Schema<T>, fields: Partial<T>): T {
   return { ...templateOf(schema), ...fields } as T;
 }

@@ -43,6 +43,7 @@ export interface VaultResponse {
   readonly warnings: readonly string[];
 }
 
+/** The clock, jitter source and retry delays of the Vault HTTP client. */
 export interface VaultDependencies {
   readonly clock: Pick<Clock, 'after' | 'sleep' | 'monotonicMs'>;
   readonly random: Pick<Random, 'float'>;
@@ -221,7 +222,10 @@ function parsed(text: string, path: string): Fields {
 
 const fieldsOf = (value: unknown): Fields | undefined =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
+/** Returns an untyped field of a Vault response if it is a string, and '' otherwise. */
 export const stringOrEmpty = (value: unknown): string => (typeof value === 'string' ? value : '');
+/** Returns an untyped field of a Vault response if it is a number, and 0 otherwise. */
 export const numberOrZero = (value: unknown): number => (typeof value === 'number' ? value : 0);
+/** Returns the strings in an untyped array field of a Vault response, or [] if it is not an array. */
 export const stringsOrEmpty = (value: unknown): readonly string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];

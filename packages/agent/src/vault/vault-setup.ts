@@ -140,7 +140,10 @@ export interface UnsafeVaultRole {
   readonly fix: string;
 }
 
-/** Roles of all JWT auth methods that merge jobs of different namespaces into one entity. Rejects if Vault denies a read. */
+/**
+ * Finds the roles of Vault's JWT auth methods that merge jobs of different namespaces into one Vault entity. Rejects if
+ * Vault denies a read.
+ */
 export async function unsafeVaultRoles(
   caller: VaultCaller,
   token: Secret,

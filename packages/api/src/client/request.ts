@@ -4,7 +4,7 @@
 import type { BodyOf, ParamsOf, PathOf, QueryInput, QuerySpecOf } from '../routes/index.ts';
 import type { CancelSignal } from './transport.ts';
 
-/** Parameters that every route takes. */
+/** Options that the API client accepts for any HTTP route, such as region, namespace, blocking query and pagination. */
 export interface CommonOptions {
   readonly region?: string;
   readonly namespace?: string;
@@ -25,7 +25,10 @@ type ParamsInput<P extends string> = keyof ParamsOf<P> extends never
   ? { readonly params?: undefined }
   : { readonly params: ParamsOf<P> };
 
-/** The input of a call to a route: path parameters, query parameters, body and common options. */
+/**
+ * The arguments of an API client call to an HTTP route: path and query parameters, body, headers and options such as
+ * the namespace.
+ */
 export type RouteInput<R> = ParamsInput<PathOf<R>> & {
   readonly query?: QueryInput<QuerySpecOf<R>>;
   readonly body?: BodyOf<R>;

@@ -17,7 +17,10 @@ import {
   uint,
 } from '../schema.ts';
 
-/** The workloads that a policy is attached to. Each part needs the one before it; '': any. */
+/**
+ * The workloads that an ACL policy is attached to: a namespace, job, group and task. Each field requires the one before
+ * it, and '' matches any.
+ */
 export const JobACL = struct('JobACL', { Namespace: str, JobID: str, Group: str, Task: str });
 /** The workloads that a policy is attached to. */
 export interface JobACL extends Static<typeof JobACL> {}

@@ -15,7 +15,7 @@ export const AgentCertificate = struct('AgentCertificate', {
   RootKeyID: str,
 });
 
-/** Connections of one kind: `rpc` and `http` come in, `rpc out` go to servers. */
+/** An agent's counts of plaintext and TLS connections of one kind: inbound `rpc` or `http`, or `rpc out` to servers. */
 export const TlsConnections = struct('TlsConnections', { Kind: str, Plain: int, Encrypted: int });
 
 /** An agent's TLS settings, certificate and connection counts. */

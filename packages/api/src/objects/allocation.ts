@@ -20,10 +20,12 @@ import {
 import { AllocMetric } from './evaluation.ts';
 import { DNSConfig, Job, NetworkResource, Resources, TaskLifecycleConfig } from './job.ts';
 
+/** The CPU assigned to a task in an allocation: CpuShares in MHz, and any reserved cores. */
 export const AllocatedCpuResources = struct('AllocatedCpuResources', {
   CpuShares: int,
   ReservedCores: list(uint),
 });
+/** The memory assigned to a task in an allocation, in MiB: its reservation and its oversubscription limit. */
 export const AllocatedMemoryResources = struct('AllocatedMemoryResources', {
   MemoryMB: int,
   MemoryMaxMB: int,
@@ -37,6 +39,7 @@ export const AllocatedDeviceResource = struct('AllocatedDeviceResource', {
 });
 export interface AllocatedDeviceResource extends Static<typeof AllocatedDeviceResource> {}
 
+/** The CPU, memory, networks and devices assigned to one task in an allocation. */
 export const AllocatedTaskResources = struct('AllocatedTaskResources', {
   Cpu: AllocatedCpuResources,
   Memory: AllocatedMemoryResources,

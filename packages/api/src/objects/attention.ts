@@ -32,7 +32,10 @@ export const AttentionItem = struct('AttentionItem', {
 });
 export interface AttentionItem extends Static<typeof AttentionItem> {}
 
-/** An area that the attention report omits because the caller lacks a permission. */
+/**
+ * An area, such as jobs or nodes, that the report of issues needing an operator's attention omits because the caller
+ * lacks a permission.
+ */
 export const AttentionGap = struct('AttentionGap', {
   /** `jobs`, `nodes`, `certificates`, `tokens` or `servers`. */
   Part: str,

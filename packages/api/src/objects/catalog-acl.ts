@@ -5,12 +5,12 @@ import { any, bool, bytes, list, map, opt, type Static, str, struct, time, uint 
 
 const indexes = { CreateIndex: uint, ModifyIndex: uint } as const;
 
-/** A reference to a catalog ACL policy or role. Either the ID or the name is enough. */
+/** A reference to a Consul ACL policy or role. Either the ID or the name is enough. */
 export const CatalogLink = struct('ACLLink', { ID: str, Name: str });
 /** A reference to a catalog ACL policy or role. */
 export interface CatalogLink extends Static<typeof CatalogLink> {}
 
-/** A service identity of a catalog token or role. Without Datacenters, it applies in all of them. */
+/** A service identity of a Consul ACL token or role. Without Datacenters, it applies in all of them. */
 export const ServiceIdentity = struct('ACLServiceIdentity', {
   ServiceName: str,
   Datacenters: opt(list(str)),

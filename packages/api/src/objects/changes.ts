@@ -44,7 +44,7 @@ export const Change = struct('Change', {
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export interface Change extends Static<typeof Change> {}
 
-/** The audited calls that the servers keep in memory. */
+/** The recent API calls from the audit log that the servers keep in memory, and the servers that did not respond. */
 export const RecentCalls = struct('RecentCalls', {
   /** Newest first. */
   Calls: list(RecentCall),

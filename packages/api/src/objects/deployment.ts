@@ -42,6 +42,7 @@ export const Deployment = struct('Deployment', {
 });
 export interface Deployment extends Static<typeof Deployment> {}
 
+/** A change to a deployment's status and status description. */
 export const DeploymentStatusUpdate = struct('DeploymentStatusUpdate', {
   DeploymentID: str,
   Status: str,

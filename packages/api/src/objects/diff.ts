@@ -54,6 +54,7 @@ export const TaskGroupDiff = struct('TaskGroupDiff', {
 });
 export interface TaskGroupDiff extends Static<typeof TaskGroupDiff> {}
 
+/** The differences between two versions of a job, by field, block and task group. */
 export const JobDiff = struct('JobDiff', {
   Type: str,
   ID: str,

@@ -3,7 +3,7 @@
 
 import { bool, int, list, type Static, str, struct } from '../schema.ts';
 
-/** The node states of the node map, indexed by the number in its `State` column. */
+/** The node states that the web UI's map of all nodes shows, indexed by the number in `NodeMap.State`. */
 export const nodeMapStates = [
   'ready',
   'ineligible',
@@ -13,7 +13,9 @@ export const nodeMapStates = [
   'down',
 ] as const;
 
-/** The states and utilization of a region's nodes, in columns. */
+/**
+ * The state and utilization of a region's nodes for the web UI's node map, with one array per field to keep it small.
+ */
 export const NodeMap = struct('NodeMap', {
   /** If false, only nodes that changed after the given index are included. */
   All: bool,

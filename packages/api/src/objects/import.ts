@@ -12,7 +12,10 @@ import { Namespace, Node, NodePool } from './node.ts';
 import { ServiceRegistration } from './service.ts';
 import { Variable } from './variable.ts';
 
-/** The first line of a migration, which describes the source cluster. Index is that cluster's latest index. */
+/**
+ * The first JSON line of the data imported from a Nomad cluster, which describes that cluster. Index is its latest
+ * index.
+ */
 export const ImportedCluster = struct('ImportedCluster', { Region: str, Index: uint });
 export interface ImportedCluster extends Static<typeof ImportedCluster> {}
 
@@ -21,8 +24,9 @@ export const ImportedRootKey = struct('ImportedRootKey', { KeyID: str, Key: str 
 export interface ImportedRootKey extends Static<typeof ImportedRootKey> {}
 
 /**
- * The kinds of lines in a migration, with their schemas. `job` is a job's latest version, and `version` an older one
- * that is tracked or has allocations. An allocation's job needs only CreateIndex and Version.
+ * The kinds of JSON lines in the data imported from a Nomad cluster, with their schemas. `job` is a job's latest
+ * version, and `version` an older one that is tracked or has allocations. An allocation's job needs only CreateIndex
+ * and Version.
  */
 export const importKinds = {
   cluster: ImportedCluster,
@@ -50,8 +54,8 @@ export const importKinds = {
 export type ImportKind = keyof typeof importKinds;
 
 /**
- * The result of a migration. Index is the state's index afterwards, or 0 for a dry run. Remarks explain what could not
- * be preserved.
+ * The result of importing a Nomad cluster's state. Index is the state's index afterwards, or 0 for a dry run. Remarks
+ * explain what could not be preserved.
  */
 export const ImportReport = struct('ImportReport', {
   Index: uint,

@@ -36,6 +36,7 @@ export const Spread = struct('Spread', { Attribute: str, Weight: int, SpreadTarg
 /** A `spread` block, which distributes allocations across the values of a node attribute. */
 export interface Spread extends Static<typeof Spread> {}
 
+/** The `dns` block of a job's network: name servers, search domains and resolver options. */
 export const DNSConfig = struct('DNSConfig', { Servers: list(str), Searches: list(str), Options: list(str) });
 export interface DNSConfig extends Static<typeof DNSConfig> {}
 
@@ -166,6 +167,7 @@ export const ConsulExposePath = struct('ConsulExposePath', {
 });
 /** The HTTP paths that a Connect proxy exposes without mTLS. */
 export const ConsulExposeConfig = struct('ConsulExposeConfig', { Paths: list(ConsulExposePath) });
+/** A `transparent_proxy` block, which redirects a group's traffic through its Consul Connect sidecar proxy. */
 export const ConsulTransparentProxy = struct('ConsulTransparentProxy', {
   UID: str,
   OutboundPort: uint,
@@ -186,6 +188,7 @@ export const ConsulProxy = struct('ConsulProxy', {
 });
 export interface ConsulProxy extends Static<typeof ConsulProxy> {}
 
+/** A `sidecar_service` block, which registers a Consul Connect sidecar proxy for a service. */
 export const ConsulSidecarService = struct('ConsulSidecarService', {
   Tags: list(str),
   Port: str,
@@ -198,6 +201,7 @@ export const ConsulSidecarService = struct('ConsulSidecarService', {
 export const LogConfig = struct('LogConfig', { MaxFiles: int, MaxFileSizeMB: int, Disabled: bool });
 export interface LogConfig extends Static<typeof LogConfig> {}
 
+/** A task's `volume_mount` block, which mounts one of its group's volumes at a path. */
 export const VolumeMount = struct('VolumeMount', {
   Volume: str,
   Destination: str,
@@ -239,11 +243,13 @@ export const SidecarTask = struct('SidecarTask', {
   Identities: opt(list(WorkloadIdentity)),
 });
 
+/** A named address and port on which a Consul gateway's Envoy proxy listens. */
 export const ConsulGatewayBindAddress = struct('ConsulGatewayBindAddress', {
   Name: str,
   Address: str,
   Port: int,
 });
+/** The `proxy` block of a Consul Connect gateway, with its Envoy settings. */
 export const ConsulGatewayProxy = struct('ConsulGatewayProxy', {
   ConnectTimeout: ptr(duration),
   EnvoyGatewayBindTaggedAddresses: bool,
@@ -257,6 +263,7 @@ export const ConsulGatewayTLSSDSConfig = struct('ConsulGatewayTLSSDSConfig', {
   ClusterName: str,
   CertResource: str,
 });
+/** The `tls` block of a Consul ingress gateway: protocol versions, cipher suites and certificate source. */
 export const ConsulGatewayTLSConfig = struct('ConsulGatewayTLSConfig', {
   Enabled: bool,
   TLSMinVersion: str,
@@ -264,6 +271,7 @@ export const ConsulGatewayTLSConfig = struct('ConsulGatewayTLSConfig', {
   CipherSuites: list(str),
   SDS: opt(ptr(ConsulGatewayTLSSDSConfig)),
 });
+/** The HTTP headers that a Consul ingress gateway adds, sets or removes for a service. */
 export const ConsulHTTPHeaderModifiers = struct('ConsulHTTPHeaderModifiers', {
   Add: map(str),
   Set: map(str),
@@ -280,11 +288,13 @@ export const ConsulIngressService = struct('ConsulIngressService', {
   MaxPendingRequests: opt(ptr(uint)),
   MaxConcurrentRequests: opt(ptr(uint)),
 });
+/** A port on which a Consul ingress gateway listens, with its protocol and the services that it exposes. */
 export const ConsulIngressListener = struct('ConsulIngressListener', {
   Port: int,
   Protocol: str,
   Services: list(ConsulIngressService),
 });
+/** The `ingress` block of a Consul Connect gateway: its TLS settings and listeners. */
 export const ConsulIngressConfigEntry = struct('ConsulIngressConfigEntry', {
   TLS: ptr(ConsulGatewayTLSConfig),
   Listeners: list(ConsulIngressListener),
@@ -303,6 +313,7 @@ export const ConsulTerminatingConfigEntry = struct('ConsulTerminatingConfigEntry
 });
 /** Marks a Consul gateway as a mesh gateway. It has no settings. */
 export const ConsulMeshConfigEntry = struct('ConsulMeshConfigEntry', {});
+/** A `gateway` block, which makes a service a Consul Connect ingress, terminating or mesh gateway. */
 export const ConsulGateway = struct('ConsulGateway', {
   Proxy: ptr(ConsulGatewayProxy),
   Ingress: ptr(ConsulIngressConfigEntry),
@@ -410,6 +421,7 @@ export interface Vault extends Static<typeof Vault> {}
 export const TaskLifecycleConfig = struct('TaskLifecycleConfig', { Hook: str, Sidecar: bool });
 export interface TaskLifecycleConfig extends Static<typeof TaskLifecycleConfig> {}
 
+/** The file system type and mount flags with which a CSI volume is mounted. */
 export const CSIMountOptions = struct('CSIMountOptions', { FSType: str, MountFlags: list(str) });
 export interface CSIMountOptions extends Static<typeof CSIMountOptions> {}
 /** A group's `volume` block, which requests a host or CSI volume. */
@@ -477,7 +489,7 @@ export interface JobAction extends Static<typeof JobAction> {}
 export const TaskScheduleCron = struct('TaskScheduleCron', { Start: str, End: str, Timezone: str });
 /** A task's `schedule` block, which limits when it runs. */
 export const TaskSchedule = struct('TaskSchedule', { Cron: ptr(TaskScheduleCron) });
-/** A task's `secret` block. */
+/** A task's `secret` block, which names a secret to fetch from a provider by path. */
 export const TaskSecret = struct('Secret', {
   Name: str,
   Provider: str,
@@ -635,6 +647,7 @@ export const Multiregion = struct('Multiregion', {
 });
 export interface Multiregion extends Static<typeof Multiregion> {}
 
+/** A labeled link that the web UI shows for a job, from the job's `ui` block. */
 export const JobUILink = struct('JobUILink', { Label: str, URL: str });
 /** The description and links that the web UI shows for a job. */
 export const JobUIConfig = struct('JobUIConfig', { Description: str, Links: list(JobUILink) });
@@ -685,7 +698,10 @@ export const Job = struct('Job', {
 });
 export interface Job extends Static<typeof Job> {}
 
-/** What a user submits: a Job of which any field may be missing, and two blocks that are copied into the groups. */
+/**
+ * A job as a user submits it: any field may be missing, and its job-level `reschedule` and `migrate` blocks are copied
+ * into the groups.
+ */
 export const JobSpec = struct('Job', {
   ...Job.fields,
   Update: ptr(UpdateStrategy),

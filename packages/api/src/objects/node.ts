@@ -20,6 +20,7 @@ import {
 import { CSIInfo } from './csi-plugin.ts';
 import { NetworkResource, Resources } from './job.ts';
 
+/** One IP address of a node's network interface. Alias is the name of the host network that it belongs to. */
 export const NodeNetworkAddress = struct('NodeNetworkAddress', {
   Family: str,
   Alias: str,
@@ -43,7 +44,9 @@ export const NodeCpuResources = struct('NodeCpuResources', {
   TotalCpuCores: uint,
   ReservableCpuCores: list(uint),
 });
+/** A node's memory capacity in MiB. */
 export const NodeMemoryResources = struct('NodeMemoryResources', { MemoryMB: int });
+/** A node's disk capacity in MiB. */
 export const NodeDiskResources = struct('NodeDiskResources', { DiskMB: int });
 /** A device's PCI bus address. */
 export const NodeDeviceLocality = struct('NodeDeviceLocality', { PciBusID: str });
@@ -64,6 +67,7 @@ export const NodeDeviceResource = struct('NodeDeviceResource', {
 });
 export interface NodeDeviceResource extends Static<typeof NodeDeviceResource> {}
 
+/** A node's total CPU, memory, disk, networks and devices, and its dynamic port range. */
 export const NodeResources = struct('NodeResources', {
   Cpu: NodeCpuResources,
   Memory: NodeMemoryResources,
@@ -104,6 +108,7 @@ export const isolationAttribute = (driver: string): string => `driver.${driver}.
 /** Name of the node attribute that explains why `bridge` networking is unavailable and what to install. */
 export const bridgeProblemAttribute = 'nomad.bridge.problem';
 
+/** An entry in a node's event history, with the subsystem that reported it. */
 export const NodeEvent = struct('NodeEvent', {
   Message: str,
   Subsystem: str,
@@ -222,6 +227,7 @@ export const NodeListStub = struct('NodeListStub', {
 });
 export interface NodeListStub extends Static<typeof NodeListStub> {}
 
+/** A node pool's overrides of the region's scheduler algorithm and memory oversubscription setting. */
 export const NodePoolSchedulerConfiguration = struct('NodePoolSchedulerConfiguration', {
   SchedulerAlgorithm: str,
   MemoryOversubscriptionEnabled: ptr(bool),

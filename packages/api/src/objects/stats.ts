@@ -18,12 +18,14 @@ import {
   uint,
 } from '../schema.ts';
 
+/** A client host's total, available, used and free memory, in bytes. */
 export const HostMemoryStats = struct('HostMemoryStats', {
   Total: uint,
   Available: uint,
   Used: uint,
   Free: uint,
 });
+/** The utilization of one CPU core of a client host. */
 export const HostCPUStats = struct('HostCPUStats', {
   CPU: str,
   User: float,
@@ -32,6 +34,7 @@ export const HostCPUStats = struct('HostCPUStats', {
   TotalPercent: float,
   TotalTicks: float,
 });
+/** The size and usage of one mounted file system of a client host. Sizes are in bytes. */
 export const HostDiskStats = struct('HostDiskStats', {
   Device: str,
   Mountpoint: str,
@@ -54,6 +57,7 @@ export const HostStats = struct('HostStats', {
 });
 export interface HostStats extends Static<typeof HostStats> {}
 
+/** The memory usage of a task or allocation, in bytes. Measured names the fields that the driver reports. */
 export const MemoryStats = struct('MemoryStats', {
   RSS: uint,
   Cache: uint,
@@ -65,6 +69,7 @@ export const MemoryStats = struct('MemoryStats', {
   KernelMaxUsage: uint,
   Measured: list(str),
 });
+/** The CPU usage and throttling of a task or allocation. Measured names the fields that the driver reports. */
 export const CpuStats = struct('CpuStats', {
   SystemMode: float,
   UserMode: float,
@@ -74,18 +79,21 @@ export const CpuStats = struct('CpuStats', {
   Percent: float,
   Measured: list(str),
 });
+/** The measured memory, CPU and device usage of a process, task or allocation. */
 export const ResourceUsage = struct('ResourceUsage', {
   MemoryStats: ptr(MemoryStats),
   CpuStats: ptr(CpuStats),
   DeviceStats: list(any),
 });
 export interface ResourceUsage extends Static<typeof ResourceUsage> {}
+/** A sample of one task's resource usage, in total and by process ID. */
 export const TaskResourceUsage = struct('TaskResourceUsage', {
   ResourceUsage: ptr(ResourceUsage),
   Timestamp: int,
   Pids: map(ResourceUsage),
 });
 export interface TaskResourceUsage extends Static<typeof TaskResourceUsage> {}
+/** A sample of an allocation's resource usage, in total and by task. */
 export const AllocResourceUsage = struct('AllocResourceUsage', {
   ResourceUsage: ptr(ResourceUsage),
   Tasks: map(TaskResourceUsage),

@@ -7,8 +7,8 @@ import type { Requirement } from './requirement.ts';
 
 /**
  * Which server serves an RPC. `self`: the one that received it, whatever region the call names. `here`: the same, but
- * within the call's region. `tables`: any server whose tables are as current as the call requires. `leader`: the
- * leader.
+ * within the call's region. `tables`: any server whose copy of the cluster state is as current as the call requires.
+ * `leader`: the leader.
  */
 export type ServingServer = 'self' | 'here' | 'tables' | 'leader';
 
@@ -74,13 +74,13 @@ export const writes = (capability: Requirement, namespace: Access['namespace'] =
   rate: 'write',
   audit: 'write',
 });
-/** Access for a write that requires a management token. */
+/** The access rules of a write RPC that requires a management token. */
 export const manages: Access = writes('management', 'none');
-/** Access for a management write to objects that all regions share. */
+/** The access rules of a write RPC that requires a management token and changes objects that all regions share. */
 export const globalManagementWrite: Access = { ...manages, global: 'always' };
 /**
- * Access for ACL reads in which management tokens see everything and others see only what they hold. The handler
- * enforces this.
+ * The access rules of an RPC that reads ACL objects: management tokens see everything, and others see only what they
+ * hold. The handler enforces this.
  */
 export const readsOwnedObjects: Access = { ...reads('holder', 'list'), namespace: 'object' };
 
@@ -92,22 +92,25 @@ export const clientOnly = (rate: Access['rate']): Access => ({
   rate,
   audit: 'none',
 });
-/** Also allows tasks to make the call with their workload identity, for service discovery. */
+/** Extends an RPC's access rules so that tasks may call it with their workload identity, for service discovery. */
 export const readsWithTasks = (access: Access): Access => ({ ...access, tasks: true });
-/** Marks a write as idempotent and safe to retry, because it reports a state rather than a change. */
+/** Marks a write RPC as idempotent and safe to retry, because it reports a state rather than a change. */
 export const repeatable = (access: Access): Access => ({ ...access, repeatable: true });
-/** Marks a repeatable call with which a node announces itself, which binds the node to the connection. */
+/**
+ * Marks an RPC with which a node announces itself: it is safe to retry, and the server associates the connection with
+ * that node.
+ */
 export const bindsNode = (access: Access): Access => ({
   ...repeatable(access),
   bindsNode: true,
 });
-/** Also allows client agents to make the call, for objects that their own allocations need. */
+/** Extends an RPC's access rules so that client agents may call it, for objects that their own allocations need. */
 export const readsWithClients = (access: Access): Access => ({
   ...access,
   callers: ['client', ...access.callers],
 });
 
-/** Access for a read that requires no token. */
+/** The access rules of a read RPC that requires no ACL token. */
 export const open: Access = {
   callers: ['anyone'],
   capability: 'none',
@@ -115,30 +118,36 @@ export const open: Access = {
   rate: 'read',
   audit: 'none',
 };
-/** Access for a write that callers without an identity may make, such as a login. */
+/** The access rules of a write RPC that unauthenticated callers may make, such as a login. */
 export const openWrites: Access = { ...open, rate: 'write', audit: 'write' };
 
-/** Access for a write that only servers may make, on a user's behalf. */
+/** The access rules of a write RPC that only servers may call, on a user's behalf. */
 export const writesFromServers: Access = { ...writes('none', 'none'), callers: ['server'] };
-/** Access for a read that only servers may make. */
+/** The access rules of a read RPC that only servers may call. */
 export const betweenServers: Access = { ...open, callers: ['server'], audit: 'read' };
-/** Access for a write that only servers may make. */
+/** The access rules of a write RPC that only servers may call. */
 export const writesBetweenServers: Access = { ...betweenServers, rate: 'write', audit: 'write' };
 
-/** Marks a recovery call that operators may make even when the audit log can't be written. */
+/**
+ * Marks an RPC as needed for cluster recovery, so that operators may call it even when the audit log can't be written.
+ */
 export const rescues = (access: Access): Access => ({ ...access, audit: 'rescue' });
 /**
- * Marks a call that the receiving server serves itself, within the call's region, such as one about itself or its
- * peers.
+ * Marks an RPC that any server in the requested region serves without forwarding it to the leader, such as one about
+ * that server or its peers.
  */
 export const here = (access: Access): Access => ({ ...access, place: 'here' });
-/** Marks a call that the receiving server serves whatever region it names, for callers that don't know its region. */
+/**
+ * Marks an RPC that the receiving server serves whatever region it names, for callers that don't know the server's
+ * region.
+ */
 export const itself = (access: Access): Access => ({ ...access, place: 'self' });
-/** Marks a call that the leader must serve because it writes, although it has the fields of a read. */
+/** Marks an RPC that the leader must serve because it writes, although its request has the fields of a read. */
 export const atLeader = (access: Access): Access => ({ ...access, place: 'leader' });
-/** Marks a call that is forwarded to a node, which the server finds in its tables. */
+/** Marks an RPC that a server forwards to a client node, which it looks up in its copy of the cluster state. */
 export const toNode = (access: Access): Access => ({ ...access, place: 'tables' });
 /**
- * Access for a call that a node serves. Only servers may make it, and they have already authorized the original caller.
+ * The access rules of an RPC that a client node serves. Only servers may call it, and they have already authorized the
+ * original caller.
  */
 export const onNode: Access = toNode({ ...open, callers: ['server'] });

@@ -40,6 +40,7 @@ import {
 export const ACLLoginBody = struct('', { AuthMethodName: str, LoginToken: str });
 /** Request body that starts an OIDC login. */
 export const OIDCAuthURLBody = struct('', { AuthMethodName: str, RedirectURI: str, ClientNonce: str });
+/** The response that starts an OIDC login, with the identity provider URL to open in the browser. */
 export const OIDCAuthURLResponse = struct('ACLOIDCAuthURLResponse', { AuthURL: str });
 /** Request body that completes an OIDC login with the provider's authorization code. */
 export const OIDCCompleteAuthBody = struct('', {

@@ -55,9 +55,11 @@ export const policyBodyBytes = 256 * 1024;
 
 /** The response to a policy write that has warnings. Without any, the response has no body, as in Nomad. */
 export const PolicyWarnings = struct('', { Warnings: list(str) });
+/** Request body that creates the first ACL management token, optionally with a secret that the operator chose. */
 export const ACLBootstrapBody = struct('', { BootstrapSecret: str });
 /** Request body that exchanges a one-time token for its ACL token. */
 export const OneTimeExchangeBody = struct('', { OneTimeSecretID: str });
+/** The HTTP response with a newly created one-time token, which can be exchanged once for the caller's ACL token. */
 export const OneTimeTokenResponse = struct('OneTimeTokenUpsertResponse', {
   OneTimeToken: ptr(OneTimeToken),
   Index: uint,

@@ -32,6 +32,7 @@ export const AgentSelf = struct('AgentSelf', {
   stats: map(map(str)),
 });
 const ModeHealth = struct('ModeHealth', { ok: bool, message: opt(str) });
+/** The response of `/v1/agent/health`: the health of the agent's client and server, whichever it runs. */
 export const AgentHealth = struct('AgentHealth', {
   client: opt(ptr(ModeHealth)),
   server: opt(ptr(ModeHealth)),
@@ -54,6 +55,7 @@ export const SchedulerWorkers = struct('SchedulerWorkers', {
   schedulers: list(SchedulerWorker),
 });
 export interface SchedulerWorkers extends Static<typeof SchedulerWorkers> {}
+/** The number of scheduler workers on a server, and the scheduler types that they run. */
 export const SchedulerWorkersConfig = struct('SchedulerWorkersConfig', {
   server_id: str,
   num_schedulers: int,
@@ -61,7 +63,7 @@ export const SchedulerWorkersConfig = struct('SchedulerWorkersConfig', {
 });
 export interface SchedulerWorkersConfig extends Static<typeof SchedulerWorkersConfig> {}
 
-/** Gossip keys of the servers, in base64. Counts are servers. */
+/** The servers' gossip encryption keys in base64, each with the number of servers that have it. */
 export const GossipKeyring = struct('KeyringResponse', {
   Messages: map(str),
   Keys: map(int),

@@ -32,9 +32,13 @@ import {
   write,
 } from './route.ts';
 
+/** Request body that deletes scheduler evaluations, selected by ID or by a filter. */
 export const EvalDeleteBody = struct('', { EvalIDs: list(str), Filter: str });
+/** Request body that pauses or resumes a deployment. */
 export const DeploymentPauseBody = struct('', { DeploymentID: str, Pause: bool });
+/** Request body that unblocks a multiregion deployment that is waiting for other regions. */
 export const DeploymentUnblockBody = struct('', { DeploymentID: str });
+/** Request body that promotes a deployment's canaries, in all task groups or in the named ones. */
 export const DeploymentPromoteBody = struct('', { DeploymentID: str, All: bool, Groups: list(str) });
 /** Request body that marks a deployment's allocations healthy or unhealthy. */
 export const DeploymentHealthBody = struct('', {

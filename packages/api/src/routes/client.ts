@@ -46,7 +46,9 @@ const anyWrite: readonly HttpMethod[] = ['PUT', 'POST', 'GET'];
 
 /** Body of a dynamic node metadata update. A null value removes the key. */
 export const NodeMetaBody = struct('', { NodeID: str, Meta: map(ptr(str)) });
+/** Request body that restarts the tasks of an allocation, or one of them. */
 export const AllocRestartBody = struct('', { TaskName: str, AllTasks: bool });
+/** Request body that sends a signal to the tasks of an allocation, or to one of them. */
 export const AllocSignalBody = struct('', { Task: str, Signal: str });
 
 const readFs: Security = {

@@ -54,7 +54,7 @@ import {
   write,
 } from './route.ts';
 
-/** Body of register, update and plan. Namespace and region may stand here or in the query. */
+/** Request body that registers or updates a job. The namespace and region may be given here or in the query string. */
 export const JobRegisterBody = struct('', {
   Job: ptr(JobSpec),
   Submission: ptr(JobSubmission),
@@ -66,6 +66,7 @@ export const JobRegisterBody = struct('', {
   Region: str,
   Namespace: str,
 });
+/** Request body that runs the scheduler on a job as a dry run, optionally with a diff. */
 export const JobPlanBody = struct('', {
   Job: ptr(JobSpec),
   Diff: bool,
@@ -73,7 +74,9 @@ export const JobPlanBody = struct('', {
   Region: str,
   Namespace: str,
 });
+/** Request body with a job to validate without registering it. */
 export const JobValidateBody = struct('', { Job: ptr(JobSpec), Region: str, Namespace: str });
+/** Request body with an HCL job file and its variable values, to be parsed into a JSON job. */
 export const JobParseBody = struct('', { JobHCL: str, Variables: str, Canonicalize: bool, hclv1: bool });
 /** Contains only the fields in the source, unless `Canonicalize` is set. */
 const ParsedJob: Schema<Input<JobSpec>> = { kind: 'any' };
@@ -82,6 +85,7 @@ export const JobEvaluateBody = struct('', {
   JobID: str,
   EvalOptions: struct('EvalOptions', { ForceReschedule: bool }),
 });
+/** Request body that rolls a job back to an earlier version. */
 export const JobRevertBody = struct('', {
   JobID: str,
   JobVersion: uint,

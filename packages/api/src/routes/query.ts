@@ -7,7 +7,7 @@
  */
 export type QueryKind = 'string' | 'bool' | 'int' | 'uint' | 'time' | 'strings';
 
-/** The declaration of one query parameter. */
+/** The declaration of one URL query parameter of an HTTP route. */
 export interface QueryParam<K extends QueryKind = QueryKind> {
   readonly kind: K;
   /** Value when the parameter is missing or empty; without one the parameter stays undefined. */
@@ -41,31 +41,33 @@ export type QueryOf<Q> = { readonly [K in DefaultedKeys<Q>]: ValueOf<Q[K]> } & {
 /** The query parameters that a caller passes to a route, all optional. */
 export type QueryInput<Q> = { readonly [K in keyof Q]?: ValueOf<Q[K]> | undefined };
 
-/** A string parameter. */
+/** Declares a string query parameter of an HTTP route. */
 export const text: QueryParam<'string'> = { kind: 'string' };
-/** A string parameter that may be repeated. */
+/** Declares a string query parameter of an HTTP route that may be repeated. */
 export const texts: QueryParam<'strings'> = { kind: 'strings' };
-/** A non-negative integer parameter. */
+/** Declares a non-negative integer query parameter of an HTTP route. */
 export const whole: QueryParam<'uint'> = { kind: 'uint' };
-/** A time parameter in Unix nanoseconds. */
+/** Declares a query parameter of an HTTP route that holds a time in Unix nanoseconds. */
 export const time: QueryParam<'time'> = { kind: 'time' };
-/** A signed integer parameter. */
+/** Declares a signed integer query parameter of an HTTP route. */
 export const signedWhole: QueryParam<'int'> = { kind: 'int' };
-/** A boolean parameter that defaults to false. */
+/** Declares a boolean query parameter of an HTTP route that defaults to false. */
 export const flag: QueryParam<'bool'> & { readonly fallback: boolean } = { kind: 'bool', fallback: false };
-/** A boolean parameter that defaults to false and is true when given without a value. */
+/**
+ * Declares a boolean query parameter of an HTTP route that defaults to false and is true when given without a value.
+ */
 export const bareFlag: QueryParam<'bool'> & { readonly fallback: boolean } = {
   kind: 'bool',
   fallback: false,
   bare: true,
 };
-/** A boolean parameter that defaults to true. */
+/** Declares a boolean query parameter of an HTTP route that defaults to true. */
 export const flagOn: QueryParam<'bool'> & { readonly fallback: boolean } = { kind: 'bool', fallback: true };
-/** Declares a string parameter with a default. */
+/** Declares a string query parameter of an HTTP route, with a default value. */
 export function textOr(fallback: string): QueryParam<'string'> & { readonly fallback: string } {
   return { kind: 'string', fallback };
 }
-/** Declares a non-negative integer parameter with a default. */
+/** Declares a non-negative integer query parameter of an HTTP route, with a default value. */
 export function wholeOr(fallback: number): QueryParam<'uint'> & { readonly fallback: number } {
   return { kind: 'uint', fallback };
 }

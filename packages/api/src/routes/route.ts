@@ -164,26 +164,26 @@ export const noBody: RequestSpec<undefined> = { kind: 'none' };
 export const streamBody: RequestSpec<AsyncIterable<Uint8Array>> = { kind: 'stream' };
 /** Declares that a route has no response body. */
 export const emptyResponse: ResponseSpec<undefined> = { kind: 'empty' };
-/** Declares a binary response. */
+/** Declares that an HTTP route responds with raw bytes. */
 export const byteResponse: ResponseSpec<Uint8Array> = { kind: 'bytes' };
 /** Declares that a route upgrades the connection to a WebSocket. */
 export const webSocketResponse: ResponseSpec<undefined> = { kind: 'websocket' };
-/** Declares a streaming response. */
+/** Declares that an HTTP route streams its response. */
 export const streamResponse: ResponseSpec<undefined> = { kind: 'stream' };
 
-/** Declares a JSON response. */
+/** Declares that an HTTP route responds with JSON of the given schema. */
 export function json<T>(schema: Schema<T>): ResponseSpec<T> {
   return { kind: 'json', schema };
 }
-/** Declares a required JSON request body. Missing fields get their zero value. */
+/** Declares the required JSON request body of an HTTP route. Missing fields get their zero value. */
 export function body<T>(schema: Schema<T>): RequestSpec<T> {
   return { kind: 'json', schema };
 }
-/** Declares a JSON request body that may be empty. */
+/** Declares the JSON request body of an HTTP route that also accepts an empty body. */
 export function optionalBody<T>(schema: Schema<T>): RequestSpec<T | undefined> {
   return { kind: 'json', schema, optional: true };
 }
-/** Declares a JSON request body whose missing fields stay absent. */
+/** Declares the JSON request body of an HTTP route. Missing fields stay absent instead of getting their zero value. */
 export function sparseBody<T>(schema: Schema<T>): RequestSpec<Input<T>> {
   return { kind: 'json', schema, sparse: true };
 }

@@ -9,6 +9,7 @@ import { any, bool, int, list, map, ptr, str, struct } from '../schema.ts';
 import { text } from './query.ts';
 import { body, json, noBody, read, route, type Security, smallBodyBytes, write } from './route.ts';
 
+/** Request body that changes a task group's count, or only records a scaling event if Count is null. */
 export const JobScaleBody = struct('', {
   Count: ptr(int),
   Target: map(str),

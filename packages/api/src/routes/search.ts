@@ -7,6 +7,7 @@ import { body, json, route, type Security, smallBodyBytes, write } from './route
 
 /** Request body of a search by ID prefix. */
 export const SearchBody = struct('', { Prefix: str, Context: str });
+/** Request body of a fuzzy search by name. Context is the type of object to search, or `all`. */
 export const FuzzySearchBody = struct('', { Text: str, Context: str });
 
 const search: Security = {

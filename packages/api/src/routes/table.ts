@@ -23,7 +23,7 @@ import { serviceRoutes } from './services.ts';
 import { keyringRoutes, variableRoutes, wellKnownRoutes } from './variables.ts';
 import { volumeRoutes } from './volumes.ts';
 
-/** All routes, grouped by resource. */
+/** The declarations of all HTTP API routes, grouped by resource. */
 export const routes = {
   jobs: jobRoutes,
   allocations: allocationRoutes,
@@ -61,7 +61,7 @@ export const routes = {
   wellKnown: wellKnownRoutes,
 } as const;
 
-/** All routes as a flat list. */
+/** The declarations of all HTTP API routes, as a flat list. */
 export const allRoutes: readonly Route[] = Object.values(routes).flatMap((group) =>
   Object.values(group as Readonly<Record<string, Route>>),
 );

@@ -41,6 +41,7 @@ const writeVariables: Security = {
   audit: 'critical',
 };
 
+/** HTTP route declarations for Nomad variables, the encrypted key-value items stored at a path. */
 export const variableRoutes = {
   list: route({
     name: 'variables.list',

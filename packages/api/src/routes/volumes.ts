@@ -55,6 +55,7 @@ const reading = {
   security: { callers: 'user', here: 'list-volumes', bodyLimitBytes: 0, rate: 'read', audit: 'read' },
 } as const;
 
+/** HTTP route declarations for listing volumes and managing dynamic host volumes. */
 export const volumeRoutes = {
   list: route({
     ...reading,

@@ -6,7 +6,7 @@ import { bool, bytes, int, list, map, ptr, type Static, str, struct } from '../s
 import { method, queryOptions, streamMethod } from './method.ts';
 import { StreamErrWrapper } from './stream-frames.ts';
 
-/** The log of the agent that is named by NodeID or ServerID, from now on; endless. */
+/** RPC that streams new log lines of the agent named by NodeID or ServerID until the caller disconnects. */
 export const Agent_Monitor = streamMethod(
   'Agent.Monitor',
   here({ ...readsShared('agent:read'), rate: 'stream' }),
@@ -26,8 +26,8 @@ export const Agent_Monitor = streamMethod(
 );
 
 /**
- * A profile of the agent that is named by NodeID or ServerID. ReqType: `cmdline`, `cpu`, `trace`, or `lookup` for the
- * one that Profile names. HTTPHeaders: those that the HTTP API answers with.
+ * RPC that returns a runtime profile of the agent named by NodeID or ServerID. ReqType is `cmdline`, `cpu`, `trace`, or
+ * `lookup` for the one that Profile names. HTTPHeaders are the headers for the HTTP response.
  */
 export const Agent_Profile = method('Agent.Profile', here(writes('agent:write', 'none')), {
   request: struct('AgentPprofRequest', {

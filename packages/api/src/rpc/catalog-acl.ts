@@ -23,8 +23,8 @@ const one = {
 } as const;
 
 /**
- * Creates the catalog's first management token. BootstrapSecret is a UUID that the operator chose, or '' to generate
- * one.
+ * RPC that creates the first Consul ACL management token. BootstrapSecret is a UUID that the operator chose, or '' to
+ * generate one.
  */
 export const CatalogACL_Bootstrap = method('CatalogACL.Bootstrap', openWrites, {
   request: struct('CatalogACLBootstrapRequest', { BootstrapSecret: str, ...writeRequest }),
@@ -71,19 +71,19 @@ export const CatalogACL_List = method(
     }),
   },
 );
-/** Exchanges a bearer token that an auth method accepts for a catalog token. */
+/** RPC that exchanges a bearer token that a Consul auth method accepts for a Consul ACL token. */
 export const CatalogACL_Login = method('CatalogACL.Login', openWrites, {
   request: struct('CatalogACLLoginRequest', { AuthMethod: str, BearerToken: str, ...writeRequest }),
   reply: struct('CatalogACLLoginResponse', { Token: ptr(CatalogToken), ...writeMeta }),
 });
-/** Deletes the request's catalog token, which must have come from a login. */
+/** RPC that deletes the caller's Consul ACL token, which must have come from a login. */
 export const CatalogACL_Logout = method('CatalogACL.Logout', openWrites, {
   request: struct('CatalogACLLogoutRequest', { ...writeRequest }),
   reply: struct('CatalogACLLogoutResponse', { ...writeMeta }),
 });
 /**
- * Returns the permissions of the request's catalog token, for agents that authorize locally. Rights holds the parsed
- * policy rules.
+ * RPC that returns the permissions of the caller's Consul ACL token, for agents that authorize locally. Rights holds
+ * the parsed policy rules.
  */
 export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
   request: struct('CatalogACLRightsRequest', { ...queryOptions }),
@@ -102,7 +102,9 @@ export const CatalogACL_Rights = method('CatalogACL.Rights', open, {
     ...queryMeta,
   }),
 });
-/** Explains whether a catalog token has access to a resource. An AccessorID of '' means the caller's token. */
+/**
+ * RPC that explains whether a Consul ACL token has access to a resource. An AccessorID of '' means the caller's token.
+ */
 export const CatalogACL_Explain = method('CatalogACL.Explain', open, {
   request: struct('CatalogACLExplainRequest', {
     Resource: str,

@@ -109,23 +109,23 @@ export const KVS_ListKeys = method('KVS.ListKeys', open, {
   request: struct('KVSListKeysRequest', { Separator: str, ...queryOptions }),
   reply: struct('KVSListKeysResponse', { Keys: list(str), ...queryMeta }),
 });
-/** Applies a transaction atomically. If Errors is not empty, nothing was applied. */
+/** RPC that applies a Consul transaction atomically. If Errors is not empty, nothing was applied. */
 export const Txn_Apply = method('Txn.Apply', openWrites, {
   request: struct('TxnRequest', { Ops: list(TxnOp), ...writeRequest }),
   reply: struct('TxnResponse', { Results: list(TxnResult), Errors: list(TxnError), ...writeMeta }),
 });
 
-/** Creates or destroys a catalog session. Op is create or destroy. */
+/** RPC that creates or destroys a Consul session. Op is create or destroy. */
 export const Session_Apply = method('Session.Apply', openWrites, {
   request: struct('SessionApplyRequest', { Op: str, Session: CatalogSession, ...writeRequest }),
   reply: struct('SessionApplyResponse', { ID: str, ...writeMeta }),
 });
-/** Lists catalog sessions: all of them, one by ID, or those of a node. */
+/** RPC that lists Consul sessions: all of them, one by ID, or those of a node. */
 export const Session_List = method('Session.List', open, {
   request: struct('SessionListRequest', { SessionID: str, Node: str, ...queryOptions }),
   reply: struct('SessionListResponse', { Sessions: list(CatalogSession), ...queryMeta }),
 });
-/** Resets a catalog session's TTL. Session is null if it does not exist. */
+/** RPC that resets a Consul session's TTL. Session is null if it does not exist. */
 export const Session_Renew = method('Session.Renew', openWrites, {
   request: struct('SessionRenewRequest', { SessionID: str, ...writeRequest }),
   reply: struct('SessionRenewResponse', { Session: ptr(CatalogSession), ...writeMeta }),

@@ -17,6 +17,7 @@ export const DeploymentListResponse = struct('DeploymentListResponse', {
 });
 export interface DeploymentListResponse extends Static<typeof DeploymentListResponse> {}
 
+/** The RPC reply to a change of a deployment, with the evaluation that it created and any job version reverted to. */
 export const DeploymentUpdateResponse = struct('DeploymentUpdateResponse', {
   EvalID: str,
   EvalCreateIndex: uint,

@@ -270,6 +270,7 @@ export const JobStatusesJob = struct('JobStatusesJob', {
 });
 /** A job's entry in the job statuses listing. */
 export interface JobStatusesJob extends Static<typeof JobStatusesJob> {}
+/** A job's ID together with its namespace. */
 export const JobNamespacedID = struct('NamespacedID', { ID: str, Namespace: str });
 /**
  * Lists job statuses, most recently changed first. Jobs selects specific jobs. Otherwise all are listed, without

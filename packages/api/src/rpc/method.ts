@@ -5,9 +5,9 @@ import type { Access } from '../permissions/access.ts';
 import { bool, duration, int, opt, type Schema, type Static, str, struct, uint } from '../schema.ts';
 
 /**
- * Fields of a read (Go's QueryOptions). Region is required. MinQueryIndex > 0 makes it a blocking query of at most
- * MaxQueryTime nanoseconds (0: 300 s). AuthToken: ACL secret, workload identity or node secret. PassedOn: it comes from
- * another region, and goes to no third one.
+ * The schema fields common to all read RPC requests (Nomad's QueryOptions). Region is required. A MinQueryIndex above 0
+ * makes it a blocking query of at most MaxQueryTime nanoseconds (0 means 300 s). AuthToken is an ACL secret, workload
+ * identity or node secret. PassedOn marks a request from another region, which is not forwarded to a third one.
  */
 export const queryOptions = {
   Region: str,
@@ -25,7 +25,7 @@ export const queryOptions = {
   PassedOn: opt(bool),
 } as const;
 
-/** Fields of a write (Go's WriteRequest). */
+/** The schema fields common to all write RPC requests (Nomad's WriteRequest). */
 export const writeRequest = {
   Region: str,
   Namespace: str,
@@ -40,7 +40,7 @@ export const writeRequest = {
  * the leader.
  */
 export const queryMeta = { Index: uint, LastContact: duration, KnownLeader: bool, NextToken: str } as const;
-/** The metadata fields of a write's reply. */
+/** The schema fields common to all write RPC replies (Nomad's WriteMeta). */
 export const writeMeta = { Index: uint } as const;
 
 /** The request field that selects a list's sort order by name. The reply's Total then counts the rows of all pages. */
@@ -64,14 +64,14 @@ export const WriteMeta = struct('WriteMeta', writeMeta);
 /** The fields common to all write replies. */
 export interface WriteMeta extends Static<typeof WriteMeta> {}
 
-/** A read request without fields of its own. */
+/** A read RPC request with only the common query options, such as region and ACL token. */
 export const GenericRequest = struct('GenericRequest', { ...queryOptions });
-/** A write reply without fields of its own. */
+/** A write RPC reply with only the common write metadata. */
 export const GenericResponse = struct('GenericResponse', { ...writeMeta });
 /** A read that takes nothing but the options of every read. */
 export interface GenericRequest extends Static<typeof GenericRequest> {}
 
-/** Finds the node of an allocation; undefined: there is none. */
+/** A function that returns the ID of an allocation's node, or undefined if there is none. */
 export type NodeOfAlloc = (allocId: string) => string | undefined;
 
 /** The declaration of an RPC method with one request and one reply. */
@@ -114,8 +114,8 @@ function effectOf(request: Schema): 'read' | 'write' {
 }
 
 /**
- * A call that stays open and carries frames. Frames are plain objects of the declared shapes; `bytes` inside a frame
- * (see `rawBytes`) are Uint8Array, not base64.
+ * The declaration of a streaming RPC method, which stays open and carries frames. Frames are plain objects of the
+ * declared shapes; `bytes` inside a frame (see `rawBytes`) are Uint8Array, not base64.
  */
 export interface StreamMethod<Request extends Schema = Schema, Name extends string = string> {
   readonly name: Name;
@@ -140,7 +140,7 @@ export function streamMethod<const Name extends string, Request extends Schema>(
   return { name, access, ...shape };
 }
 
-/** []byte inside a stream frame: Uint8Array in memory. */
+/** Schema of a Go []byte in a streaming RPC frame, which is held as a Uint8Array instead of a base64 string. */
 export const rawBytes: Schema<Uint8Array | null> & { readonly kind: 'bytes'; readonly raw: true } = {
   kind: 'bytes',
   raw: true,

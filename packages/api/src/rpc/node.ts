@@ -73,7 +73,10 @@ export const Node_Register = method('Node.Register', bindsNode(clientOnly('write
   reply: NodeUpdateResponse,
   actsFor: ({ Node }) => [Node?.ID ?? ''],
 });
-/** Signs a token by which servers let a new node in. TTL: 0 for the servers' default; NodeName: '' for any. */
+/**
+ * RPC that signs an introduction token, with which a new client node registers. A TTL of 0 means the servers' default,
+ * and a NodeName of '' allows any name.
+ */
 export const ACL_CreateClientIntroductionToken = method(
   'ACL.CreateClientIntroductionToken',
   writes('node:write', 'none'),
@@ -87,7 +90,10 @@ export const ACL_CreateClientIntroductionToken = method(
     reply: struct('ACLCreateClientIntroductionTokenResponse', { JWT: str, ...writeMeta }),
   },
 );
-/** The heartbeat. UpdatedAt (Unix seconds) is set by the server. Instance: `instanceAttribute` of the node. */
+/**
+ * RPC with which a client node sends its heartbeat and status. The server sets UpdatedAt (Unix seconds). Instance
+ * identifies the current run of the agent (see `instanceAttribute`).
+ */
 export const Node_UpdateStatus = method('Node.UpdateStatus', bindsNode(clientOnly('write')), {
   request: struct('NodeUpdateStatusRequest', {
     NodeID: str,

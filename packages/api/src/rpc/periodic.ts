@@ -14,7 +14,7 @@ export const PeriodicForceResponse = struct('PeriodicForceResponse', {
 });
 export interface PeriodicForceResponse extends Static<typeof PeriodicForceResponse> {}
 
-/** Launches the job now, whatever its schedule and its running children say. */
+/** RPC that launches a periodic job immediately, regardless of its schedule and of any running child jobs. */
 export const Periodic_Force = method('Periodic.Force', writes(anyOf('dispatch-job', 'submit-job')), {
   request: struct('PeriodicForceRequest', { JobID: str, ...writeRequest }),
   reply: PeriodicForceResponse,

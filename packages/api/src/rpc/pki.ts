@@ -44,7 +44,7 @@ export const Pki_IssueCli = method('Pki.IssueCli', manages, {
   request: struct('PkiIssueCliRequest', { RequestPEM: str, Label: str, TTL: duration, ...writeRequest }),
   reply: struct('PkiIssueCliResponse', { Issued: ptr(IssuedCertificate), ...writeMeta }),
 });
-/** Blocking query for the trust bundle. */
+/** Blocking query RPC for the region's trusted CA certificates and revocation list. */
 export const Pki_Bundle = method('Pki.Bundle', readsWithClients(readsShared('operator:read')), {
   request: GenericRequest,
   reply: struct('PkiBundleResponse', { Bundle: ptr(TrustBundle), ...queryMeta }),
@@ -64,6 +64,7 @@ export const Pki_Status = method('Pki.Status', readsShared('operator:read'), {
     ...queryMeta,
   }),
 });
+/** RPC that lists the certificates that the region's built-in CA has issued. */
 export const Pki_ListCertificates = method('Pki.ListCertificates', readsShared('operator:read'), {
   request: struct('PkiListRequest', { ...queryOptions }),
   reply: struct('PkiListResponse', { Certificates: list(PkiCertificate), ...queryMeta }),
@@ -96,6 +97,10 @@ export const Pki_Revoke = method('Pki.Revoke', manages, {
   }),
   reply: struct('PkiRevokeResponse', { Serials: list(str), ...writeMeta }),
 });
+/**
+ * RPC that creates a join token, which a new client or server exchanges for its TLS certificate. The token is returned
+ * only this once.
+ */
 export const Pki_CreateJoinToken = method('Pki.CreateJoinToken', manages, {
   request: struct('JoinTokenCreateRequest', {
     /** `client` or `server`. */
@@ -109,16 +114,21 @@ export const Pki_CreateJoinToken = method('Pki.CreateJoinToken', manages, {
   /** Token: the only time it is shown */
   reply: struct('JoinTokenCreateResponse', { Token: str, Stub: ptr(JoinTokenStub), ...writeMeta }),
 });
+/** RPC that lists the join tokens with which new machines get a TLS certificate, without their secrets. */
 export const Pki_ListJoinTokens = method('Pki.ListJoinTokens', readsShared('management', 'list'), {
   request: GenericRequest,
   reply: struct('JoinTokenListResponse', { Tokens: list(JoinTokenStub), ...queryMeta }),
 });
+/** RPC that deletes a join token, so that new machines can no longer exchange it for a TLS certificate. */
 export const Pki_DeleteJoinToken = method('Pki.DeleteJoinToken', manages, {
   request: struct('JoinTokenDeleteRequest', { ID: str, ...writeRequest }),
   reply: GenericResponse,
 });
 
-/** Exchanges a join token for a certificate, on the join channel. */
+/**
+ * RPC with which a new machine exchanges a join token for its TLS certificate, over a connection that requires no
+ * client certificate.
+ */
 export const Join_Claim = method(
   'Join.Claim',
   { ...openWrites, envelope: 'ServerJoin.Claim' },
@@ -144,8 +154,8 @@ export const Join_Claim = method(
   },
 );
 /**
- * Issues a new certificate, on the join channel, to a machine whose certificate expired and that proves it still has
- * the key.
+ * RPC that issues a new certificate to a machine whose certificate expired and that proves it still has the key, over a
+ * connection that requires no client certificate.
  */
 export const Join_Rejoin = method(
   'Join.Rejoin',

@@ -49,10 +49,18 @@ export const ServerJoin_Renew = method('ServerJoin.Renew', writesBetweenServers,
   request: struct('PassedRenew', { Request: ptr(Pki_Renew.request), ...callerFields }),
   reply: Pki_Renew.reply,
 });
+/**
+ * RPC with which a server forwards a new machine's request to exchange a join token for a certificate (`Join.Claim`) to
+ * the leader.
+ */
 export const ServerJoin_Claim = method('ServerJoin.Claim', writesBetweenServers, {
   request: struct('PassedClaim', { Request: ptr(Join_Claim.request), ...callerFields }),
   reply: Join_Claim.reply,
 });
+/**
+ * RPC with which a server forwards a machine's request to replace its expired certificate (`Join.Rejoin`) to the
+ * leader.
+ */
 export const ServerJoin_Rejoin = method('ServerJoin.Rejoin', writesBetweenServers, {
   request: struct('PassedRejoin', { Request: ptr(Join_Rejoin.request), ...callerFields }),
   reply: Join_Rejoin.reply,

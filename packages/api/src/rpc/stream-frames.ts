@@ -24,6 +24,7 @@ export const SnapshotSaveResponse = struct('SnapshotSaveResponse', {
   ...queryMeta,
 });
 export interface SnapshotSaveResponse extends Static<typeof SnapshotSaveResponse> {}
+/** The reply frame of the RPC that restores a state snapshot, with an error code and message if it failed. */
 export const SnapshotRestoreResponse = struct('SnapshotRestoreResponse', {
   ErrorCode: opt(int),
   ErrorMsg: opt(str),
@@ -31,7 +32,10 @@ export const SnapshotRestoreResponse = struct('SnapshotRestoreResponse', {
 });
 export interface SnapshotRestoreResponse extends Static<typeof SnapshotRestoreResponse> {}
 
-/** Input of Allocations.Exec; all null is a keep-alive. */
+/**
+ * A frame that the caller sends to a command running in a task (`Allocations.Exec`): setup, stdin data or a terminal
+ * size. A frame whose fields are all null is a keep-alive.
+ */
 export const ExecInput = struct('ExecStreamingRequestInput', {
   Setup: ptr(struct('ExecSetup', { Version: int })),
   Stdin: ptr(struct('ExecStdin', { Data: rawBytes, Close: bool })),

@@ -40,6 +40,7 @@ export const Variables_Apply = method('Variables.Apply', writes('variables:write
     ...writeMeta,
   }),
 });
+/** RPC that renews the TTL of a held lock on a Nomad variable. */
 export const Variables_RenewLock = method('Variables.RenewLock', writes('variables:write'), {
   request: struct('VariablesRenewLockRequest', { Path: str, LockID: str, ...writeRequest }),
   reply: struct('VariablesRenewLockResponse', { VarMeta: ptr(VariableMetadata), ...writeMeta }),
@@ -65,7 +66,10 @@ export const Keyring_Delete = method('Keyring.Delete', manages, {
   request: struct('KeyringDeleteRootKeyRequest', { KeyID: str, Force: bool, ...writeRequest }),
   reply: GenericResponse,
 });
-/** Public signing keys as JSON Web Keys, and how long they may be kept, in nanoseconds. */
+/**
+ * RPC that returns the public keys that verify workload identities, as JSON Web Keys, and how long they may be cached,
+ * in nanoseconds.
+ */
 export const Keyring_ListPublic = method('Keyring.ListPublic', open, {
   request: GenericRequest,
   reply: struct('KeyringListPublicResponse', {
@@ -80,7 +84,7 @@ export const Keyring_GetConfig = method('Keyring.GetConfig', open, {
   reply: struct('KeyringGetConfigResponse', { Issuer: str, ...queryMeta }),
 });
 const handle = { WorkloadIdentifier: str, IdentityName: str } as const;
-/** A client asks for the tokens of its own allocations' tasks. */
+/** RPC with which a client gets signed workload identity JWTs for its own allocations. */
 export const Alloc_SignIdentities = method('Alloc.SignIdentities', clientOnly('write'), {
   request: struct('AllocIdentitiesRequest', {
     Identities: list(struct('WorkloadIdentityRequest', { AllocID: str, ...handle })),

@@ -5,7 +5,10 @@ import { showToast } from '../design/index.ts';
 import { type LiveCache, useLiveCache } from '../live/index.ts';
 import { problemMessage } from './problem.tsx';
 
-/** Runs a write request, shows `done` as a toast and refreshes live queries. Rethrows failures with a readable message. */
+/**
+ * Runs an API write for the web UI, shows `done` as a toast and refreshes the displayed data. Rethrows failures with a
+ * readable message.
+ */
 export async function change<T>(live: LiveCache, run: () => Promise<T>, done: string): Promise<T> {
   try {
     const result = await run();

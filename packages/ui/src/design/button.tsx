@@ -29,6 +29,7 @@ interface ButtonProps extends ButtonStyle {
 const classOf = ({ kind = 'plain', small }: ButtonStyle, iconOnly: boolean): string =>
   `button ${kind}${small ? ' small' : ''}${iconOnly ? ' square' : ''}`;
 
+/** The web UI's standard button, with an optional icon, a busy state and a tooltip that explains why it is disabled. */
 export function Button(props: ButtonProps): JSX.Element {
   const { children, icon, label, disabledReason, busy, onClick, pressed } = props;
   const stopped = disabledReason !== undefined || busy === true;

@@ -52,6 +52,7 @@ const paths = {
   pin: 'M6 2.5h4l-.5 4 2 2.5h-7l2-2.5ZM8 9v4.5',
 } as const;
 
+/** The name of an icon in the web UI's icon set. */
 export type IconName = keyof typeof paths;
 
 /** A decorative SVG icon, hidden from screen readers. */

@@ -3,7 +3,7 @@
 
 import type { LiveEvent } from './event.ts';
 
-/** Selects the events that invalidate a query. */
+/** Selects the event stream events, by topic and object ID, that make the web UI refetch a cached API response. */
 export interface EventFilter {
   readonly topics: readonly string[];
   /** Restricts the filter to events about this object. */

@@ -15,7 +15,7 @@ interface CacheEntry {
   drop?: ReturnType<typeof setTimeout> | undefined;
 }
 
-/** An API request whose response is kept current. */
+/** An API request whose response the web UI keeps current, by refetching it after events or at an interval. */
 export interface QueryRequest<R extends Route> {
   readonly route: R;
   readonly input: RouteInput<R>;
@@ -24,7 +24,9 @@ export interface QueryRequest<R extends Route> {
   readonly about: string | undefined;
 }
 
-/** A component's handle on a live query: read its state, refetch it, or unsubscribe. */
+/**
+ * A UI component's subscription to an automatically refreshed API response: read its state, refetch it, or unsubscribe.
+ */
 export interface QuerySubscription<T> {
   readonly state: () => QueryState<T>;
   readonly retry: () => void;

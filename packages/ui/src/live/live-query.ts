@@ -5,15 +5,18 @@ import type { ApiReply } from '@serai/api';
 import type { LiveEvent } from './event.ts';
 import { type EventFilter, matchesFilter } from './event-filter.ts';
 
-/** How long events are collected before a refetch, in milliseconds. */
+/** How long the web UI collects event stream events before it refetches an affected API response, in milliseconds. */
 export const batchMs = 250;
-/** Minimum time between the starts of two fetches of one query, in milliseconds. */
+/**
+ * Minimum time between the starts of two fetches of one automatically refreshed API response in the web UI, in
+ * milliseconds.
+ */
 export const minIntervalMs = 1000;
 /** Slow queries are refetched less often: at least this multiple of their duration apart. */
 const backoffFactor = 4;
 const retryMs = [1000, 2000, 5000, 10_000] as const;
 
-/** The state of a live query: its latest value and error. */
+/** The latest value and error of an API response that the web UI refreshes automatically. */
 export interface QueryState<T> {
   /** The last successful response. It is kept when a later fetch fails. */
   readonly value?: T;

@@ -25,7 +25,10 @@ export interface LiveResult<T> extends QueryState<T> {
   readonly retry: () => void;
 }
 
-/** Options of `useLive`. */
+/**
+ * Options of the `useLive` hook, which keeps an API response current: a polling interval, and the object whose events
+ * trigger a refetch.
+ */
 export interface LiveOptions {
   /** Polling interval in milliseconds, for data that has no events, such as memory usage. */
   readonly everyMs?: number;

@@ -5,7 +5,7 @@ import type { AllocListStub, JobOverview, NodeListStub } from '@serai/api';
 import type { BarSegment, Tone } from '../design/index.ts';
 import { allocationStrings, jobStateStrings, stateStrings as strings } from '../strings/objects.ts';
 
-/** The label and tone with which an object's status is displayed. */
+/** The label and severity color with which the web UI shows the status of a job, allocation, node or deployment. */
 export interface StatusDisplay {
   readonly tone: Tone;
   readonly label: string;

@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of an allocation's detail page and its tabs. */
 export const allocationPageStrings = {
   title: pageTitles.allocation,
   views: {

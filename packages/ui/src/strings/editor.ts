@@ -22,6 +22,7 @@ const phrases = {
   go: 'Go',
 };
 
+/** UI strings of the code editor for job files and ACL policies. */
 export const editorStrings = {
   phrases,
   keys: 'Ctrl-F to find, Ctrl-Z to undo, Tab to leave the editor.',

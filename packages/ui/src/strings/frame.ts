@@ -66,6 +66,7 @@ export const frameStrings = {
   tokenExpires: 'Your token expires',
 } as const;
 
+/** UI strings of the web UI's sign-in page and dialog. */
 export const signInStrings = {
   title: 'Sign in to Serai',
   byCommand: 'Run this command where your CLI is signed in to open a signed-in browser:',

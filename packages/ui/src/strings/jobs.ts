@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the job list and of the header and tabs of a job's page. */
 export const jobStrings = {
   title: pageTitles.jobs,
   run: pageTitles.run,
@@ -50,6 +51,7 @@ export const jobStrings = {
   links: 'Links',
 } as const;
 
+/** UI strings of a job's overview tab, including the explanation of placement failures. */
 export const jobOverviewStrings = {
   unplaced: (group: string, missing: number): string =>
     `${pluralize(missing, 'allocation')} of “${group}” can’t be placed`,
@@ -115,6 +117,7 @@ export const versionStrings = {
   edit: 'Edit this version',
 } as const;
 
+/** UI strings of the deployments tab of a job's page. */
 export const deploymentStrings = {
   none: 'No deployments yet',
   noneHint: 'A service job gets a deployment for each version that changes its allocations.',
@@ -150,6 +153,7 @@ export const launchStrings = {
   hint: 'Upcoming launches of all periodic jobs, in the time zone from your settings.',
 } as const;
 
+/** UI strings of the page that dispatches a parameterized job. */
 export const dispatchStrings = {
   title: (job: string): string => `Dispatch ${job}`,
   hint: 'Each dispatch creates a child job with these values.',
@@ -162,6 +166,7 @@ export const dispatchStrings = {
   notParameterized: 'This job is not parameterized',
 } as const;
 
+/** UI strings of the page on which a job file is edited, planned and run. */
 export const jobEditorStrings = {
   title: pageTitles.run,
   editTitle: (job: string): string => `Edit ${job}`,

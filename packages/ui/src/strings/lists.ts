@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the filters and columns that the allocation, evaluation, deployment and service lists share. */
 export const listStrings = {
   search: 'Job name',
   anyState: 'Any state',
@@ -17,6 +18,7 @@ export const listStrings = {
   lastExit: 'Last exit',
 } as const;
 
+/** UI strings of the page that lists scheduler evaluations and shows their details. */
 export const evaluationStrings = {
   title: pageTitles.evaluations,
   one: 'Evaluation',
@@ -61,6 +63,7 @@ export const evaluationStrings = {
   } as Readonly<Record<string, string>>,
 } as const;
 
+/** UI strings of the page that lists the deployments of all jobs. */
 export const deploymentStrings = {
   title: pageTitles.deployments,
   id: 'Deployment',
@@ -71,6 +74,7 @@ export const deploymentStrings = {
   noneHint: 'A service job with rolling updates gets a deployment for each version.',
 } as const;
 
+/** UI strings for registered services, their instances and their health checks. */
 export const serviceStrings = {
   title: pageTitles.services,
   name: 'Service',

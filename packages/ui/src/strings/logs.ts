@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the task log viewer. */
 export const logStrings = {
   title: pageTitles.logs,
   last: (allocation: string): string => `Recent output of ${allocation}`,
@@ -41,6 +42,7 @@ export const logStrings = {
   unreadable: 'Some logs can’t be read',
 } as const;
 
+/** UI strings of the browser terminal that runs a command in a task. */
 export const terminalStrings = {
   leave: 'Press Shift-Tab to leave the terminal',
   title: pageTitles.terminal,

@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** UI strings of the page that shows all client nodes as a map or a list. */
 export const nodeStrings = {
   title: pageTitles.nodes,
   join: pageTitles.join,
@@ -40,6 +41,7 @@ export const nodeStrings = {
     `${filled} · ${pluralize(allocations, 'allocation')}`,
 } as const;
 
+/** UI strings of a client node's detail page. */
 export const nodePageStrings = {
   views: { allocations: 'Allocations', attributes: 'Attributes', meta: 'Metadata', events: 'Events' },
   sections: 'Node sections',
@@ -120,6 +122,7 @@ export const impactStrings = {
     `${pluralize(count, 'allocation')} that you don’t have permission to see`,
 } as const;
 
+/** UI strings of the page that shows the cluster's servers and their health. */
 export const serverStrings = {
   title: pageTitles.servers,
   allHealthy: (spare: number): string =>

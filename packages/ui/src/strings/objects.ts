@@ -4,6 +4,7 @@
 import { pluralize } from './count.ts';
 import { pageTitles } from './pages.ts';
 
+/** The web UI's label for each health state of a job, such as `degraded` or `scaled-down`. */
 export const jobStateStrings: Readonly<Record<string, string>> = {
   failing: 'failing',
   failed: 'failed',
@@ -21,7 +22,7 @@ export const jobStateStrings: Readonly<Record<string, string>> = {
   stopped: 'stopped',
 };
 
-/** UI strings for the statuses of objects. */
+/** The web UI's labels for the statuses of allocations, nodes, deployments and job launches. */
 export const stateStrings = {
   allocations: {
     running: 'running',
@@ -63,6 +64,7 @@ export const stateStrings = {
   launches: { running: 'running', pending: 'pending', dead: 'finished' },
 } as const;
 
+/** UI strings of allocation tables: column headings, and descriptions of how a task exited. */
 export const allocationStrings = {
   title: pageTitles.allocations,
   columns: {
@@ -84,6 +86,7 @@ export const allocationStrings = {
   outOfMemory: 'killed: out of memory',
 } as const;
 
+/** UI strings of the diff between two job versions. */
 export const diffStrings = {
   none: 'No changes.',
   added: 'added',
@@ -94,6 +97,7 @@ export const diffStrings = {
   nothing: '(empty)',
 } as const;
 
+/** UI strings of the buttons and dialogs that act on a job or deployment, such as stop, restart and roll back. */
 export const actionStrings = {
   stop: 'Stop',
   stopTitle: (name: string): string => `Stop ${name}?`,
@@ -152,5 +156,5 @@ export const actionStrings = {
   rescheduling: 'Rescheduling the job',
 } as const;
 
-/** Strings of one entry in a list of changes. */
+/** UI strings of one entry in the history of cluster changes. */
 export const changeStrings = { by: 'by' } as const;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Page titles for the navigation, the window and the page headers. Kept apart from other strings, which load with their page.
 
+/** The titles of the web UI's pages, for the navigation menu, the browser window and page headers. */
 export const pageTitles = {
   home: 'Overview',
   jobs: 'Jobs',

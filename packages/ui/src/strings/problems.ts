@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings for failed requests: what happened and what to do.
 
-/** UI strings for errors and issues that need attention. */
+/** UI strings for failed API requests: what happened and what to do. */
 export const problemStrings = {
   offline: 'The agent is not responding',
   offlineHint: 'It may be restarting, or the network may be down. Retrying automatically.',

@@ -85,6 +85,7 @@ export const accessStrings = {
   choosePolicies: 'Choose at least one policy or role.',
 } as const;
 
+/** UI strings of the page on which an ACL policy is edited and tested. */
 export const policyStrings = {
   rules: 'Rules',
   example: `namespace "default" {
@@ -121,6 +122,7 @@ export const whoCanStrings = {
   tasks: (job: string): string => `tasks of ${job}`,
 } as const;
 
+/** UI strings of the list of signed-in browser sessions. */
 export const sessionStrings = {
   none: 'No one is signed in',
   columns: { token: 'Token', address: 'From', browser: 'Browser', since: 'Signed in', expires: 'Expires' },
@@ -129,6 +131,7 @@ export const sessionStrings = {
   signedOut: 'Session signed out',
 } as const;
 
+/** UI strings of the page that lists the certificates issued by the built-in CA. */
 export const certificateStrings = {
   title: pageTitles.certificates,
   none: 'This cluster has no built-in CA',
@@ -183,6 +186,7 @@ export const joinStrings = {
   deleted: 'Join token deleted',
 } as const;
 
+/** UI strings of the audit log page. */
 export const auditStrings = {
   title: pageTitles.audit,
   all: 'All',
@@ -222,6 +226,7 @@ export const auditStrings = {
   export: 'Export',
 } as const;
 
+/** UI strings of the pages that list and edit Nomad variables. */
 export const variableStrings = {
   title: pageTitles.variables,
   find: 'Path prefix',

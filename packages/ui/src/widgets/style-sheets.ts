@@ -2,7 +2,10 @@
 // xterm.js and CodeMirror create style elements, which the Content Security Policy forbids. Constructed style sheets are allowed, so
 // they are substituted. (xterm's `documentOverride` option doesn't cover all of its parts.)
 
-/** Runs `open` and turns every style element that it creates into a constructed style sheet. */
+/**
+ * Runs `open` and turns every style element that it creates into a constructed style sheet, because the web UI's
+ * Content Security Policy forbids the style elements of xterm.js and CodeMirror.
+ */
 export function withStyleSheets<T>(page: Document, open: () => T): T {
   const create = page.createElement.bind(page);
   page.createElement = ((name: string) =>

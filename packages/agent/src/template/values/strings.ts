@@ -20,6 +20,7 @@ export function splitText(text: string, by: string): string[] {
   return parts;
 }
 
+/** Removes the suffix `end` from `text` if it is present, like Go's `strings.TrimSuffix`. */
 export function trimSuffix(text: string, end: string): string {
   return end !== '' && text.endsWith(end) ? text.slice(0, -end.length) : text;
 }

@@ -2,7 +2,7 @@
 // Go's values as templates see them. Structs and maps keep the data that they were converted from, for `json`. Strings may
 // hold raw bytes (see bytes.ts).
 
-/** A function of the template language, or a method of a value. */
+/** A function that Go templates can call, or a method of a template value, with its argument limits and cost. */
 export interface TemplateFunction {
   readonly min: number;
   readonly max: number;
@@ -33,7 +33,7 @@ export class GoNumber {
   }
 }
 
-/** time.Duration */
+/** A Go `time.Duration` value in a template, in nanoseconds. */
 export class GoDuration {
   readonly nanoseconds: number;
   constructor(nanoseconds: number) {
@@ -137,10 +137,12 @@ export type Value =
   | GoStruct
   | GoMap;
 
+/** Whether a Go template value is a slice. */
 export function isList(value: Value): value is readonly Value[] {
   return Array.isArray(value);
 }
 
+/** Whether a Go template value is nil: either an untyped nil (`undefined`) or a nil pointer (`null`). */
 export function isNil(value: Value): value is undefined | null {
   return value === undefined || value === null;
 }

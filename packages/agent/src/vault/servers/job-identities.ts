@@ -46,8 +46,9 @@ function withIdentity(task: Task, find: FindVault): Task {
 export const vaultIdentityName = (cluster: string): string => `vault_${cluster || 'default'}`;
 
 /**
- * The `default_identity.extra_claims` of all Vault clusters. A role may trust them, so no identity of a job may choose their
- * values. Where clusters define the same claim, the cluster that the identity is named for wins.
+ * Returns the extra workload identity claims that operators set in `default_identity.extra_claims` of all Vault
+ * clusters. A Vault role may trust them, so no identity of a job may choose their values. Where clusters define the
+ * same claim, the cluster that the identity is named for wins.
  */
 export function operatorClaims(
   clusters: readonly VaultClusterOptions[],
@@ -69,7 +70,7 @@ function workloadIdentity(Name: string, identity: VaultIdentity): WorkloadIdenti
 
 const vaultFunction = /\b(secret|secrets|pkiCert)\s+["`$(]/;
 
-/** Whether an embedded template calls `secret`, `secrets` or `pkiCert`. */
+/** Whether a task's embedded template reads from Vault, by calling `secret`, `secrets` or `pkiCert`. */
 export function readsVault({ EmbeddedTmpl: text, LeftDelim, RightDelim }: Template): boolean {
   if (!vaultFunction.test(text)) return false;
   const [, ...actions] = text.split(LeftDelim || '{{');

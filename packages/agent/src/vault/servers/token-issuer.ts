@@ -32,6 +32,7 @@ const vaultContactMs = 30_000;
 /** Delay after a failed renewal. */
 const renewBackoff: JitteredBackoff = { minMs: 5_000, maxMs: 30_000, factor: 1.25, jitter: [1, 2] };
 
+/** Dependencies of `VaultTokenIssuer`, with which a server creates and revokes Vault tokens for tasks. */
 export interface VaultTokenIssuerDependencies {
   readonly vault: VaultCaller;
   readonly clock: Clock;

@@ -7,6 +7,7 @@ import type { VaultServer } from '../vault-transport.ts';
 import type { VaultClusterOptions } from './options.ts';
 import { VaultTokenIssuer } from './token-issuer.ts';
 
+/** Dependencies of `VaultClusters`, a server's registry of its configured Vault clusters. */
 export interface VaultClustersDependencies {
   readonly clock: Clock;
   readonly random: Random;

@@ -29,7 +29,7 @@ export interface VaultLeaseRecord {
   readonly sinceMs: number;
 }
 
-/** Storage for one task's leased secrets, keyed by the template dependency. */
+/** Storage for one task's leased Vault secrets across agent restarts, keyed by the template lookup that read them. */
 export interface VaultLeaseStore {
   load(key: string): Promise<VaultLeaseRecord | undefined>;
   store(key: string, record: VaultLeaseRecord): Promise<void>;

@@ -12,7 +12,7 @@ const certificateTo = 0.93;
 /** Minimum time in milliseconds between two reads of a secret, however short its lease. */
 const leastReadMs = 1_000;
 
-/** Inputs for computing when a secret is read again. */
+/** The current time, jitter and lease settings that decide when a template reads a Vault secret again. */
 export interface SecretRefreshInputs {
   readonly nowMs: number;
   /** Jitter, 0 ≤ x < 1. */

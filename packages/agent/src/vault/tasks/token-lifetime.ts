@@ -15,7 +15,7 @@ export interface VaultLease {
   readonly sinceMs: number;
 }
 
-/** What to do next with a lease, and after how long. */
+/** Whether to renew or replace a task's Vault token next, or do nothing, and after how many milliseconds. */
 export type LeaseStep =
   | { readonly kind: 'none' }
   | { readonly kind: 'renew' | 'replace'; readonly afterMs: number };

@@ -21,6 +21,7 @@ export interface VaultSession {
   recheck(): void;
 }
 
+/** Dependencies of `VaultSource`, which reads Vault secrets for a task's templates and renews their leases. */
 export interface VaultSourceDependencies {
   /** Returns the task's session. @throws AppError for a task without a `vault` block */
   readonly vault: () => VaultSession;

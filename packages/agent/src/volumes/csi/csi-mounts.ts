@@ -27,6 +27,7 @@ const releaseBackoff: Backoff = { minMs: 500, maxMs: tidyPeriodMs };
 /** Whether a plugin's error means that there is nothing to undo. */
 const isGone = (error: unknown): boolean => error instanceof AppError && error.code === 'not-found';
 
+/** Dependencies of `CsiMounts`, which claims and mounts CSI volumes for a node's allocations. */
 export interface CsiMountsDependencies {
   readonly plugins: CsiPlugins;
   readonly store: CsiMountStore;

@@ -35,6 +35,7 @@ export interface RunningCsiPlugin extends CsiPluginTask {
   sinceIso: string;
 }
 
+/** Dependencies of `CsiPlugins`, the registry of the CSI plugins that run on a node. */
 export interface CsiPluginsDependencies {
   readonly clock: Clock;
   readonly log: Logger;

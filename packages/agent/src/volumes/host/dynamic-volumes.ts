@@ -16,6 +16,7 @@ interface MadeRecord {
   readonly made: CreatedHostVolume;
 }
 
+/** Dependencies of `DynamicHostVolumes`, which creates, deletes and persists a node's dynamic host volumes. */
 export interface DynamicHostVolumesDependencies {
   readonly plugins: HostVolumePlugins;
   readonly exists: (path: string) => Promise<boolean>;

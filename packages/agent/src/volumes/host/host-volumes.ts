@@ -19,6 +19,7 @@ export interface HostVolumeOptions {
 /** The host volumes that a node advertises, by name. */
 export type AdvertisedHostVolumes = Readonly<Record<string, Static<typeof ClientHostVolumeConfig>>>;
 
+/** Dependencies and callbacks of `HostVolumes`, which tracks the availability of a node's host volumes. */
 export interface HostVolumesDependencies {
   readonly clock: Clock;
   readonly log: Logger;

@@ -21,6 +21,7 @@ export interface CreatedHostVolume {
   readonly bytes: number;
 }
 
+/** The directories in which a client finds dynamic host volume plugins and has them create volumes. */
 export interface VolumePluginsOptions {
   /** Directory in which volumes are created. */
   readonly volumesDir: string;
@@ -28,6 +29,7 @@ export interface VolumePluginsOptions {
   readonly pluginDir: string;
 }
 
+/** The process supervisor and clock with which a client runs dynamic host volume plugins. */
 export interface VolumePluginsDependencies {
   /** Runs plugin executables. Without it, only `mkdir` works. */
   readonly supervisor: Pick<Supervisor, 'open'> | undefined;

@@ -28,7 +28,7 @@ export interface LogRequest {
 /** Maximum parsing time before yielding to the browser, in milliseconds. Buffered chunks would otherwise block rendering. */
 const workMs = 8;
 
-/** Dependencies of a log feed. */
+/** The API client, line buffer, abort signal and change callback with which the web UI streams a job's logs. */
 export interface LogFeedDependencies {
   readonly client: ApiClient;
   readonly buffer: LogBuffer;

@@ -19,7 +19,7 @@ export interface JobDraft {
   readonly flags: Readonly<Record<string, string>> | null;
 }
 
-/** A draft together with its parsed job and plan result. */
+/** The contents of the web UI's job editor, together with the parsed job and its scheduler plan. */
 export interface PlannedJob {
   readonly draft: JobDraft;
   readonly job: Input<JobSpec>;
@@ -69,7 +69,7 @@ async function parse({ source, variables, flags }: JobDraft): Promise<Input<JobS
 
 const namespaceOf = (job: Input<JobSpec>): string => job?.Namespace || 'default';
 
-/** Parses a draft and requests its plan, with a diff. */
+/** Parses the contents of the web UI's job editor and requests the job's scheduler plan, with a diff. */
 export async function plan(draft: JobDraft): Promise<PlannedJob> {
   const job = await parse(draft);
   const result = await client().value(routes.jobs.plan, {

@@ -31,7 +31,10 @@ export type NodeSet = ReadonlyMap<string, MapNode>;
 
 const order = new Intl.Collator('en', { numeric: true });
 
-/** Applies a delta, returning the same set if it is empty. Sorts only after additions or renames, because that can take over a frame. */
+/**
+ * Applies a node update from the server to the web UI's node map, returning the same set if nothing changed. Sorts only
+ * after additions or renames, because that can take longer than one animation frame.
+ */
 export function applyNodeChanges(before: NodeSet, map: NodeMap): NodeSet {
   const ids = map.ID ?? [];
   const removed = map.Gone ?? [];

@@ -126,7 +126,10 @@ export interface NetworkNamespaceManager {
   destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void>;
 }
 
-/** The empty task setup, to which hooks add. */
+/**
+ * A task's start settings with no environment variables, user, mounts, devices or network. The client's task hooks add
+ * to it.
+ */
 export const emptyTaskSetup: TaskSetup = { env: {}, user: null, mounts: [], devices: [], network: null };
 
 /** Everything that a driver needs to start a task. */

@@ -23,6 +23,7 @@ const factories: Readonly<Record<string, DriverFactory>> = {
   raw_exec: rawExecDriver,
 };
 
+/** The `plugin` blocks and client settings from which a client's task drivers are created. */
 export interface DriverRegistryOptions
   extends Pick<DriverDependencies, 'chroot' | 'clientOptions' | 'privatePaths'> {
   /** Plugin configuration by driver name. Unknown names are ignored. */

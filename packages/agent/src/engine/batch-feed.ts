@@ -12,7 +12,9 @@ const maxBatches = 4096;
 /** Default maximum size in bytes of the recent batches kept for lagging followers. The oldest are dropped first. */
 const defaultMaxBytes = 4 * 1024 * 1024;
 
-/** A bounded buffer of recently committed batches, which followers read in order. */
+/**
+ * A bounded buffer of the write batches that a storage engine recently committed, which follower servers read in order.
+ */
 export class BatchFeed {
   readonly #recent: { readonly batch: CommittedBatch; readonly bytes: number }[] = [];
   readonly #waiting = new Set<() => void>();

@@ -11,18 +11,21 @@ const deletion = 0xffff_ffff;
 const entryBytes = 8;
 const indexBytes = 8;
 
-/** Returns the encoded size in bytes of a batch with these changes. */
+/** Returns the encoded size in bytes of a storage engine's write batch with these row changes. */
 export function batchPayloadBytes(changes: readonly Change[]): number {
   return indexBytes + changesBytes(changes);
 }
 
-/** Encodes a batch into `payload`, which must have the size that `batchPayloadBytes` returns. */
+/**
+ * Encodes a storage engine's committed write batch into `payload`, which must have the size that `batchPayloadBytes`
+ * returns.
+ */
 export function writeBatch(payload: Buffer, { index, changes }: CommittedBatch): void {
   payload.writeBigUInt64LE(BigInt(index), 0);
   writeChanges(payload, changes, indexBytes);
 }
 
-/** Encodes a block of rows as a frame payload. */
+/** Encodes a block of a storage engine's key-value rows as the payload of one frame in a checkpoint or snapshot. */
 export function encodeRows(rows: readonly Row[]): Buffer {
   return writeChanges(Buffer.allocUnsafe(changesBytes(rows)), rows, 0);
 }
@@ -48,17 +51,23 @@ function writeChanges(bytes: Buffer, changes: readonly Change[], start: number):
   return bytes;
 }
 
-/** Returns the index of an encoded batch, or -1 if the payload is too short. */
+/** Returns the commit index of a storage engine's encoded write batch, or -1 if the payload is too short. */
 export function batchIndexOf(payload: Buffer): number {
   return payload.length < 8 ? -1 : Number(payload.readBigUInt64LE(0));
 }
 
-/** Decodes a batch from a frame payload. @throws AppError `invalid` */
+/**
+ * Decodes a storage engine's write batch, its index and row changes, from a log frame's payload. @throws AppError
+ * `invalid`
+ */
 export function decodeBatch(payload: Buffer): { index: number; changes: Change[] } {
   return { index: batchIndexOf(payload), changes: decodeChanges(payload, 8) };
 }
 
-/** Decodes a block of rows from a frame payload. @throws AppError `invalid` */
+/**
+ * Decodes a block of a storage engine's key-value rows from the payload of a checkpoint or snapshot frame. @throws
+ * AppError `invalid`
+ */
 export function decodeRows(payload: Buffer): Row[] {
   return decodeChanges(payload, 0).map(({ key, value }) => {
     if (value === null) throw malformed();

@@ -9,7 +9,7 @@ export interface Row {
   readonly value: Uint8Array;
 }
 
-/** A row to write, or to delete when `value` is null. */
+/** One change in a storage engine's write batch: a key-value row to write, or to delete when `value` is null. */
 export interface Change {
   readonly key: string;
   readonly value: Uint8Array | null;
@@ -45,8 +45,8 @@ export interface CommittedBatch {
 export type Leadership = 'leader' | 'follower';
 
 /**
- * All rows at one index. Iterate over them once, to the end or to a `break`, because they may hold files open until
- * then.
+ * All key-value rows of a storage engine at one commit index. Iterate over them once, to the end or to a `break`,
+ * because they may hold files open until then.
  */
 export interface RowsAt {
   readonly index: number;
@@ -89,7 +89,7 @@ export interface Engine {
   close(): Promise<void>;
 }
 
-/** An engine that several servers share. */
+/** A storage engine that several servers share, such as etcd, which also reports and transfers their leadership. */
 export interface SharedEngine extends Engine {
   readonly shared: true;
   /** Yields the leader's name whenever it changes, or '' while there is none. */

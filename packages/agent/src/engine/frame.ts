@@ -50,7 +50,9 @@ export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   return sealFrame(kind, frame);
 }
 
-/** Fills in the header of a frame whose payload is already in the buffer. */
+/**
+ * Fills in the header and checksums of a frame of a storage file or snapshot, whose payload is already in the buffer.
+ */
 export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
   frame.writeUInt32LE(magic, 0);
   frame.writeUInt32LE(kind, 4);
@@ -67,7 +69,7 @@ export interface FrameHeader {
   readonly crc: number;
 }
 
-/** Parses a frame header. Returns undefined if it is not one or is damaged. */
+/** Parses the header of a frame in a storage file or snapshot. Returns undefined if it is not one or is damaged. */
 export function parseFrameHeader(bytes: Buffer): FrameHeader | undefined {
   if (bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(16) !== crc32(bytes.subarray(0, 16))) {
     return undefined;
@@ -77,7 +79,10 @@ export function parseFrameHeader(bytes: Buffer): FrameHeader | undefined {
   return { kind: bytes.readUInt32LE(4), length, crc: bytes.readUInt32LE(12) };
 }
 
-/** Why no further frame could be read. */
+/**
+ * Why no further frame could be read from a storage file or snapshot: its regular end, truncation or a checksum
+ * mismatch.
+ */
 export type FrameEnd =
   /** The end of the data, or only preallocated zeros. */
   | 'end'
@@ -86,7 +91,10 @@ export type FrameEnd =
   /** a header or payload does not match its checksum */
   | 'damaged';
 
-/** Reads frames from chunks of bytes. It must not be used again after it reports an end. */
+/**
+ * Reads and verifies the checksummed frames of a storage file or snapshot from chunks of bytes. It must not be used
+ * again after it reports an end.
+ */
 export class FrameReader {
   readonly #source: AsyncIterator<Buffer>;
   #chunks: Buffer[] = [];

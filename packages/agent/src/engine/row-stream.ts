@@ -19,7 +19,7 @@ interface Trailer {
   readonly crc: number;
 }
 
-/** Encodes rows as a stream of frames, reading them lazily. */
+/** Encodes a storage engine's rows in the format of checkpoints and snapshots, reading them lazily. */
 export async function* encodeRowStream(rowsAt: RowsAt): AsyncGenerator<Buffer> {
   yield encodeFrame(frameKind.header, json({ format, version: formatVersion, index: rowsAt.index }));
   let block: Row[] = [];
@@ -61,8 +61,8 @@ export const damagedSnapshot: DamageErrorFactory = (why) =>
   new AppError('invalid', `the snapshot is damaged: ${why}. Nothing was changed; use another copy of it`);
 
 /**
- * Decodes a row stream: the header immediately, and the rows on demand. Damage throws the error from `damaged`.
- * Iteration completes only after the trailer is verified.
+ * Decodes a storage engine's checkpoint or snapshot: the header immediately, and the rows on demand. Damage throws the
+ * error from `damaged`. Iteration completes only after the trailer is verified.
  */
 export async function decodeRowStream(
   chunks: AsyncIterable<Buffer>,

@@ -48,6 +48,10 @@ export interface GossipOptions {
   readonly keepLeftMs?: number;
 }
 
+/**
+ * What this agent's gossip member needs from the rest of the agent: clock, logger, metrics, the keyring, and callbacks
+ * such as member admission.
+ */
 export interface GossipDependencies {
   readonly clock: Clock;
   readonly random: Random;

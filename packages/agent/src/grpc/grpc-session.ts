@@ -14,6 +14,7 @@ import { frameMessage, MessageSplitter } from './grpc-frames.ts';
 /** Loaded on first use, because it takes 4 MB. */
 const http2 = (): typeof import('node:http2') => process.getBuiltinModule('node:http2');
 
+/** The TLS settings of a gRPC client connection: its certificates, and how the server's is verified. */
 export interface GrpcTls {
   /** Called for each connection, so that a renewed certificate takes effect immediately. */
   readonly context: () => SecureContext;
@@ -23,6 +24,7 @@ export interface GrpcTls {
   readonly skipVerify?: boolean;
 }
 
+/** The endpoint, TLS settings and limits of a gRPC client connection. */
 export interface GrpcSessionOptions {
   /** The name of the server in error messages, such as `etcd`. */
   readonly peer: string;

@@ -92,7 +92,7 @@ export class Diagnostics {
   }
 }
 
-/** Creates a diagnostic. */
+/** Creates an HCL error or warning with a summary, a detail and, optionally, a source range. */
 export function diagnosticOf(
   severity: Severity,
   text: { summary: string; detail: string },

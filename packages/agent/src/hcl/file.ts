@@ -76,7 +76,10 @@ function parseJsonBody(
   }
 }
 
-/** Text of an input, or an empty source and a diagnostic when it can't be used. */
+/**
+ * Decodes an HCL file's content into source text. If it is unusable, for example too large, reports a diagnostic and
+ * returns an empty source.
+ */
 export function readSource(input: HclInput, limits: HclLimits, diagnostics: Diagnostics): Source {
   const size = typeof input.text === 'string' ? Buffer.byteLength(input.text) : input.text.byteLength;
   const empty = new Source(input.name, '');

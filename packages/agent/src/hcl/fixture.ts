@@ -25,7 +25,7 @@ export interface Fixture {
   readonly diagnostics: Diagnostics;
 }
 
-/** A file bound to a scope with all functions. */
+/** Parses HCL text for a test, and binds it to a scope with all standard functions. */
 export function fixture(text: string, options: FixtureOptions = {}): Fixture {
   const diagnostics = new Diagnostics();
   const limits = options.limits ? { limits: options.limits } : {};
@@ -43,7 +43,7 @@ export function fixture(text: string, options: FixtureOptions = {}): Fixture {
   return { body: new Body(file.body, scope, options), diagnostics };
 }
 
-/** The value of one expression. Throws the first diagnostic's headline. */
+/** Evaluates one HCL expression for a test. Throws the first error as a one-line message. */
 export function evaluateText(expression: string, options: FixtureOptions = {}): Value {
   const { body, diagnostics } = fixture(`x = ${expression}\n`, options);
   const value = body.everything().attribute('x')?.evaluate();
@@ -52,12 +52,12 @@ export function evaluateText(expression: string, options: FixtureOptions = {}): 
   return value ?? null;
 }
 
-/** Values as plain data, for comparison: sets and objects lose their classes. */
+/** Converts an HCL value to plain JSON data for comparison in tests. Sets and objects lose their classes. */
 export function plain(value: Value | undefined): unknown {
   return value === undefined ? undefined : JSON.parse(JSON.stringify(value));
 }
 
-/** Headlines of everything that is wrong with a file: syntax, then every expression. */
+/** Parses and evaluates HCL text for a test, and returns a one-line message for each diagnostic. */
 export function headlines(text: string, options: FixtureOptions = {}): string[] {
   const { body, diagnostics } = fixture(text, options);
   evaluateAll(body);

@@ -143,7 +143,9 @@ export interface ParseJobRequest {
 /** Parses a job file without file access. It throws an AppError whose message shows the error's position. */
 export type ParseJob = (request: ParseJobRequest) => Promise<Input<JobSpec>> | Input<JobSpec>;
 
-/** The dependencies that route handlers use. */
+/**
+ * The agent's services that HTTP route handlers use: RPC, local agent information, job parsing and the Consul catalog.
+ */
 export interface Services {
   readonly rpc: RpcCaller;
   readonly agent: AgentInfo;

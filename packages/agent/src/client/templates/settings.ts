@@ -61,7 +61,10 @@ export function waitOf(
   return { minMs: Math.min(from, Math.max(to, waitBounds.minMs)), maxMs: Math.max(to, waitBounds.minMs) };
 }
 
-/** The evaluator of a client that was built without one. */
+/**
+ * The placeholder evaluator of task templates for a client that was built without one. Every render fails with AppError
+ * `unsupported`.
+ */
 export const noEvaluator: TemplateEvaluator = {
   render: () => Promise.reject(new AppError('unsupported', 'this client has no template evaluator')),
 };

@@ -17,7 +17,9 @@ const referenceBytes = 128;
 /** Number of missing dependencies that a message names. The rest are counted. */
 const namedMissing = 3;
 
-/** A template as `TaskRenderer` sees it. */
+/**
+ * One task `template` block as the renderer runs it: its name, its render function, and whether it renders only once.
+ */
 export interface Rendering {
   /** Used in messages. Stable for a given job version. */
   readonly name: string;
@@ -42,7 +44,10 @@ interface Entry {
   incomplete: number;
 }
 
-/** True if the same rendering may succeed later, because it failed for lack of time or capacity on this node. */
+/**
+ * Whether a task template that failed to render with this error may succeed later, because this node lacked time or
+ * capacity.
+ */
 export function isTransient(error: unknown): boolean {
   return ['timeout', 'unavailable', 'limit'].includes(AppError.from(error).code);
 }

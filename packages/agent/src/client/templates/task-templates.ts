@@ -29,7 +29,7 @@ const missingEventMs = 3_000;
 /** Delay before a running task's template is rendered again after a transient failure, in milliseconds. */
 const retryMs = 30_000;
 
-/** The dependencies of the templates hook. */
+/** What a client needs to render task `template` blocks: the template settings, data sources, evaluator and clock. */
 export interface TemplateDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -40,7 +40,10 @@ export interface TemplateDependencies {
   readonly stopping: AbortSignal;
 }
 
-/** What the templates of all tasks on a client share. */
+/**
+ * The dependencies for rendering `template` blocks that all tasks on a client share, including the per-namespace memory
+ * budgets and the limit on concurrent file reads.
+ */
 export interface SharedTemplateDependencies extends TemplateDependencies {
   readonly budgets: NamespaceBudgets;
   readonly fileReads: Semaphore;
@@ -54,7 +57,7 @@ interface TaskFile {
   readonly target: FileTarget | undefined;
 }
 
-/** The templates of one task. */
+/** Manages one task's `template` blocks over its lifetime, rendering them into files and environment variables. */
 export class TaskTemplates {
   readonly #deps: TemplateDependencies;
   readonly #files: TaskFiles;

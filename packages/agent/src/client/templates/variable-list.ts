@@ -8,7 +8,9 @@ import type { SourceReading } from '#template';
 /** Runs a blocking query that returns once there is data newer than the index. */
 type AskList = (index: number, signal: AbortSignal) => Promise<SourceReading>;
 
-/** A shared watch on the variables under one prefix. */
+/**
+ * Watches the Nomad variables under one path prefix for task templates, with one blocking query that all waiters share.
+ */
 export class VariableList {
   readonly #ask: AskList;
   readonly #changed = new Notifier();

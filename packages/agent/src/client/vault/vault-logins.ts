@@ -17,6 +17,10 @@ import type { TaskContext } from '../task-runner/task-hook.ts';
  */
 const deriveTimeoutMs = 90_000;
 
+/**
+ * What a client needs to obtain Vault tokens for tasks: its Vault configuration, connections to Vault and the servers,
+ * and a signer of workload identities.
+ */
 export interface VaultLoginDependencies {
   readonly region: string;
   readonly vaults: Pick<ClientVaultConfig, 'list'>;

@@ -13,12 +13,18 @@ import { checkWithoutEffect } from './without-effect.ts';
 
 type Check = (settings: AgentSettings, problems: ConfigProblems, mode: CheckMode) => void;
 
-/** The run mode that configuration checks take into account. */
+/**
+ * What validation of the agent configuration takes into account besides the configuration itself: `-dev` mode and test
+ * overrides.
+ */
 export interface CheckMode extends TlsCheckOptions {
   readonly dev: boolean;
 }
 
-/** All cross-key configuration checks, in the order of the file's blocks. */
+/**
+ * The validation functions for the agent configuration that involve more than one key, in the order of the file's
+ * blocks.
+ */
 export const checks: readonly Check[] = [
   checkMode,
   checkNames,

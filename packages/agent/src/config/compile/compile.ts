@@ -51,7 +51,10 @@ export interface CompiledConfig extends AgentSettings {
   };
 }
 
-/** The inputs of configuration compilation that do not come from the configuration. */
+/**
+ * What compiling the agent configuration needs besides its files and flags: this machine's network addresses, and a
+ * test override.
+ */
 export interface CompileDependencies {
   readonly network: NetworkInfo;
   /** Overrides the minimum tls.leaf_ttl in tests, in milliseconds. */

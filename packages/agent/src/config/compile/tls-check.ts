@@ -28,6 +28,7 @@ const minLeafTtlMs = 5 * 60_000;
 /** Maximum `leaf_ttl` in milliseconds, which keeps certificates short-lived. Higher values are rejected. */
 const maxLeafTtlMs = 365 * 86_400_000;
 
+/** Test overrides for the validation of the agent configuration's `tls` block. */
 export interface TlsCheckOptions {
   /** Overrides the minimum leaf_ttl in tests, in milliseconds. */
   readonly minLeafTtlMs?: number | undefined;

@@ -28,7 +28,7 @@ const variables: Readonly<Record<string, string>> = {
   VAULT_NAMESPACE: 'vault.namespace',
 };
 
-/** The keys that environment variables can set. */
+/** The agent configuration keys that environment variables can set. */
 export const environmentKeys: readonly string[] = Object.values(variables);
 
 /** Converts environment variables into the lowest configuration layer. */

@@ -10,7 +10,10 @@ export interface ConfigEntry {
   readonly range: Range;
 }
 
-/** One block of a loaded configuration. Its shape defines the types of its values. */
+/**
+ * One block of the loaded agent configuration, before defaults: its values with their source positions, and its nested
+ * blocks.
+ */
 export class ConfigNode {
   readonly values = new Map<string, ConfigEntry>();
   readonly blocks = new Map<string, ConfigNode>();

@@ -19,7 +19,10 @@ import type { AnyField, AnyValueField, BlockField, NamedField, Shape } from '../
 import { auditSink } from '../schema/security.ts';
 import type { ConfigNode } from './node.ts';
 
-/** Reads a body into `target.node` according to a shape. A repeated block adds to the existing content. */
+/**
+ * Reads an HCL body of the agent configuration into the tree `target.node`, according to the schema `target.shape`. A
+ * repeated block adds to the existing content.
+ */
 export function readShape(
   body: RawBody,
   target: { shape: Shape; node: ConfigNode; path: string },

@@ -51,6 +51,7 @@ export interface OpaqueField {
   readonly kind: 'opaque';
 }
 
+/** The declaration of an agent configuration key that holds a value of any type, as opposed to a block. */
 // biome-ignore lint/suspicious/noExplicitAny: the table of a block holds fields of every type
 export type AnyValueField = ValueField<any, string>;
 
@@ -171,12 +172,15 @@ export function float(initial: number, extra: Extra<number> = {}): ValueField<nu
   return value('', initial, how, extra);
 }
 
-/** Declares a duration key, written like "30s" and compiled to milliseconds. */
+/** Declares an agent configuration key that holds a duration, written like "30s" and compiled to milliseconds. */
 export function duration(initialMs: number, extra: Extra<number> = {}): ValueField<number, 'Ms'> {
   return value('Ms', initialMs, { read: readDurationMs, isZero: (each: number) => each === 0 }, extra);
 }
 
-/** Declares a size key, written like "100GB", "1M" or a plain number, and compiled to bytes. */
+/**
+ * Declares an agent configuration key that holds a size, written like "100GB", "1M" or a plain number, and compiled to
+ * bytes.
+ */
 export function size(initialBytes: number, extra: Extra<number> = {}): ValueField<number, 'Bytes'> {
   const read = (attribute: Attribute): number | undefined => {
     const written = attribute.string();
@@ -198,7 +202,10 @@ export function size(initialBytes: number, extra: Extra<number> = {}): ValueFiel
   );
 }
 
-/** Declares a key that holds a list of strings. `how` says whether a later layer appends to or replaces it. */
+/**
+ * Declares an agent configuration key that holds a list of strings. `how` says whether a later file or flag appends to
+ * or replaces it.
+ */
 export function stringList(
   initial: readonly string[] = [],
   how: 'append' | 'replace' = 'append',
@@ -212,7 +219,10 @@ export function stringList(
   return value('', initial, { read, merge, isZero: (each: readonly string[]) => each.length === 0 }, options);
 }
 
-/** Declares a key that holds a map of strings. Layers are merged entry by entry. */
+/**
+ * Declares an agent configuration key that holds a map of strings. Values from several files and flags are merged entry
+ * by entry.
+ */
 export function stringMap(
   initial: Readonly<Record<string, string>> = {},
   extra: Extra<Readonly<Record<string, string>>> = {},
@@ -254,7 +264,7 @@ export function opaque(): OpaqueField {
   return { kind: 'opaque' };
 }
 
-/** Returns a `check` function that requires a number from `low` to `high`, inclusive. */
+/** Returns a validator for an agent configuration key that requires a number from `low` to `high`, inclusive. */
 export function between(low: number, high = Number.POSITIVE_INFINITY): (value: number) => string | undefined {
   return (each) => {
     if (each >= low && each <= high) return undefined;
@@ -264,7 +274,7 @@ export function between(low: number, high = Number.POSITIVE_INFINITY): (value: n
   };
 }
 
-/** A `check` function that requires a number greater than zero. */
+/** Validates that an agent configuration value is greater than zero. Returns the error message, or undefined. */
 export function positive(each: number): string | undefined {
   return each > 0 ? undefined : 'must be greater than zero';
 }

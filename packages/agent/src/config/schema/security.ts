@@ -18,7 +18,10 @@ const second = 1000;
 const minute = 60 * second;
 const hour = 60 * minute;
 
-/** Security settings that stored data keeps requiring; the values of `allow_security_downgrade`. */
+/**
+ * The agent's security settings, such as `acl.enabled`, that its stored data keeps requiring once they were on. They
+ * are the valid values of `allow_security_downgrade`.
+ */
 export const protectionKeys = [
   'acl.enabled',
   'tls.http',

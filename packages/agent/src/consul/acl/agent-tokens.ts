@@ -27,6 +27,10 @@ const older: Readonly<Record<string, AgentTokenKind>> = {
 /** The agent tokens from the configuration, by kind. */
 export type ConfiguredTokens = Readonly<Partial<Record<AgentTokenKind, Secret | null>>>;
 
+/**
+ * The source of a Consul agent's own ACL tokens: those from its configuration, and the file that persists those set
+ * through the API.
+ */
 export interface AgentTokensOptions {
   readonly configured: ConfiguredTokens;
   /** The file that persists tokens set through the API. Without it, they are lost on restart. */

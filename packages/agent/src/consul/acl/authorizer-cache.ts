@@ -23,6 +23,7 @@ const callTimeoutMs = 10_000;
 /** Timeout in milliseconds for refreshing a token's cached catalog permissions. After it, the cached ones apply. */
 const refreshTimeoutMs = 1_000;
 
+/** The region and `down_policy` with which an agent resolves and caches the permissions of Consul ACL tokens. */
 export interface AuthorizerCacheOptions {
   readonly region: string;
   /** Consul's `down_policy`, which applies while no server responds: `extend-cache`, `allow` or `deny`. */

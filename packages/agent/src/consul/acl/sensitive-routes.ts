@@ -12,7 +12,10 @@ const sensitiveRoutes: readonly (readonly [path: RegExp, read: ConsulPermission,
     [/^\/v1\/agent\/force-leave\//, 'operator:write', 'operator:write'],
   ];
 
-/** Returns the permission that the request's own token needs for a route, or undefined if the route is not sensitive. */
+/**
+ * Returns the permission that a request's own token needs for a sensitive route of Consul's HTTP API, such as snapshots
+ * or ACL management, which no default policy or default token grants. Returns undefined for other routes.
+ */
 export function sensitivePermission(path: string, writes: boolean): ConsulPermission | undefined {
   const found = sensitiveRoutes.find(([pattern]) => pattern.test(path));
   return found?.[writes ? 2 : 1];

@@ -36,12 +36,19 @@ export interface AgentIdentity {
   readonly meta?: Readonly<Record<string, string>>;
 }
 
-/** Services and checks of this agent; a check without a service belongs to the node. */
+/**
+ * The Consul services and checks that this agent syncs to the servers, each with its ACL token. A check without a
+ * service belongs to the node.
+ */
 export interface SyncedItems {
   readonly services: () => Iterable<{ readonly service: CatalogService; readonly token: string }>;
   readonly checks: () => Iterable<{ readonly check: CatalogCheck; readonly token: string }>;
 }
 
+/**
+ * What an agent needs to sync its Consul services and checks to the servers: RPC, a clock, a logger and its own ACL
+ * token.
+ */
 export interface CatalogSyncDependencies {
   readonly rpc: RpcCaller;
   readonly clock: Clock;

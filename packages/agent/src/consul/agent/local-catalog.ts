@@ -33,6 +33,10 @@ const dnsLabel = /^[A-Za-z0-9-]{1,63}$/;
  */
 export const maxLocalItems = 20_000;
 
+/**
+ * Settings for the Consul services and checks registered with this agent: its node identity, the file that persists
+ * them, and whether script checks are allowed.
+ */
 export interface LocalCatalogOptions extends AgentIdentity {
   /** The file that persists registrations across restarts, if any. */
   readonly path?: string | undefined;
@@ -42,6 +46,7 @@ export interface LocalCatalogOptions extends AgentIdentity {
   readonly localScripts?: boolean;
 }
 
+/** What an agent needs to run the health checks of its registered Consul services and to sync both to the servers. */
 export type LocalCatalogDependencies = CatalogSyncDependencies & RunnerDependencies;
 
 interface LocalService {

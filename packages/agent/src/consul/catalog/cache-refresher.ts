@@ -20,7 +20,10 @@ interface RefreshState {
   failedAtMs: number | undefined;
 }
 
-/** Refreshes cache entries, and continues in the background when the servers do not respond in time. */
+/**
+ * Refreshes an agent's cached Consul catalog results from the servers, and continues in the background when they do not
+ * respond in time, so that callers don't wait out an outage.
+ */
 export class CacheRefresher {
   readonly #waitMs: number;
   readonly #clock: Clock;

@@ -12,7 +12,10 @@ export interface Address {
 /** The default bind address of the catalog's ports: loopback only. */
 export const loopback = '127.0.0.1';
 
-/** Expands an address template into listen addresses, defaulting to loopback. A port of -1 gives none. */
+/**
+ * Returns the listen addresses of a Consul-compatible port, such as HTTP or DNS, from a go-sockaddr template. The
+ * default is loopback, and a port of -1 gives none.
+ */
 export function listeners(text: string, port: number): Address[] {
   if (port < 0) return [];
   const hosts = expandAddressTemplate(text, systemNetwork())

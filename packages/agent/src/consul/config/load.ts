@@ -19,6 +19,7 @@ export interface ConsulConfig {
   readonly checks: readonly PlainObject[];
 }
 
+/** The configuration paths, flags and environment variables from which a Consul agent configuration is loaded. */
 export interface ConsulLoadOptions {
   readonly paths: readonly string[];
   /** The configuration keys set by flags, which override files. */

@@ -72,6 +72,7 @@ export function parseConsul(file: {
   return { config, warnings: warnings.map((warning) => `${file.name}: ${warning}`) };
 }
 
+/** Whether a value in a Consul configuration is a JSON object, as opposed to a list, a scalar or null. */
 export const isPlainObject = (value: Plain | undefined): value is PlainObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 

@@ -29,7 +29,10 @@ import {
   responseCode,
 } from './wire/message.ts';
 
-/** What resolving a DNS query depends on. */
+/**
+ * What the DNS server needs to resolve a query from the service catalog: catalog reads, DNS settings, an ACL token,
+ * time and randomness.
+ */
 export interface ResolveDependencies {
   readonly source: Pick<CatalogSource, 'node' | 'instances' | 'execute'>;
   readonly settings: DnsSettings;

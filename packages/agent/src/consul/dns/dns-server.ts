@@ -13,6 +13,7 @@ export interface DnsListener {
   readonly port: number;
 }
 
+/** The listen addresses and reloadable settings of the Consul-compatible DNS server. */
 export interface DnsServerOptions extends ResponderOptions {
   readonly listeners: readonly DnsListener[];
 }

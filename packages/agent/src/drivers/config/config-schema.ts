@@ -30,9 +30,8 @@ export type ConfigOf<S> = { readonly [K in keyof S]: ValueOf<S[K]> };
 const maxSuggestLength = 64;
 
 /**
- * Checks a block against its fields. Keys that are missing get the field's fallback.
- * `what` names the block in messages: `config of driver raw_exec`.
- * @throws AppError `invalid`
+ * Parses a task driver's task or plugin `config` block by its schema, with defaults for missing keys. `what` names the
+ * block in messages: `config of driver raw_exec`. @throws AppError `invalid`
  */
 export function parseDriverConfig<S extends ConfigFields>(
   what: string,
@@ -85,7 +84,8 @@ export function intField(options: { min: number; max: number; fallback: number }
 }
 
 /**
- * Declares a duration field, read in milliseconds. It accepts a string such as "1m30s", or nanoseconds as in the API.
+ * Declares a duration field of a driver's `config` block, read in milliseconds. It accepts a string such as "1m30s", or
+ * nanoseconds as in the API.
  */
 export function durationField(fallbackMs = 0): ConfigField<number> {
   return {
@@ -106,12 +106,18 @@ export function stringListField(fallback: readonly string[] = []): ConfigField<r
   return { expects: 'a list of strings', required: false, read: readStringList, fallback };
 }
 
-/** Declares a map of strings, written as a block or a map. JSON jobs write blocks as a list of maps. */
+/**
+ * Declares a field of a driver's `config` block that is a map of strings, written as a block or a map. JSON jobs write
+ * blocks as a list of maps.
+ */
 export function stringMapField(): ConfigField<Readonly<Record<string, string>>> {
   return { expects: 'a map of strings', required: false, read: readStringMap, fallback: {} };
 }
 
-/** Declares a nested block. If it is missing, its keys get their defaults. `what` names it in errors. */
+/**
+ * Declares a nested block in a driver's `config` block. If it is missing, its keys get their defaults. `what` names it
+ * in errors.
+ */
 export function blockField<S extends ConfigFields>(what: string, fields: S): ConfigField<ConfigOf<S>> {
   return {
     expects: 'a block',
@@ -125,7 +131,7 @@ export function blockField<S extends ConfigFields>(what: string, fields: S): Con
   };
 }
 
-/** Declares a repeatable nested block, which may also be written as a list of maps. */
+/** Declares a repeatable nested block in a driver's `config` block, which may also be written as a list of maps. */
 export function blockListField<S extends ConfigFields>(
   what: string,
   fields: S,

@@ -44,7 +44,10 @@ const unattended: StartContext = { signal: new AbortController().signal, report:
 /** The exit code that the daemon reports for a container that was lost in a reboot. */
 const lostExitCode = 255;
 
-/** Plugin keys that `prepareConfig` applies. The connection, images and garbage collection are set up once. */
+/**
+ * The keys of the `plugin "docker"` block that a configuration reload applies. The connection, images and garbage
+ * collection are set up once.
+ */
 export const reloadableDockerKeys: readonly string[] = [
   'allow_caps',
   'allow_host_network',

@@ -12,8 +12,8 @@ sys_nice sys_resource sys_time sys_tty_config mknod lease audit_write audit_cont
 wake_alarm block_suspend audit_read perfmon bpf checkpoint_restore`.split(/\s+/);
 
 /**
- * The default Linux capabilities, as in Nomad: those that a plugin block allows, and those that a root task gets, if
- * neither specifies any.
+ * The default Linux capabilities of sandboxed (exec and java) tasks, as in Nomad: those that a plugin block allows, and
+ * those that a root task gets, if neither specifies any.
  */
 export const defaultCapabilities: readonly string[] = `audit_write chown dac_override fowner fsetid kill mknod
 net_bind_service setfcap setgid setpcap setuid sys_chroot`.split(/\s+/);

@@ -95,7 +95,7 @@ export async function readSeccompFilter(stateDir: string): Promise<string | unde
   return (await readFile(join(stateDir, files.seccompFilter), 'latin1')) || undefined;
 }
 
-/** Removes the runtime's files of a container in which nothing runs anymore. */
+/** Removes the OCI runtime's files for a sandboxed task's container, in which nothing may be running anymore. */
 export async function removeContainer(stateDir: string): Promise<void> {
   const names: readonly string[] = Object.values(files);
   const there = await readdir(stateDir).catch(() => []);

@@ -40,7 +40,9 @@ export async function checkMountPoints(rootDir: string, { host, task }: MountPla
   }
 }
 
-/** Returns the targets of host directories that would cover files in the task's directory. */
+/**
+ * Returns the mount targets in a task's sandbox at which a host directory would hide files of the task's own directory.
+ */
 export async function coveredTargets(rootDir: string, host: readonly Mount[]): Promise<string[]> {
   const root = new SafeDir(rootDir);
   const hasFiles = async ({ target }: Mount): Promise<boolean> =>

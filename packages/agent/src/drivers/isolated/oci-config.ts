@@ -27,7 +27,7 @@ export interface ContainerLimits {
   readonly processes: number;
 }
 
-/** A character device of the machine. */
+/** A character device of the host that is made available in a sandboxed task's OCI container. */
 export interface ContainerDevice {
   readonly path: string;
   readonly major: number;

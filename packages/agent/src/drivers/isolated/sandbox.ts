@@ -25,13 +25,20 @@ import { type HostMounts, maskedPaths } from './root-mounts.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
+/**
+ * The plugin settings that apply to all OCI containers of the exec, java or qemu driver: `no_pivot_root` and the
+ * process limit.
+ */
 export interface SandboxOptions {
   readonly noPivotRoot: boolean;
   /** Maximum number of processes and threads of a task; 0: no limit. */
   readonly pidsLimit: number;
 }
 
-/** What a driver decides about the container of one task. */
+/**
+ * The user, cgroup, capabilities, host mounts and namespace modes that the exec, java or qemu driver chooses for one
+ * task's OCI container.
+ */
 export interface SandboxSpec {
   readonly user: UserIdentity;
   readonly cgroup: string;
@@ -146,7 +153,10 @@ export class Sandbox {
   }
 }
 
-/** Rethrows the error of a failed start, with the runtime's own message if the runtime caused it. */
+/**
+ * Rethrows the error of a sandboxed task that failed to start, with the OCI runtime's own message if the runtime caused
+ * it.
+ */
 export async function explainStartFailure(error: unknown, stateDir: string): Promise<never> {
   const failure = AppError.from(error);
   if (failure.context?.['step'] !== 'runtime') throw error;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses the output of `java -version`. Pure.
 
+/** The Java version, runtime and virtual machine that `java -version` reports. */
 export interface JavaVersion {
   readonly version: string;
   readonly runtime: string;

@@ -25,11 +25,13 @@ import { type MockOutput, MockTask } from './mock-task.ts';
 const name = 'mock_driver';
 const defaultKillSignal = 'SIGINT';
 
+/** The plugin settings of the mock task driver: whether it is enabled, and which file system isolation it reports. */
 export interface MockDriverOptions {
   readonly enabled: boolean;
   readonly fsIsolation: DriverCapabilities['fsIsolation'];
 }
 
+/** The clock and logger of the mock task driver, which simulates tasks for tests. */
 export interface MockDriverDependencies {
   readonly clock: Clock;
   readonly log: Logger;

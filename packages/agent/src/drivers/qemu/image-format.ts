@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Recognizes disk images that make QEMU open no other file. Pure.
 
-/** Number of bytes at the start of an image that decide its format. */
+/** Number of bytes at the start of a QEMU disk image that determine its format. */
 export const headerBytes = 512;
 
 /** Offsets and the flag are those of QEMU's docs/interop/qcow2.txt. */

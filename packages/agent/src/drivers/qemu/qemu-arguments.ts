@@ -13,6 +13,10 @@ import type { QemuImage } from './qemu-image.ts';
 export const monitorSocket = 'secrets/qemu-monitor.sock';
 const agentSocket = 'secrets/qemu-agent.sock';
 
+/**
+ * Everything from which a qemu task's command line is built: the emulator, task configuration, disk image, memory,
+ * cores and ports.
+ */
 export interface VirtualMachineSpec {
   readonly emulator: string;
   readonly config: QemuConfig;

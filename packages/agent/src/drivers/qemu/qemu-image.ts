@@ -27,8 +27,9 @@ export interface FoundImage {
 }
 
 /**
- * Resolves `image_path`. `isSandboxed`: an absolute path outside of `allowed` is one inside the sandbox.
- * @throws AppError `denied` when it leads elsewhere, `not-found` when there is no such file.
+ * Resolves a qemu task's `image_path` to a file in the task's directories or an `allowed` one. With `isSandboxed`, an
+ * absolute path outside of `allowed` is one inside the sandbox. @throws AppError `denied` when it leads elsewhere or
+ * there is no such file
  */
 export async function findImage(
   path: string,
@@ -55,7 +56,9 @@ export async function findImage(
   );
 }
 
-/** Makes the task's user the owner of an image that the task brings, so that the guest can write to it. */
+/**
+ * Makes a qemu task's user the owner of a disk image in the allocation directory, so that the guest can write to it.
+ */
 export async function chownImage(
   inAlloc: string,
   paths: TaskPaths,
@@ -67,7 +70,7 @@ export async function chownImage(
   if (nlink === 1 && owner !== uid) await file.chown(uid, gid);
 }
 
-/** Returns the path of an image inside the sandbox. */
+/** Returns a qemu task's disk image with the path at which QEMU sees it inside the sandbox. */
 export function sandboxedImage({ path, inAlloc }: FoundImage): QemuImage {
   if (inAlloc === undefined) return { path };
   return { path: inAlloc.startsWith('alloc/') ? `/${inAlloc}` : inAlloc.slice(inAlloc.indexOf('/')) };

@@ -12,6 +12,7 @@ const measuredByLimits = {
   memory: ['RSS', 'Cache', 'Swap', 'Usage', 'Max Usage'],
 } as const;
 
+/** The user and system CPU time that a task's processes have consumed, in milliseconds. */
 export interface CpuTime {
   readonly userMs: number;
   readonly systemMs: number;

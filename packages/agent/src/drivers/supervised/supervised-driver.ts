@@ -34,13 +34,19 @@ export interface SupervisedOptions {
   readonly noCgroups: boolean;
 }
 
-/** The driver-specific part of a task's launch specification. */
+/**
+ * The command, user and isolation that a task driver chooses for a task's process, which the supervisor process then
+ * launches.
+ */
 export type TaskProcess = Pick<
   LaunchSpec,
   'command' | 'args' | 'workDir' | 'identity' | 'network' | 'container' | 'seccompFilter'
 > &
   Partial<Pick<LaunchSpec, 'env'>>;
-/** The driver-specific part of an exec session's specification. */
+/**
+ * The command, user and isolation that a task driver chooses for an `alloc exec` process, which the supervisor process
+ * then launches.
+ */
 export type ExecProcessSpec = Pick<
   SessionSpec,
   'command' | 'workDir' | 'identity' | 'network' | 'cgroupPath' | 'runtime' | 'seccompFilter'

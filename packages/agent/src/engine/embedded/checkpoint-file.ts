@@ -8,7 +8,10 @@ import { encodeRowStream } from '../row-stream.ts';
 import type { Disk } from './disk.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
-/** The input and output files of a checkpoint. It must be cloneable, since it is passed to a worker thread. */
+/**
+ * The input and output files for writing a checkpoint, the embedded storage engine's file of all rows at one index. It
+ * must be cloneable, since it is passed to a worker thread.
+ */
 export interface CheckpointJob {
   /** The input files. Only a restore deletes them before the checkpoint is complete. */
   readonly files: ViewFiles;
@@ -30,8 +33,8 @@ const logPerGrowth = 3;
 const maxGrowingLogBytes = 4 * 2 ** 30;
 
 /**
- * Whether the log is large enough for a checkpoint. A checkpoint only drops overwritten and deleted rows, so it is
- * postponed for a log of mostly new rows.
+ * Whether the embedded storage engine's write-ahead log is large enough to be compacted into a checkpoint. A checkpoint
+ * only drops overwritten and deleted rows, so it is postponed for a log of mostly new rows.
  */
 export function wantsCheckpoint(
   log: { readonly end: number; readonly grownBytes: number },
@@ -40,7 +43,7 @@ export function wantsCheckpoint(
   return log.end >= Math.max(leastBytes, Math.min(maxGrowingLogBytes, logPerGrowth * log.grownBytes));
 }
 
-/** Writes a checkpoint file in the current thread. */
+/** Writes a checkpoint, the embedded storage engine's file of all rows at one index, in the current thread. */
 export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: AbortSignal): Promise<void> {
   const view = await openView(disk, job.files);
   try {

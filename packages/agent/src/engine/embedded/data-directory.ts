@@ -18,12 +18,12 @@ export const formatFileContents = `${JSON.stringify({ format: 'serai-state', ver
 const indexWidth = 16;
 const namePattern = /^(checkpoint|log)-(\d{16})\.(?:rows|log)$/;
 
-/** Returns the file name of the checkpoint at an index. */
+/** Returns the file name of the embedded storage engine's checkpoint, which holds all rows at this index. */
 export function checkpointName(index: number): string {
   return `checkpoint-${String(index).padStart(indexWidth, '0')}.rows`;
 }
 
-/** Returns the file name of the log that holds the batches after an index. */
+/** Returns the file name of the embedded storage engine's write-ahead log that holds the batches after this index. */
 export function logName(from: number): string {
   return `log-${String(from).padStart(indexWidth, '0')}.log`;
 }
@@ -53,7 +53,10 @@ interface DataFiles {
   readonly isNew: boolean;
 }
 
-/** Finds the checkpoint and logs that make up the state. @throws AppError `invalid` if required files are missing */
+/**
+ * Finds the checkpoint and write-ahead logs that make up the embedded storage engine's state. @throws AppError
+ * `invalid` if required files are missing
+ */
 export async function findDataFiles(disk: Disk, directory: string): Promise<DataFiles> {
   const names = await disk.list(directory);
   const checkpoints = indexesOf(names, 'checkpoint');

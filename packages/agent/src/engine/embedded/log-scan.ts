@@ -7,7 +7,10 @@ import { FrameReader, frameHeaderBytes, frameKind, magicBytes, parseFrameHeader 
 import { corruptFileError } from './data-directory.ts';
 import { chunksOf, type DiskFile } from './disk.ts';
 
-/** Where the valid batches of a log file end. */
+/**
+ * The result of verifying a write-ahead log of the embedded storage engine: where its valid batches end, and the size
+ * of any torn write.
+ */
 export interface LogScan {
   /** The index of the last batch. */
   readonly index: number;
@@ -19,8 +22,8 @@ export interface LogScan {
 }
 
 /**
- * Scans a log whose batches start after index `from`. Only the log that was being written may end in a torn batch.
- * @throws AppError `invalid` if batches are damaged or missing
+ * Verifies a write-ahead log of the embedded storage engine, whose batches start after index `from`. Only the log that
+ * was being written may end in a torn batch. @throws AppError `invalid` if batches are damaged or missing
  */
 export async function scanLog(
   file: DiskFile,

@@ -9,7 +9,7 @@ import { decodeRowStream } from '../row-stream.ts';
 import { corruptFileError } from './data-directory.ts';
 import { chunksOf, type Disk, type DiskFile } from './disk.ts';
 
-/** The checkpoint and logs that together hold all rows at one index. */
+/** The embedded storage engine's checkpoint and write-ahead log files that together hold all rows at one index. */
 export interface ViewFiles {
   readonly index: number;
   readonly checkpoint: string | undefined;
@@ -23,8 +23,8 @@ interface OpenLog {
 }
 
 /**
- * Opens a view of all rows in a checkpoint and its logs. The files close when iteration ends. Call `discard` if the
- * rows are never read.
+ * Opens the embedded storage engine's checkpoint and logs to read all rows at one index. The files close when iteration
+ * ends. Call `discard` if the rows are never read.
  */
 export async function openView(
   disk: Disk,
@@ -116,7 +116,10 @@ async function* batchesOf(log: OpenLog): AsyncGenerator<{ index: number; changes
   }
 }
 
-/** Writes a stream of frames to a new file, durably; deletes it when that fails. */
+/**
+ * Writes a stream of chunks to a new file of the embedded storage engine and syncs it to disk. Deletes the file on
+ * failure.
+ */
 export async function writeStream(disk: Disk, path: string, chunks: AsyncIterable<Buffer>): Promise<void> {
   await disk.remove(path);
   const file = await disk.open(path, 'create');

@@ -8,13 +8,16 @@
 import { AppError } from '#base';
 import { type EtcdCompare, prefixEnd } from './wire/kv.ts';
 
-/** The value of the state's head key in etcd: the committed index, and the generation that holds the rows. */
+/**
+ * The value of the etcd key that every commit of the server state updates: the committed index, and the generation (a
+ * key prefix that each restore changes) that holds the rows.
+ */
 export interface StateHead {
   readonly index: number;
   readonly generation: string;
 }
 
-/** The head of an etcd state to which nothing has been committed. */
+/** The commit index and row generation of a server state in etcd to which nothing has been committed. */
 export const emptyHead: StateHead = { index: 0, generation: '0' };
 
 /** Builds the etcd keys and ranges of one region's state. */

@@ -42,8 +42,8 @@ export async function readHead(
 const writerTimeoutMs = 3_000;
 
 /**
- * Returns the value that the commit with this index wrote to the head key. That commit must exist, after the given
- * revision.
+ * Returns the value that the commit with this index wrote to etcd's `state/head` key, which identifies that commit. The
+ * commit must exist, after the given revision.
  */
 export async function headAtIndex(
   { index, revision }: Pick<HeadAt, 'index' | 'revision'>,
@@ -68,7 +68,7 @@ export async function headAtIndex(
   }
 }
 
-/** Yields all rows of the state in etcd at a head's revision. */
+/** Yields all key-value rows of the server state in etcd, as of the revision at which its `state/head` key was read. */
 export async function* rowsAt(client: EtcdClient, keys: StateKeys, head: HeadAt): AsyncGenerator<Row> {
   const prefix = keys.row(head.generation, '');
   for await (const page of pagesBelow(prefix, (range) =>

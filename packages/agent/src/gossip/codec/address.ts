@@ -30,6 +30,7 @@ export function canonicalIp(text: string): string {
   return ipFromBytes(ipBytes(text));
 }
 
+/** Whether two gossip addresses have the same IP address and port. */
 export function sameAddress(a: Address, b: Address): boolean {
   return a.port === b.port && a.host === b.host;
 }

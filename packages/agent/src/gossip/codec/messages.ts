@@ -163,7 +163,10 @@ function checkMessage({ kind, body }: Message): void {
   }
 }
 
-/** Validates the member fields shared by alive messages and push/pull entries. */
+/**
+ * Validates a gossip member's name, address and metadata in an `alive` message or a full-state exchange. @throws
+ * PacketError
+ */
 export function checkNode(
   name: string,
   node: Pick<Alive, 'Addr' | 'Port' | 'Meta' | 'Vsn' | 'Incarnation'>,

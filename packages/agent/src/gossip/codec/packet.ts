@@ -101,7 +101,7 @@ function* partsOf(compound: Buffer): Generator<Buffer> {
   }
 }
 
-/** Overhead in bytes of each message in a compound message, and of the compound itself. */
+/** Overhead in bytes of each message in a gossip packet that bundles several (a memberlist compound message). */
 export const compoundPartBytes = 2;
 /** Header size of a gossip packet that bundles several messages. */
 export const compoundHeaderBytes = 2;

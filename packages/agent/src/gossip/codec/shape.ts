@@ -40,7 +40,7 @@ export function map<T>(of: MsgpackShape<T>): MsgpackShape<Record<string, T> | nu
 export function pointer<T>(of: MsgpackShape<T>): MsgpackShape<T | null> {
   return { kind: 'pointer', of: () => of };
 }
-/** Marks a struct field as optional. */
+/** Marks a field as optional in the msgpack schema of a Go struct in a gossip message. */
 export function optional<T>(of: MsgpackShape<T>): MsgpackShape<T> & { readonly optional: true } {
   return { ...of, optional: true };
 }

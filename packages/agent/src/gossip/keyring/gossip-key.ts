@@ -4,6 +4,7 @@
 import { createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';
 
+/** The AES-GCM variant that encrypts gossip traffic, one for each key length. */
 export type GossipCipher = 'aes-128-gcm' | 'aes-192-gcm' | 'aes-256-gcm';
 
 const ciphers: Readonly<Record<number, GossipCipher>> = {

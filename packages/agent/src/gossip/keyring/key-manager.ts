@@ -38,6 +38,10 @@ export interface KeyReport {
  */
 const maxRetriedMembers = 8;
 
+/**
+ * What pool-wide gossip key operations need: the local keyring, a way to send Serf queries, and the members that should
+ * respond.
+ */
 export interface KeyManagerDependencies {
   readonly store: KeyringStore;
   readonly log: Logger;

@@ -17,6 +17,7 @@ const intentTtlMs = 5 * 60_000;
 const maxIntents = 4096;
 const reapIntervalMs = 15_000;
 
+/** The local member's name, and how long Serf's member list keeps failed and departed members. */
 export interface MemberRegistryOptions {
   readonly self: string;
   /** how long a failed member is remembered, in milliseconds */

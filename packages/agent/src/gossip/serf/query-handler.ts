@@ -67,6 +67,10 @@ const memberShape = struct('Member', {
   DelegateCur: count,
 });
 
+/**
+ * What sending and responding to Serf queries needs: timers, the SWIM layer, member lookups and the handler of keyring
+ * requests.
+ */
 export interface QueryHandlerDependencies {
   readonly timers: TimerQueue;
   readonly random: Random;

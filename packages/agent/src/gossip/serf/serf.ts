@@ -26,6 +26,9 @@ const maxQueuedMessages = 4096;
 /** Minimum, maximum and current protocol versions of memberlist, then of Serf. They match Nomad's servers. */
 const versions = Buffer.from([1, 5, 2, 2, 5, 4]);
 
+/**
+ * The local member's name, address and tags, and the protocol timing, with which the Serf gossip state machine starts.
+ */
 export interface SerfOptions {
   readonly name: string;
   readonly address: Address;
@@ -39,6 +42,10 @@ export interface SerfOptions {
   readonly overheadBytes: number;
 }
 
+/**
+ * The randomness, logger and callbacks of the Serf gossip state machine, such as those that admit members and report
+ * changes.
+ */
 export interface SerfDependencies {
   readonly random: Random;
   readonly log: Logger;

@@ -45,6 +45,7 @@ export interface SelfDescription {
   readonly incarnation: number;
 }
 
+/** The timers, broadcast queue, health score and listener that the member list of the SWIM gossip protocol uses. */
 export interface PeerTableDependencies {
   readonly timers: TimerQueue;
   readonly random: Random;

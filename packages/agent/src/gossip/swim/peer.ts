@@ -13,7 +13,7 @@ import type { Suspicion } from './suspicion.ts';
  */
 export type PeerState = 'alive' | 'suspect' | 'dead' | 'left';
 
-/** Member states, indexed by their number in a push/pull exchange. */
+/** The states of a gossip member, indexed by their wire number in a memberlist push/pull exchange. */
 export const stateNumbers: readonly PeerState[] = ['alive', 'suspect', 'dead', 'left'];
 
 /** A member as the SWIM failure detector tracks it. */

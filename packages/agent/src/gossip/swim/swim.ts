@@ -54,6 +54,7 @@ export interface SwimDelegate extends PeerListener {
   answered(peer: Peer, answer: { readonly rttMs: number; readonly payload: Uint8Array | null }): void;
 }
 
+/** The local member's identity, the protocol timing and the packet overhead of the SWIM gossip state machine. */
 export interface SwimOptions {
   readonly self: SelfDescription;
   readonly timing: SwimTiming;
@@ -61,6 +62,7 @@ export interface SwimOptions {
   readonly overheadBytes: number;
 }
 
+/** The randomness, logger, timers and callbacks that the SWIM gossip state machine uses. */
 export interface SwimDependencies {
   readonly random: Random;
   readonly log: Logger;

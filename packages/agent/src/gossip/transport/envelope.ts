@@ -9,7 +9,7 @@ import type { Keyring } from '../keyring/keyring.ts';
 import { labelHeader, nonceOf, open, seal, sealOverheadBytes, withoutLabel } from '../keyring/seal.ts';
 import { ReplayGuard } from './replay-guard.ts';
 
-/** Type and length in front of each message of a stream, in bytes. */
+/** Size in bytes of the type and length that precede each gossip message on a TCP connection. */
 export const streamHeaderBytes = 5;
 /**
  * Maximum size in bytes of a gossip message over TCP. Larger ones are rejected. A push/pull exchange takes about 350

@@ -19,7 +19,7 @@ export interface Block {
   readonly body: Body;
 }
 
-/** The attributes and blocks of a body that match a schema. */
+/** The attributes and blocks of an HCL body that match a schema. */
 export class Content {
   readonly attributes: ReadonlyMap<string, Attribute>;
   /** In the order of the file; dynamic blocks are already expanded. */

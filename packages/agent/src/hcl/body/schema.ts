@@ -25,7 +25,10 @@ export interface BodySchema {
   readonly blocks: readonly BlockSchema[];
 }
 
-/** Shorthand: attribute names, and block types with their label names: `schema(['cpu'], { task: ['name'], logs: [] })`. */
+/**
+ * Builds an HCL body schema from attribute names, and block types with their label names: `schemaOf(['cpu'], { task:
+ * ['name'], logs: [] })`.
+ */
 export function schemaOf(
   attributes: readonly string[],
   blocks: Readonly<Record<string, readonly string[]>> = {},

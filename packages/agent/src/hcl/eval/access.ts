@@ -9,7 +9,7 @@ import { toText } from '../value/convert.ts';
 import { isNumber, parseNumber, toBigInt, toDouble } from '../value/number.ts';
 import { type HclObject, isArray, isSet, isStructure, typeName, type Value } from '../value/value.ts';
 
-/** Applies a traversal's attribute and index steps to a value. */
+/** Applies a chain of constant attribute and index accesses, such as `.a["b"]`, to an HCL value. */
 export function applySteps(value: Value, steps: readonly Step[]): Value {
   let current = value;
   for (const step of steps) {

@@ -20,7 +20,10 @@ import type { Scope } from './scope.ts';
 /** The scope name that holds a splat's current element. It is not a valid identifier, so it can't collide. */
 export const splatItemName = '*';
 
-/** Key and value of every element: index and item, key and member, or the item twice for sets. */
+/**
+ * Yields the key and value of every element of an HCL collection: index and item for lists, key and member for objects,
+ * or the item twice for sets.
+ */
 export function* entriesOf(collection: Value): Generator<[Value, Value]> {
   if (isArray(collection)) {
     if (isSet(collection)) for (const item of collection) yield [item, item];

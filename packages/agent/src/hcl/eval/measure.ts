@@ -12,7 +12,10 @@ import { isArray, isStructure, type Value } from '../value/value.ts';
  */
 const maxValueDepth = 300;
 
-/** Charges one step per part and per 16 characters; throws when the value is too large or too deep. */
+/**
+ * Charges an HCL value's size to the evaluation budget: one step per nested value and per 16 characters. Throws when
+ * the value is too large or too deep.
+ */
 export function measureValue(value: Value, budget: Budget, range?: Range): void {
   walk(value, budget, { depth: 0, range });
 }

@@ -94,7 +94,10 @@ function operandAs(value: Value, operand: Operand, scope: Scope): Value {
   }
 }
 
-/** Explains why a calculation with something like "${attr.cpu.numcores}" can't work. */
+/**
+ * Returns a hint for an HCL error message if an operand contains a run-time interpolation such as
+ * "${attr.cpu.numcores}", with which a job file can't calculate. Otherwise returns ''.
+ */
 export function runtimeHint(value: Value): string {
   if (typeof value !== 'string') return '';
   const match = /\$\{[^}]{1,100}\}/.exec(value);

@@ -7,7 +7,10 @@ import type { FunctionTable } from '../functions/spec.ts';
 import { defaultLimits, type HclLimits } from '../limits.ts';
 import type { Value } from '../value/value.ts';
 
-/** Options for creating a root scope. */
+/**
+ * The variables, functions, limits and handling of undefined names for the root scope in which HCL expressions are
+ * evaluated.
+ */
 export interface ScopeOptions {
   /** Root names: `{ var: {...}, local: {...} }`. */
   readonly variables?: Readonly<Record<string, Value>>;
@@ -18,7 +21,7 @@ export interface ScopeOptions {
   readonly limits?: HclLimits;
 }
 
-/** The evaluation settings and state that a root scope shares with its child scopes. */
+/** The functions, diagnostics and resource budget that all nested scopes of one HCL evaluation share. */
 export interface Environment {
   readonly functions: FunctionTable;
   readonly unknown: 'text' | 'error';

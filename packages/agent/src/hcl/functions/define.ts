@@ -72,7 +72,7 @@ const parameterOf =
   (type: HclType) =>
   (name: string): Parameter => ({ name, type });
 
-/** Declares a string parameter. The constants below do the same for the other types. */
+/** Declares a string parameter of an HCL function. */
 export const text = parameterOf(stringType);
 /** Declares a number parameter of an HCL function. */
 export const number = parameterOf(numberType);

@@ -27,12 +27,18 @@ export interface FunctionSpec {
   readonly special?: (args: readonly Expression[], context: SpecialContext) => Value;
 }
 
-/** The context passed to an HCL function. */
+/**
+ * What an HCL function's implementation receives besides its arguments: the evaluation's resource budget, to which it
+ * charges its work.
+ */
 export interface CallContext {
   readonly budget: Budget;
 }
 
-/** The context passed to an HCL function that evaluates its own arguments. */
+/**
+ * What an HCL function that evaluates its own arguments, such as `try`, receives: the resource budget and an expression
+ * evaluator.
+ */
 export interface SpecialContext extends CallContext {
   evaluate(expression: Expression): Value;
 }
@@ -52,7 +58,7 @@ export interface FileAccess {
   expandHome(path: string): string;
 }
 
-/** The dependencies of the standard HCL functions. */
+/** The file access and randomness that the standard HCL functions use. */
 export interface FunctionOptions {
   /** Absent: file functions report that file access is off. */
   readonly files?: FileAccess;

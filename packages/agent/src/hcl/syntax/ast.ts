@@ -22,7 +22,7 @@ export interface Template extends Node {
   readonly parts: readonly TemplatePart[];
 }
 
-/** Exactly one interpolation and nothing around it ("${x}"): the value passes through with its type. */
+/** An HCL string that is exactly one interpolation, "${x}". The value passes through with its type. */
 export interface TemplateWrap extends Node {
   readonly kind: 'template-wrap';
   readonly wrapped: Expression;
@@ -52,7 +52,7 @@ export interface TemplateFor extends Node {
   readonly body: readonly TemplatePart[];
 }
 
-/** `.name`, `["text"]`, `[3]`, `.3`: steps that are known before evaluation. */
+/** One constant attribute or index access in an HCL expression: `.name`, `["text"]`, `[3]` or `.3`. */
 export interface Step extends Node {
   readonly key: string | number;
   /** How it was written: an attribute name or an index. */
@@ -67,7 +67,7 @@ export interface Traversal extends Node {
   readonly steps: readonly Step[];
 }
 
-/** Constant steps from the value of any other expression: `f(x).a`. */
+/** An HCL expression that applies constant attribute or index accesses to something other than a variable: `f(x).a`. */
 export interface RelativeTraversal extends Node {
   readonly kind: 'relative-traversal';
   readonly source: Expression;
@@ -81,7 +81,10 @@ export interface Index extends Node {
   readonly key: Expression;
 }
 
-/** `source[*].a` and `source.*.a`. `each` holds what follows, applied to every element through `splat-item`. */
+/**
+ * An HCL splat expression, `source[*].a` or `source.*.a`. `each` holds what follows, applied to every element through
+ * `splat-item`.
+ */
 export interface Splat extends Node {
   readonly kind: 'splat';
   readonly source: Expression;
@@ -110,6 +113,7 @@ export interface Unary extends Node {
   readonly operand: Expression;
 }
 
+/** An infix operator of HCL: logical, comparison or arithmetic. */
 export type BinaryOperator =
   | '||'
   | '&&'
@@ -141,7 +145,7 @@ export interface Conditional extends Node {
   readonly otherwise: Expression;
 }
 
-/** `[for k, v in c : value if cond]` and `{for k, v in c : key => value... if cond}`. */
+/** An HCL `for` expression: `[for k, v in c : value if cond]` or `{for k, v in c : key => value... if cond}`. */
 export interface For extends Node {
   readonly kind: 'for';
   readonly keyName: string | undefined;

@@ -14,7 +14,7 @@ interface BodyParts {
   readonly seen: Map<string, AttributeNode>;
 }
 
-/** Parses a whole file as a body. */
+/** Parses a whole file in HCL's native syntax into its attributes and blocks. */
 export function parseFileBody(cursor: Cursor): BodyNode {
   const parts = parseItems(cursor, 'end');
   const end = cursor.source.text.length;

@@ -14,10 +14,16 @@ export interface Grammar {
   template(cursor: Cursor): Expression;
 }
 
-/** `hcl1` reads what the first HCL allowed in agent configuration: quoted names, commas, repeated keys, no templates. */
+/**
+ * The HCL version to parse. `hcl1` reads what the first HCL allowed in agent configuration: quoted names, commas,
+ * repeated keys, no templates.
+ */
 export type Dialect = 'hcl2' | 'hcl1';
 
-/** Options of the HCL parser's position in its source text. */
+/**
+ * What the HCL parser's token cursor is created with: the source text, limits, diagnostics, grammar entry points and
+ * HCL version.
+ */
 export interface CursorOptions {
   readonly source: Source;
   readonly limits: HclLimits;

@@ -4,8 +4,8 @@
 const heredocStart = /<<-?([\p{ID_Start}_][\p{ID_Continue}-]*)[ \t]*\r?\n/uy;
 
 /**
- * Returns the offset where the item at `start` ends: its newline, or the closing brace of its body. Skips brackets,
- * strings, heredocs and comments.
+ * For error recovery in the HCL parser, returns the offset where the attribute or block at `start` ends: its newline,
+ * or the closing brace of its body. Skips brackets, strings, heredocs and comments.
  */
 export function skipItem(text: string, start: number): number {
   /** The expected closing brackets. */

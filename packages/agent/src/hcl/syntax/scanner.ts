@@ -2,7 +2,10 @@
 // Cuts text into tokens, one at a time and on demand: whether a character starts a string or ends a template depends on
 // where the parser is, so the parser drives.
 
-/** Punctuation is its own kind. `"` and `<<` only mark where a template begins; the template parser reads on from there. */
+/**
+ * The kind of an HCL token. Each punctuation mark is its own kind. `"` and `<<` only mark where a template begins; the
+ * template parser reads on from there.
+ */
 export type TokenKind =
   | 'name'
   | 'number'

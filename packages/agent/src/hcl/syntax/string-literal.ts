@@ -34,7 +34,10 @@ export function readEscape(source: Source, at: number): { text: string; end: num
   );
 }
 
-/** A quoted string without templates, at the `"` token. Does not move the cursor. */
+/**
+ * Reads a quoted HCL string that may not contain interpolations, such as a block label, at the `"` token. Does not move
+ * the cursor.
+ */
 export function readPlainString(cursor: Cursor): { text: string; end: number } {
   const { source, start } = cursor;
   const text = source.text;

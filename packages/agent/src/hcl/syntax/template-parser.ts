@@ -14,7 +14,9 @@ export function parseTemplate(cursor: Cursor): Expression {
   return cursor.at('"') ? parseQuoted(cursor) : parseHeredoc(cursor);
 }
 
-/** A stretch of text that is a template as a whole: JSON strings. */
+/**
+ * Parses a range of text without surrounding quotes as an HCL string template, as strings in HCL's JSON syntax require.
+ */
 export function parseBareTemplate(cursor: Cursor, start: number, end: number): Expression {
   const reader = new PieceReader(cursor, { escapes: false, until: end });
   reader.read(start, () => false);

@@ -18,7 +18,10 @@ interface Sequence {
   readonly stripRight: boolean;
 }
 
-/** A flat part of a template, before directives are nested. */
+/**
+ * A part of an HCL string template (text, an interpolation or a directive marker) before `if` and `for` directives are
+ * nested into a tree.
+ */
 export type Piece =
   | TextPiece
   | (Sequence & { readonly kind: 'interpolation'; readonly expression: Expression })

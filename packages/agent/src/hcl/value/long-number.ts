@@ -113,7 +113,10 @@ export function decimalText(value: LongNumber): string {
   return placePoint(digits, exponent);
 }
 
-/** `8.12e+17`, with a given number of digits behind the point or all there are. */
+/**
+ * Formats an arbitrary-precision HCL number in scientific notation, such as `8.12e+17`, with `places` decimal places or
+ * else all its digits.
+ */
 export function exponentText(value: LongNumber, places?: number): string {
   const { digits, exponent } = rounded(value, places === undefined ? keptDigits : places + 1);
   const sign = digits < 0n ? '-' : '';

@@ -21,6 +21,7 @@ const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 /** Literals up to this length always fit a double exactly. */
 const shortText = 15;
 
+/** Whether a value is an HCL number: a double or an arbitrary-precision LongNumber. */
 export function isNumber(value: unknown): value is HclNumber {
   return typeof value === 'number' || value instanceof LongNumber;
 }

@@ -7,7 +7,7 @@ import { compareNumbers, formatNumber, type HclNumber, isNumber } from './number
 /** Any HCL value. */
 export type Value = null | boolean | HclNumber | string | readonly Value[] | HclObject;
 
-/** Objects and maps: no prototype, so `__proto__` and `constructor` are keys like any other. */
+/** An HCL object or map value. It has no prototype, so `__proto__` and `constructor` are keys like any other. */
 export interface HclObject {
   readonly [key: string]: Value;
 }
@@ -19,6 +19,7 @@ export class HclSet extends Array<Value> {
   }
 }
 
+/** Whether an HCL value is an object or a map. */
 export function isObject(value: Value): value is HclObject {
   return isStructure(value) && !Array.isArray(value);
 }
@@ -28,10 +29,12 @@ export function isStructure(value: Value): value is readonly Value[] | HclObject
   return typeof value === 'object' && value !== null && !(value instanceof LongNumber);
 }
 
+/** Whether an HCL value is a list, a tuple or a set. */
 export function isArray(value: Value): value is readonly Value[] {
   return Array.isArray(value);
 }
 
+/** Whether an HCL value is a set. */
 export function isSet(value: Value): value is HclSet {
   return value instanceof HclSet;
 }
@@ -48,7 +51,7 @@ export function makeObject(entries: Iterable<readonly [string, Value]>): HclObje
   return object;
 }
 
-/** Keys in the order the language iterates them: by code point. */
+/** Returns an HCL object's keys in the order in which HCL iterates over them: by code point. */
 export function sortedKeys(object: HclObject): string[] {
   return Object.keys(object).sort(compareText);
 }
@@ -79,7 +82,7 @@ export function normalizeNfc(text: string): string {
   return /[\u0300-\uffff]/.test(text) ? text.toWellFormed().normalize('NFC') : text;
 }
 
-/** Name of a value's type as messages use it. */
+/** Returns the name of an HCL value's type, for error messages. */
 export function typeName(value: Value): string {
   if (value === null) return 'null';
   if (typeof value === 'boolean') return 'bool';
@@ -89,7 +92,7 @@ export function typeName(value: Value): string {
   return Array.isArray(value) ? 'tuple' : 'object';
 }
 
-/** Two values are equal when type and content are. A set never equals a list. */
+/** Whether two HCL values have the same type and content. A set never equals a list. */
 export function equalValues(a: Value, b: Value, charge: (steps: number) => void): boolean {
   charge(1);
   if (a === b) return true;
@@ -104,7 +107,7 @@ export function equalValues(a: Value, b: Value, charge: (steps: number) => void)
   return keys.every((key) => key in b && equalValues(a[key] ?? null, b[key] ?? null, charge));
 }
 
-/** A text that is the same for equal values only; used as the key of sets. */
+/** Returns a string that is the same only for equal HCL values, which identifies the elements of a set. */
 export function canonicalText(value: Value, charge: (steps: number) => void): string {
   charge(1);
   if (typeof value === 'string') {

@@ -7,7 +7,10 @@ import type { Scope } from '../eval/scope.ts';
 import { referencesOf } from '../syntax/references.ts';
 import { emptyObject, type HclObject } from '../value/value.ts';
 
-/** Evaluates all locals; `scope` has everything but `local`. */
+/**
+ * Evaluates the `locals` blocks of an HCL file, whose values may refer to each other in any order. `scope` defines
+ * everything but `local`.
+ */
 export function evaluateLocals(blocks: readonly Block[], scope: Scope): HclObject {
   const attributes = collect(blocks);
   const values = emptyObject();

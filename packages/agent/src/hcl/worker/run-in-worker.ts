@@ -28,7 +28,7 @@ export interface WorkerOptions {
 const defaultTimeoutMs = 10_000;
 const defaultMemoryMb = 256;
 
-/** Messages of a worker thread. */
+/** The message with which a worker thread returns its result or error to the main thread. */
 export type WorkerReply =
   | { readonly kind: 'result'; readonly value: unknown }
   | { readonly kind: 'error'; readonly code: AppError['code']; readonly message: string };

@@ -34,7 +34,10 @@ export interface Dialect {
   readonly wrongMethod?: (method: string, methods: readonly string[]) => PlainResponse;
 }
 
-/** The API that one port serves: its routes and its dialect. */
+/**
+ * The HTTP API that one port serves, Nomad's or Consul's: its routes, and its conventions for tokens, headers and
+ * errors.
+ */
 export interface HttpApi {
   readonly routes: readonly Entry[];
   readonly dialect: Dialect;

@@ -8,6 +8,7 @@ import { type PeerIdentity, TlsAcceptor, type TlsStore } from '#pki';
 import { defaultHandshakeTimeoutMs } from '../limits.ts';
 import type { Connections } from './connections.ts';
 
+/** The TLS settings, connection tracker and callback with which an HTTP listener accepts TCP connections. */
 export interface ConnectionAcceptorOptions {
   readonly handshakeTimeoutMs: number | undefined;
   /** Never requests a client certificate, regardless of `verify_https_client`. */

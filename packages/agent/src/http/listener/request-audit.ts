@@ -7,6 +7,10 @@ import type { Dialect } from '../dialects/dialect.ts';
 import { type AuditedRequest, auditedCall } from '../request/audited.ts';
 import type { SessionAudit, SessionSubject } from '../response/outcome.ts';
 
+/**
+ * What writing the audit record of an HTTP request needs: the auditor, an allocation lookup, and the conventions of the
+ * API (Nomad's or Consul's).
+ */
 export interface RequestAuditDependencies extends Pick<HttpDependencies, 'auditor'> {
   readonly findAllocation: HttpDependencies['findAllocation'];
   readonly dialect: Dialect;

@@ -5,7 +5,8 @@
 import { type GaugeTable, hash32, type Labels, unpooledBuffer } from '#base';
 
 /**
- * How a gauge table is encoded. Each series is the name's `start`, the row's `before`, the value and the row's `after`.
+ * How a metrics output format (JSON or Prometheus) encodes a table of gauges that has one row per label set. Each
+ * series is the name's `start`, the row's `before`, the value and the row's `after`.
  */
 export interface TableFormat {
   /** `heading` stands once before all series of the name */
@@ -43,8 +44,8 @@ interface Known {
 }
 
 /**
- * Returns a caching encoder for gauge tables. The output is grouped by metric name, with rows sorted by their encoded
- * form.
+ * Returns a caching encoder for metrics tables, which hold the same gauges for many label sets, one row each. The
+ * output is grouped by metric name, with rows sorted by their encoded form.
  */
 export function tableWriter(format: TableFormat): (table: GaugeTable, added: Labels) => readonly Buffer[] {
   let known: Known | undefined;

@@ -31,8 +31,8 @@ export function denyBootstrap(route: { readonly name: string }): void {
 }
 
 /**
- * Denies a request without a token on the browser port, except for login and public key routes. @throws AppError
- * `denied`
+ * Denies an HTTP request without an ACL token on the browser port, which requires no client certificate. Login and
+ * public key routes are exempt. @throws AppError `denied`
  */
 export function requireToken(token: string, route: { readonly name: string }): void {
   if (token !== '' || loginRoutes.has(route.name) || publicKeys.has(route.name)) return;

@@ -112,13 +112,13 @@ export type HandlersOf<Routes> = {
   readonly [K in keyof Routes]: Routes[K] extends Route ? Handler<Routes[K]> : never;
 };
 
-/** A route with its handler. */
+/** An HTTP route paired with its handler. */
 export interface Entry {
   readonly route: Route;
   readonly handle: (call: Call) => Promise<Outcome> | Outcome;
 }
 
-/** Pairs each route of a group with its handler. */
+/** Pairs each HTTP route of a group with the handler of the same name. */
 export function entriesOf<Routes extends Readonly<Record<string, Route>>>(
   routes: Routes,
   handlers: HandlersOf<Routes>,

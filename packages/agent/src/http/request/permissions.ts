@@ -11,7 +11,10 @@ import type { Services } from '../dependencies.ts';
  */
 export const maxRecordedPermissions = 16;
 
-/** Wraps the services so that the permissions that their RPCs need are added to `rights`. */
+/**
+ * Wraps the services of an HTTP route handler so that the ACL permissions that its RPCs need are added to `rights`, for
+ * the audit log.
+ */
 export function recordingPermissions(services: Services, rights: Set<string>): Services {
   const onPermission = (right: string): void => {
     if (rights.size < maxRecordedPermissions) rights.add(right);

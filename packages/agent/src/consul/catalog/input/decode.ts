@@ -7,8 +7,8 @@ import { AppError } from '#base';
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * Parses JSON bytes and decodes them by a schema, rejecting unknown keys. @throws AppError `invalid` whose message
- * starts with `what`
+ * Parses a JSON request body or file of Consul's API and decodes it by a schema, rejecting unknown keys. @throws
+ * AppError `invalid` whose message starts with `what`
  */
 export function decodeStrict<S extends Schema>(
   schema: S,
@@ -34,7 +34,10 @@ function jsonProblem(error: unknown, text: string): string {
   return isCut ? 'unexpected EOF' : message;
 }
 
-/** Decodes already parsed JSON by a schema, rejecting unknown keys. @throws AppError `invalid` */
+/**
+ * Decodes already parsed JSON by a schema as Consul does: keys ignore case and underscores, and unknown ones are
+ * rejected. @throws AppError `invalid`
+ */
 export function decodeKnown<S extends Schema>(
   schema: S,
   value: unknown,

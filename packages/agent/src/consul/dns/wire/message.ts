@@ -77,6 +77,7 @@ export interface OtherRecord extends RecordHead {
   readonly kind: 'other';
   readonly data: Uint8Array;
 }
+/** A DNS resource record of any type. */
 export type DnsRecord =
   | AddressRecord
   | NameRecord

@@ -27,7 +27,7 @@ const privateModes = {
 /** The only `security_opt` that does not replace a protection. */
 const safeSecurityOption = /^no-new-privileges([:=](true|false))?$/;
 
-/** Log drivers, and options for them, that write only to the container's own log files. */
+/** The Docker log drivers that write only to the container's own log files. */
 export const safeLogDrivers = ['json-file', 'local', 'none'];
 const safeLogOption = /^(max-size|max-file|compress|mode|tag|(labels|env)(-regex)?)$/;
 /** The daemon evaluates `tag` as a Go template. Fields are safe; functions can allocate any amount of its memory. */

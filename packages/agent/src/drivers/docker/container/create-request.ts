@@ -16,7 +16,10 @@ const megabyte = 1024 * 1024;
 /** The daemon's log only buffers output until the agent has copied it to the task's log files. */
 const defaultLogging = { Type: 'json-file', Config: { 'max-size': '2m', 'max-file': '2' } };
 
-/** The inputs for building a Docker create request. */
+/**
+ * Everything from which the request to create a task's Docker container is built: the task, its image and mounts, and
+ * the task and plugin configuration.
+ */
 export interface CreateInput {
   readonly task: TaskStart;
   readonly config: DockerTaskConfig;

@@ -44,7 +44,10 @@ interface MountContext {
 
 /** The mount propagation modes that Docker accepts. */
 export const propagationModes = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
-/** Bind options that a structured mount can express, or that have no effect on Linux. */
+/**
+ * The Docker bind mount options, such as `ro`, that an entry of the Engine API's `Mounts` can express, or that have no
+ * effect on Linux.
+ */
 export const structuredOptions = ['ro', 'rw', 'cached', 'consistent', 'delegated', ...propagationModes];
 /** Bind options that any task may use. Podman has others that change owners or name host paths. */
 const safeOptions = [...structuredOptions, 'z', 'Z'];

@@ -16,6 +16,7 @@ import { type CpuSample, containerUsageOf, noSample } from './usage.ts';
 
 const defaultStopSignal = 'SIGTERM';
 
+/** Identifies the Docker container of a started or recovered task, with its image, addressing and log settings. */
 export interface DockerTaskOptions {
   readonly containerId: string;
   readonly tty: boolean;
@@ -27,6 +28,7 @@ export interface DockerTaskOptions {
   readonly adoptedAt?: string | undefined;
 }
 
+/** The Docker API client, exit watcher and other services with which the docker driver manages one task's container. */
 export interface DockerTaskDependencies {
   readonly engine: EngineClient;
   readonly clock: Clock;

@@ -27,7 +27,10 @@ interface ClientView {
   readonly isRecorded: IsRecorded;
 }
 
-/** What decides whether a container is dangling. */
+/**
+ * The client's tasks, the time and the settings that decide whether a Docker container belongs to no task and should be
+ * removed.
+ */
 export interface SweepContext extends ClientView {
   readonly isOurs: (taskId: string) => boolean;
   readonly nowMs: number;

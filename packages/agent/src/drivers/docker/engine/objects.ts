@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The parts of Docker Engine API responses that the driver reads.
 
+/** The `State` in Docker's response to inspecting a container: whether it runs, its PID and how it exited. */
 export interface ContainerState {
   readonly Status: string;
   readonly Running: boolean;
@@ -30,6 +31,7 @@ export interface ContainerInspect {
   } | null;
 }
 
+/** A container's IPv4 and IPv6 addresses in a Docker network, as the Engine API reports them. */
 export interface ContainerAddress {
   readonly IPAddress?: string;
   readonly GlobalIPv6Address?: string;

@@ -8,7 +8,7 @@ import type { DockerTaskConfig } from '../config/task-config.ts';
 import { type RegistryLogin, runCredentialHelper } from './credential-helper.ts';
 import { dockerHubHost, dockerHubIndex, type ImageReference } from './image-reference.ts';
 
-/** The plugin's `auth` block: where the node's registry credentials come from. */
+/** The docker plugin's `auth` block: the file or credential helper from which the node's registry credentials come. */
 export interface CredentialSources {
   /** Path of a file such as ~/.docker/config.json, or empty. */
   readonly config: string;

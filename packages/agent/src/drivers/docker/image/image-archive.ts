@@ -139,12 +139,15 @@ function fileHeader(path: string, sizeBytes: number, mode = 0o644): Buffer {
   return tarHeader({ path, kind: 'file', sizeBytes, mode, uid: 0, gid: 0, modifiedMs: 0, target: '' });
 }
 
-/** One complete entry of a tar archive. */
+/** Encodes one file as a complete entry of a tar archive, for building Docker image archives. */
 export function tarFile(path: string, content: Buffer, mode?: number): Buffer {
   return Buffer.concat([fileHeader(path, content.length, mode), content, tarPadding(content.length)]);
 }
 
-/** Ends an archive with the manifest of one untagged image. The arguments are paths in the archive. */
+/**
+ * Returns the final bytes of a Docker image archive: the manifest of one untagged image and the tar end marker. The
+ * arguments are paths in the archive.
+ */
 export function archiveEnd(config: string, layers: readonly string[]): Buffer {
   const manifest = JSON.stringify([{ Config: config, RepoTags: null, Layers: layers }]);
   return Buffer.concat([tarFile(manifestName, Buffer.from(manifest)), tarEnd]);

@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import { any, decode, list, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 
-/** Namespaces that have obtained the image themselves, or `all` if it was pulled without a job's credentials. */
+/**
+ * The Nomad namespaces that may use a Docker image on this node because they obtained it themselves, or `all` if it was
+ * pulled without a job's credentials.
+ */
 export type Owners = readonly string[] | 'all';
 
 const StoredOwners = map(any);

@@ -56,12 +56,18 @@ export function parseImage(text: string): ImageReference {
   return { name, registry, repository, tag: tag === '' && digest === '' ? 'latest' : tag, digest };
 }
 
-/** The name without the parts that engines add or leave out, for comparing names. */
+/**
+ * Returns a Docker image's `repository:tag` without the prefixes that engines add or omit, such as
+ * `docker.io/library/`, for comparing names.
+ */
 export function shortImageName({ repository, tag }: ImageReference): string {
   return `${repository.replace(/^((index\.)?docker\.io|localhost)\//, '').replace(/^library\//, '')}:${tag}`;
 }
 
-/** True if the daemon resolved the name as an abbreviated ID, with which a job could enumerate the node's images. */
+/**
+ * Whether the Docker daemon resolved an image name as an abbreviated image ID, with which a job could enumerate the
+ * node's images.
+ */
 export function isIdPrefix({ name }: ImageReference, id: string): boolean {
   const [prefix = '', whole = ''] = [name, id].map((text) => text.replace(/^sha256:/, ''));
   return whole.startsWith(prefix) && whole !== prefix;

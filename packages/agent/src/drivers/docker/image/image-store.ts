@@ -23,6 +23,7 @@ interface Entry {
   removal: Promise<void> | undefined;
 }
 
+/** The docker plugin's image garbage collection settings: whether unused images are removed, and after what delay. */
 export interface ImageStoreOptions {
   /** gc { image } */
   readonly removes: boolean;

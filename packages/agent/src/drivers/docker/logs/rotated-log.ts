@@ -20,6 +20,7 @@ export interface LogPosition {
   readonly sizeBytes: number;
 }
 
+/** The directory, base file name and rotation limits of the log files of one output stream of a Docker task. */
 export interface RotatedLogOptions {
   readonly logDir: string;
   /** `web.stdout` */

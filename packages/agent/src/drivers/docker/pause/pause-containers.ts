@@ -27,6 +27,10 @@ const nobody = '65534:65534';
 
 type AdoptRequest = Parameters<NetworkNamespaceManager['adopt']>[0];
 
+/**
+ * The services with which the docker driver manages pause containers, the idle containers that hold task groups'
+ * network namespaces.
+ */
 export interface PauseContainerDependencies {
   readonly engine: EngineClient;
   readonly containers: Containers;

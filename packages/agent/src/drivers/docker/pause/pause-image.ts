@@ -33,7 +33,10 @@ export async function readPauseBinary(arch: string): Promise<Buffer> {
   }
 }
 
-/** An image archive, in the format of `docker save`, that contains only the program. */
+/**
+ * Builds the image of the pause container, which holds a task group's network namespace, as a `docker save` archive
+ * that contains only the pause binary.
+ */
 export async function pauseImage(arch: string): Promise<Buffer> {
   const layer = Buffer.concat([tarFile(pausePath.slice(1), await readPauseBinary(arch), 0o755), tarEnd]);
   const config = {

@@ -107,7 +107,10 @@ function title(value: string): string {
   );
 }
 
-/** Replaces every occurrence of a substring, within the budget. */
+/**
+ * Replaces every occurrence of a substring for HCL's string functions, charging the work to the evaluation's resource
+ * budget.
+ */
 export function replaceAll(value: string, change: { find: string; by: string }, budget: Budget): string {
   const pieces = change.find === '' ? [...value] : value.split(change.find);
   const replaced = change.find === '' ? pieces.length + 1 : pieces.length - 1;

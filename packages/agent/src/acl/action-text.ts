@@ -42,7 +42,8 @@ const forms = `Write it as one of:
 
 /**
  * Parses an action such as `submit-job on namespace "prod"`. Quotes, `on` and `of` are optional, and the namespace
- * defaults to `defaultNamespace`. @throws AppError `invalid` that describes the syntax
+ * defaults to `defaultNamespace`.
+ * @throws AppError `invalid` that describes the syntax
  */
 export function parseAction(text: string, defaultNamespace = 'default'): Action {
   const words = new ActionTokens(text);

@@ -10,7 +10,8 @@ type Writer = 'up' | 'join' | 'join -server';
 
 /**
  * Checks that the command `writer` ("serai up" or "serai join") may create a missing serai.hcl in a data directory,
- * which may already hold an agent's state. @throws UsageError that lists the ways to continue
+ * which may already hold an agent's state.
+ * @throws UsageError that lists the ways to continue
  */
 export async function checkNewConfig(
   layout: DataDirLayout,

@@ -54,7 +54,8 @@ interface ParseOptions {
 }
 
 /**
- * Splits a command line into flags and positional arguments. @throws FlagError for an unknown flag or invalid value
+ * Splits a command line into flags and positional arguments.
+ * @throws FlagError for an unknown flag or invalid value
  */
 export function parseFlags(
   specs: FlagSpecs,

@@ -240,13 +240,14 @@ export interface TaskDriver {
   parseConfig(config: Readonly<Record<string, unknown>>): unknown;
   /**
    * Checks a reloaded plugin block; the returned function applies it. Only for drivers whose tasks share state. Other
-   * drivers are replaced by a new instance. @throws AppError `invalid`
+   * drivers are replaced by a new instance.
+   * @throws AppError `invalid`
    */
   prepareConfig?(config: Readonly<Record<string, unknown>>): () => void;
   fingerprint(signal: AbortSignal): Promise<DriverFingerprint>;
   /**
-   * Starts a task, and resolves when its process exists. @throws AppError if it can't be started; a retry may succeed
-   * after `unavailable`, `timeout` or `limit`
+   * Starts a task, and resolves when its process exists.
+   * @throws AppError if it can't be started; a retry may succeed after `unavailable`, `timeout` or `limit`
    */
   start(task: TaskStart, context?: StartContext): Promise<StartedTask>;
   /**

@@ -57,16 +57,16 @@ export function batchIndexOf(payload: Buffer): number {
 }
 
 /**
- * Decodes a storage engine's write batch, its index and row changes, from a log frame's payload. @throws AppError
- * `invalid`
+ * Decodes a storage engine's write batch, its index and row changes, from a log frame's payload.
+ * @throws AppError `invalid`
  */
 export function decodeBatch(payload: Buffer): { index: number; changes: Change[] } {
   return { index: batchIndexOf(payload), changes: decodeChanges(payload, 8) };
 }
 
 /**
- * Decodes a block of a storage engine's key-value rows from the payload of a checkpoint or snapshot frame. @throws
- * AppError `invalid`
+ * Decodes a block of a storage engine's key-value rows from the payload of a checkpoint or snapshot frame.
+ * @throws AppError `invalid`
  */
 export function decodeRows(payload: Buffer): Row[] {
   return decodeChanges(payload, 0).map(({ key, value }) => {

@@ -89,7 +89,8 @@ const quotaSpec: BlockSpec = blockSpec(QuotaSpec, {
 });
 
 /**
- * Parses a node pool specification (`node_pool "gpu" { … }`). @throws AppError that lists each error with its position
+ * Parses a node pool specification (`node_pool "gpu" { … }`).
+ * @throws AppError that lists each error with its position
  */
 export function parseNodePool(input: SpecFileInput, random: Random): NodePool {
   if (isApiForm(input)) return named(fromJson(NodePool, input), input);

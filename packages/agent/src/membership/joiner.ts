@@ -27,8 +27,8 @@ interface JoinerDependencies {
 }
 
 /**
- * Retries joining the gossip pool, with backoff, until it succeeds. @throws AppError of the last attempt once `max` is
- * reached
+ * Retries joining the gossip pool, with backoff, until it succeeds.
+ * @throws AppError of the last attempt once `max` is reached
  */
 export async function joinWithRetry(
   { addresses, max, intervalMs, isDone = () => false }: JoinAttempts,

@@ -9,8 +9,8 @@ import type { GossipSettings } from './settings.ts';
 
 /**
  * Opens a server's gossip keyring. A key that the agent generated is replaced by the first configured one. Later
- * configured keys are ignored, because commands rotate keys and the configuration may be stale. @throws AppError
- * `invalid` if there is no key but other servers would need to share one
+ * configured keys are ignored, because commands rotate keys and the configuration may be stale.
+ * @throws AppError `invalid` if there is no key but other servers would need to share one
  */
 export async function openKeyring(
   path: string,

@@ -57,8 +57,8 @@ export function decodeApiJob(value: unknown): Input<JobSpec> {
 }
 
 /**
- * Decodes, in slices, a request body that has a job in its `Job` field. @throws DecodeError that names the invalid
- * field
+ * Decodes, in slices, a request body that has a job in its `Job` field.
+ * @throws DecodeError that names the invalid field
  */
 export function* decodeJobBody(schema: Schema, body: unknown): SlicedWork<unknown> {
   const job = isData(body) ? body['Job'] : undefined;

@@ -51,8 +51,8 @@ export async function makeRootKey(options: { readonly rsa: boolean }, random: Ra
 }
 
 /**
- * Imports a root key from Nomad, where the same 32 bytes are the encryption key and the signing key's seed. @throws
- * AppError `invalid`
+ * Imports a root key from Nomad, where the same 32 bytes are the encryption key and the signing key's seed.
+ * @throws AppError `invalid`
  */
 export function adoptedRootKey(id: string, seed: Uint8Array): RootKey {
   if (seed.length !== dataKeyBytes)

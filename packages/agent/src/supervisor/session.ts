@@ -81,8 +81,8 @@ interface Opening {
 }
 
 /**
- * Starts an interactive process, such as an exec session, under its own supervisor. @throws AppError that says why it
- * could not be started
+ * Starts an interactive process, such as an exec session, under its own supervisor.
+ * @throws AppError that says why it could not be started
  */
 export async function openSession(opening: Opening, clock: Clock): Promise<SupervisorSession> {
   const { launcher, helper, spec, input, timeoutMs } = opening;

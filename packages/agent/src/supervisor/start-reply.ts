@@ -14,8 +14,8 @@ export const helperArgv0 = 'serai-supervisor';
 export const maxSupervisorReplyBytes = 512;
 
 /**
- * Parses a task supervisor's reply to a start request: `ok <pid> <start> <supervisor pid> <supervisor start>`. @throws
- * AppError for `error <step> <errno>`
+ * Parses a task supervisor's reply to a start request: `ok <pid> <start> <supervisor pid> <supervisor start>`.
+ * @throws AppError for `error <step> <errno>`
  */
 export function parseStartReply(answer: string, spec: StartingProcess): Omit<ProcessRecord, 'bootId'> {
   const ok = /^ok (\d+) (\d+) (\d+) (\d+)\n$/.exec(answer);

@@ -59,8 +59,9 @@ const retryJitter = 0.5;
 /** The interface for making requests to Vault. */
 export interface VaultCaller {
   /**
-   * Sends a request. @throws AppError `unavailable` if a retry may help, else `denied`, `not-found` or `invalid`. The
-   * message quotes Vault's errors.
+   * Sends a request.
+   * @throws AppError `unavailable` if a retry may help, else `denied`, `not-found` or `invalid`. The message quotes
+   * Vault's errors.
    */
   call(call: VaultRequest): Promise<VaultResponse>;
 }

@@ -14,7 +14,8 @@ const recordFile = 'protections.json';
 
 /**
  * Checks that the agent's options keep the security settings (ACLs, TLS) that its directories record as previously
- * enabled. @throws AppError `invalid` if they drop a required one
+ * enabled.
+ * @throws AppError `invalid` if they drop a required one
  */
 export function checkRecordedProtections(options: AgentOptions): void {
   for (const directory of directoriesOf(options))

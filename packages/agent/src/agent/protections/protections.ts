@@ -44,8 +44,8 @@ export function lostProtections(required: readonly Protection[], options: Protec
 
 /**
  * Checks that agent options keep the security settings (ACLs, TLS) that stored data requires. `subject` names the data,
- * such as `the data directory "/var/lib/serai"`. @throws AppError `invalid` that names the lost settings and the key
- * that allows the downgrade
+ * such as `the data directory "/var/lib/serai"`.
+ * @throws AppError `invalid` that names the lost settings and the key that allows the downgrade
  */
 export function requireProtections(
   subject: string,

@@ -20,8 +20,8 @@ import { readEtcdPeerCertificate, type TlsStore } from '#pki';
 const etcdFrom = 2;
 
 /**
- * Chooses the storage engine from the configuration. If none is configured, the existing one is kept. @throws AppError
- * `invalid` for contradictory settings
+ * Chooses the storage engine from the configuration. If none is configured, the existing one is kept.
+ * @throws AppError `invalid` for contradictory settings
  */
 export function engineOptions(config: CompiledConfig, dataDir: string): EngineOptions {
   const { state, bootstrapExpect } = config.server;

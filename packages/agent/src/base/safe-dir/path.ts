@@ -18,8 +18,8 @@ const maxNameBytes = 255;
 
 /**
  * Splits a relative path into its components. `''`, `.` and `/` are the root itself, a leading `/` means the root as in
- * Nomad's file API, and `a//b/./c` is `a/b/c`. @throws AppError `invalid` for `..`, NUL and overlong names, which are
- * never normalized away
+ * Nomad's file API, and `a//b/./c` is `a/b/c`.
+ * @throws AppError `invalid` for `..`, NUL and overlong names, which are never normalized away
  */
 export function splitSafePath(path: string): string[] {
   if (path.includes('\0')) throw new AppError('invalid', 'path must not contain a NUL byte');

@@ -36,7 +36,8 @@ export async function* readTar(source: AsyncIterable<Uint8Array>): AsyncGenerato
 
 /**
  * Reads an archive from any tool. The end marker is optional, and the source is read to its end, so that a decompressor
- * verifies its checksum. @throws AppError `invalid` if the archive is broken or has an entry of an unknown type.
+ * verifies its checksum.
+ * @throws AppError `invalid` if the archive is broken or has an entry of an unknown type.
  */
 export async function* readForeignTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<ForeignTarItem> {
   await using bytes = new ByteReader(source);

@@ -23,8 +23,8 @@ interface ServedCertificateRequest {
 const handshakeTimeoutMs = 3_000;
 
 /**
- * Returns the certificate that one of this agent's ports serves, by connecting to it. @throws AppError that says why
- * that failed
+ * Returns the certificate that one of this agent's ports serves, by connecting to it.
+ * @throws AppError that says why that failed
  */
 export async function servedCertificate(
   request: ServedCertificateRequest,

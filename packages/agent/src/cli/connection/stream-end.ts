@@ -8,7 +8,8 @@ import { CommandFailure } from '../failure.ts';
 
 /**
  * Repeats the request of a streaming API call that has ended, to find out whether the agent closed it because the ACL
- * token became invalid. @throws CommandFailure if the request is now denied
+ * token became invalid.
+ * @throws CommandFailure if the request is now denied
  */
 export async function checkStreamEnd(
   { signal }: Pick<CommandContext, 'signal'>,

@@ -12,8 +12,8 @@ import type { TlsSettings } from './settings.ts';
 const maxCaFiles = 1_000;
 
 /**
- * Loads the TLS files into options for the HTTP transport. @throws AppError `invalid` naming the file and its
- * problem
+ * Loads the TLS files into options for the HTTP transport.
+ * @throws AppError `invalid` naming the file and its problem
  */
 export async function transportTls(settings: TlsSettings): Promise<TransportTls> {
   const ca = await authorities(settings);

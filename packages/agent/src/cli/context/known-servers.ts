@@ -26,8 +26,8 @@ const StoredServers = struct('KnownServers', { others: list(str), at: str });
 const noServers: KnownServers = { others: [], atMs: 0 };
 
 /**
- * Reads the cached failover servers. A missing or corrupt file counts as empty. @throws AppError if others can
- * write it
+ * Reads the cached failover servers. A missing or corrupt file counts as empty.
+ * @throws AppError if others can write it
  */
 export function readKnownServers(directory: string): KnownServers {
   try {

@@ -9,8 +9,8 @@ import type { AllocHook, AllocHookContext } from './alloc-hook.ts';
 const setupRetry = { attempts: 12, pauseMs: 5_000 };
 
 /**
- * Runs an allocation's prerun hooks in order, and returns `before` extended with what they set up. @throws AppError of
- * the first hook that fails
+ * Runs an allocation's prerun hooks in order, and returns `before` extended with what they set up.
+ * @throws AppError of the first hook that fails
  */
 export async function prerun(
   hooks: readonly AllocHook[],

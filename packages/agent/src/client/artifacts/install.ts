@@ -24,7 +24,8 @@ const setuidOrSetgid = 0o6000;
 
 /**
  * Checks a finished download and moves it into the task's directories. Returns the first path placed in the secrets
- * directory, if any, relative to the allocation directory. @throws AppError `invalid` that names an unsafe entry
+ * directory, if any, relative to the allocation directory.
+ * @throws AppError `invalid` that names an unsafe entry
  */
 export async function installArtifact(dir: SafeDir, adoption: ArtifactInstall): Promise<string | undefined> {
   await inspect(dir, adoption);

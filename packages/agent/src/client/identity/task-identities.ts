@@ -16,8 +16,8 @@ export function requestedIdentities({ Identity, Identities }: Task): readonly Wo
 }
 
 /**
- * Has a task's workload identities signed, writes their files and returns their environment variables. @throws AppError
- * if one is unavailable, since the task must not start without it
+ * Has a task's workload identities signed, writes their files and returns their environment variables.
+ * @throws AppError if one is unavailable, since the task must not start without it
  */
 export async function issueIdentities(
   context: TaskContext,

@@ -16,8 +16,8 @@ export interface GroupNetworkInput extends Omit<TaskEnvInput, 'task' | 'paths'> 
 }
 
 /**
- * Returns the network that a group requests, or undefined if its tasks use the host's network and DNS. @throws AppError
- * if the network is invalid or a task's driver can't join it
+ * Returns the network that a group requests, or undefined if its tasks use the host's network and DNS.
+ * @throws AppError if the network is invalid or a task's driver can't join it
  */
 export function networkRequest(input: GroupNetworkInput): NetworkRequest | undefined {
   const { alloc, group } = input;

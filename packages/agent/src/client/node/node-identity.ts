@@ -15,7 +15,8 @@ export interface NodeIdentity {
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 /**
- * Loads the node's ID and secret, creating them if necessary. @throws AppError if a file does not contain a valid ID
+ * Loads the node's ID and secret, creating them if necessary.
+ * @throws AppError if a file does not contain a valid ID
  */
 export async function loadNodeIdentity(stateDir: string, random: Random): Promise<NodeIdentity> {
   await makeDurableDirectory(stateDir, 0o700);

@@ -29,8 +29,8 @@ export interface AddressInput {
 }
 
 /**
- * Resolves the host and port of a service or check from its address mode. @throws AppError that names the invalid label
- * or mode
+ * Resolves the host and port of a service or check from its address mode.
+ * @throws AppError that names the invalid label or mode
  */
 export function serviceAddress(input: AddressInput): ServiceAddress {
   switch (input.mode) {

@@ -53,8 +53,8 @@ const nowhere: DriverNetwork = { address: '', advertised: false, ports: {} };
 const serviceName = /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/;
 
 /**
- * Returns an allocation's services, interpolated and with their addresses and checks. @throws AppError that names the
- * invalid service
+ * Returns an allocation's services, interpolated and with their addresses and checks.
+ * @throws AppError that names the invalid service
  */
 export function planServices(input: ServicePlanInput): PlannedService[] {
   const { group } = input;

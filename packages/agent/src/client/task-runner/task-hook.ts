@@ -55,8 +55,9 @@ export interface TaskRun {
 export interface TaskHook {
   readonly name: string;
   /**
-   * Runs before each start. Receives the setup so far and returns additions: variables override existing ones, and mounts
-   * are appended. @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
+   * Runs before each start. Receives the setup so far and returns additions: variables override existing ones, and
+   * mounts are appended.
+   * @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
   /** Runs once the process has started or been recovered. The context's signal is aborted when it exits. */

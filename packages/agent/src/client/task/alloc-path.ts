@@ -7,8 +7,8 @@ import type { VisiblePaths } from './env-builder.ts';
 
 /**
  * Converts an interpolated path to one relative to the allocation directory. Relative paths start at the task's root,
- * and `/alloc`, `/local` and `/secrets` are those that the task sees. @throws AppError `invalid` if it is outside the
- * task's and the shared directory
+ * and `/alloc`, `/local` and `/secrets` are those that the task sees.
+ * @throws AppError `invalid` if it is outside the task's and the shared directory
  */
 export function resolveAllocPath(
   path: string,

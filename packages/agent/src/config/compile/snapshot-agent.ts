@@ -14,8 +14,8 @@ import { compileShape } from './settings.ts';
 export type SnapshotAgentConfig = Compiled<typeof snapshotAgentShape>;
 
 /**
- * Parses the snapshot agent's configuration files, of which later ones win. @throws AppError `invalid` that lists all
- * errors
+ * Parses the snapshot agent's configuration files, of which later ones win.
+ * @throws AppError `invalid` that lists all errors
  */
 export function readSnapshotAgentConfig(
   files: readonly { readonly name: string; readonly text: string }[],

@@ -21,8 +21,8 @@ export interface HttpAccessRequest {
 }
 
 /**
- * Returns a function that throws an AppError `denied` for a request that `http_config` forbids. @throws Error for an
- * invalid CIDR
+ * Returns a function that throws an AppError `denied` for a request that `http_config` forbids.
+ * @throws Error for an invalid CIDR
  */
 export function httpAccess({ blocked, writers }: HttpAccessOptions): (asked: HttpAccessRequest) => void {
   const networks = new Networks(writers);

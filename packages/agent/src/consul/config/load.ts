@@ -30,8 +30,8 @@ export interface ConsulLoadOptions {
 }
 
 /**
- * Loads Consul's configuration files and flags and translates them to Serai's. @throws AppError `invalid` that lists
- * all errors
+ * Loads Consul's configuration files and flags and translates them to Serai's.
+ * @throws AppError `invalid` that lists all errors
  */
 export function loadConsulConfig({
   paths,

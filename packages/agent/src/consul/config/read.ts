@@ -34,7 +34,8 @@ const lists = new Set([
 ]);
 
 /**
- * Reads and merges Consul configuration files and directories. @throws AppError `invalid` with each error's position
+ * Reads and merges Consul configuration files and directories.
+ * @throws AppError `invalid` with each error's position
  */
 export function readConsulFiles(paths: readonly string[], files: ConfigFiles = diskFiles): ConsulFiles {
   const warnings: string[] = [];

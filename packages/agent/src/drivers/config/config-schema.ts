@@ -31,7 +31,8 @@ const maxSuggestLength = 64;
 
 /**
  * Parses a task driver's task or plugin `config` block by its schema, with defaults for missing keys. `what` names the
- * block in messages: `config of driver raw_exec`. @throws AppError `invalid`
+ * block in messages: `config of driver raw_exec`.
+ * @throws AppError `invalid`
  */
 export function parseDriverConfig<S extends ConfigFields>(
   what: string,

@@ -33,8 +33,8 @@ export interface CapabilityRequest {
 }
 
 /**
- * Returns a sandboxed task's Linux capabilities, in lowercase and without `CAP_`. @throws AppError `denied` that names
- * those not allowed, or `invalid` for an unknown name
+ * Returns a sandboxed task's Linux capabilities, in lowercase and without `CAP_`.
+ * @throws AppError `denied` that names those not allowed, or `invalid` for an unknown name
  */
 export function sandboxCapabilities(request: CapabilityRequest, driver: string): string[] {
   const allowed = capabilitySet(request.allowed, 'allow_caps');
@@ -69,8 +69,8 @@ export function boundingSet(status: string): ReadonlySet<string> {
 }
 
 /**
- * Normalizes a list of Linux capability names into a set, expanding `all`. @throws AppError `invalid` for an unknown
- * name
+ * Normalizes a list of Linux capability names into a set, expanding `all`.
+ * @throws AppError `invalid` for an unknown name
  */
 export function capabilitySet(names: readonly string[], key: string): ReadonlySet<string> {
   const found = new Set<string>();

@@ -67,8 +67,8 @@ export function parseIsolationPlugin(name: string, config: PluginConfig): Isolat
 }
 
 /**
- * Resolves a task's PID mode, IPC mode and capabilities. @throws AppError `denied` if the plugin block does not allow
- * them, or `invalid`
+ * Resolves a task's PID mode, IPC mode and capabilities.
+ * @throws AppError `denied` if the plugin block does not allow them, or `invalid`
  */
 export function taskIsolation(name: string, config: IsolationConfig, plugin: IsolationPlugin): TaskIsolation {
   const what = `config of driver ${name}`;

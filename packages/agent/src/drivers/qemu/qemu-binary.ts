@@ -22,8 +22,8 @@ const emulators: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds a QEMU binary in PATH. A `name` of '' selects the one for the host's architecture. @throws AppError that says
- * what to install
+ * Finds a QEMU binary in PATH. A `name` of '' selects the one for the host's architecture.
+ * @throws AppError that says what to install
  */
 export async function findEmulator(name: string): Promise<string> {
   const wanted = name || (emulators[process.arch] ?? 'qemu-system-x86_64');

@@ -52,7 +52,8 @@ export function readQemuPlugin(config: PluginConfig): QemuPlugin {
 }
 
 /**
- * Parses a qemu task's `config` block. @throws AppError `invalid`, or `denied` for what the plugin block does not allow
+ * Parses a qemu task's `config` block.
+ * @throws AppError `invalid`, or `denied` for what the plugin block does not allow
  */
 export function readQemuConfig(config: Readonly<Record<string, unknown>>, plugin: QemuPlugin): QemuConfig {
   const what = `config of driver ${name}`;

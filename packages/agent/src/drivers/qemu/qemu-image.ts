@@ -28,8 +28,8 @@ export interface FoundImage {
 
 /**
  * Resolves a qemu task's `image_path` to a file in the task's directories or an `allowed` one. With `isSandboxed`, an
- * absolute path outside of `allowed` is one inside the sandbox. @throws AppError `denied` when it leads elsewhere or
- * there is no such file
+ * absolute path outside of `allowed` is one inside the sandbox.
+ * @throws AppError `denied` when it leads elsewhere or there is no such file
  */
 export async function findImage(
   path: string,

@@ -42,7 +42,8 @@ export async function makeExecutable(
 
 /**
  * Resolves a command to an absolute path. A relative one is searched in the task's `local` directory, then in the task
- * directory and, for a bare name, in the task's PATH. @throws AppError `invalid` that lists where it searched
+ * directory and, for a bare name, in the task's PATH.
+ * @throws AppError `invalid` that lists where it searched
  */
 export async function findCommand(
   command: string,

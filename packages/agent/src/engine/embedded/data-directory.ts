@@ -29,8 +29,8 @@ export function logName(from: number): string {
 }
 
 /**
- * Checks the data directory's format version. @throws AppError `invalid` if another release wrote it in a different
- * format
+ * Checks the data directory's format version.
+ * @throws AppError `invalid` if another release wrote it in a different format
  */
 export async function checkFormat(disk: Disk, directory: string): Promise<void> {
   const text = await disk.readText(`${directory}/${formatFile}`);
@@ -54,8 +54,8 @@ interface DataFiles {
 }
 
 /**
- * Finds the checkpoint and write-ahead logs that make up the embedded storage engine's state. @throws AppError
- * `invalid` if required files are missing
+ * Finds the checkpoint and write-ahead logs that make up the embedded storage engine's state.
+ * @throws AppError `invalid` if required files are missing
  */
 export async function findDataFiles(disk: Disk, directory: string): Promise<DataFiles> {
   const names = await disk.list(directory);

@@ -23,7 +23,8 @@ export interface LogScan {
 
 /**
  * Verifies a write-ahead log of the embedded storage engine, whose batches start after index `from`. Only the log that
- * was being written may end in a torn batch. @throws AppError `invalid` if batches are damaged or missing
+ * was being written may end in a torn batch.
+ * @throws AppError `invalid` if batches are damaged or missing
  */
 export async function scanLog(
   file: DiskFile,

@@ -164,8 +164,8 @@ function checkMessage({ kind, body }: Message): void {
 }
 
 /**
- * Validates a gossip member's name, address and metadata in an `alive` message or a full-state exchange. @throws
- * PacketError
+ * Validates a gossip member's name, address and metadata in an `alive` message or a full-state exchange.
+ * @throws PacketError
  */
 export function checkNode(
   name: string,

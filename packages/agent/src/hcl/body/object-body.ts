@@ -7,8 +7,8 @@ import { NativeBody } from './native-body.ts';
 import type { RawBody } from './raw-body.ts';
 
 /**
- * Treats an object expression as a body. Returns undefined for other expressions. @throws HclError if a key is not a
- * literal string
+ * Treats an object expression as a body. Returns undefined for other expressions.
+ * @throws HclError if a key is not a literal string
  */
 export function objectBody(expression: Expression): RawBody | undefined {
   if (expression.kind !== 'object') return undefined;

@@ -19,8 +19,9 @@ const loginRoutes: ReadonlySet<string> = new Set([
 const publicKeys: ReadonlySet<string> = new Set(['well-known.keys', 'well-known.discovery']);
 
 /**
- * Denies the ACL bootstrap on ports that ask for no client certificate. The bootstrap ignores the request's token, so there
- * anyone could win the race for it, also during a reset. @throws AppError `denied`
+ * Denies the ACL bootstrap on ports that ask for no client certificate. The bootstrap ignores the request's token, so
+ * there anyone could win the race for it, also during a reset.
+ * @throws AppError `denied`
  */
 export function denyBootstrap(route: { readonly name: string }): void {
   if (route.name !== 'acl-tokens.bootstrap') return;
@@ -32,7 +33,8 @@ export function denyBootstrap(route: { readonly name: string }): void {
 
 /**
  * Denies an HTTP request without an ACL token on the browser port, which requires no client certificate. Login and
- * public key routes are exempt. @throws AppError `denied`
+ * public key routes are exempt.
+ * @throws AppError `denied`
  */
 export function requireToken(token: string, route: { readonly name: string }): void {
   if (token !== '' || loginRoutes.has(route.name) || publicKeys.has(route.name)) return;

@@ -16,8 +16,8 @@ export interface ActionRequest {
 }
 
 /**
- * Finds the allocation, task and command for a job action. @throws AppError if the action is unknown, several tasks
- * define it, or nothing is running
+ * Finds the allocation, task and command for a job action.
+ * @throws AppError if the action is unknown, several tasks define it, or nothing is running
  */
 export async function findAction(
   call: ExecCall,

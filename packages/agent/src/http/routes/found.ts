@@ -11,8 +11,8 @@ export function notFound({ Index, KnownLeader, LastContact }: QueryMeta, text: s
 }
 
 /**
- * Returns a JSON response for an object. @throws AppError `not-found` with the message `missing` if it is null or
- * undefined
+ * Returns a JSON response for an object.
+ * @throws AppError `not-found` with the message `missing` if it is null or undefined
  */
 export function found(value: unknown, meta: QueryMeta, missing: string): Outcome {
   if (value === null || value === undefined) throw notFound(meta, missing);

@@ -31,8 +31,8 @@ export function pemText(bytes: Uint8Array): string {
 }
 
 /**
- * Splits a PEM file into its blocks. @throws AppError `invalid`, naming the file, if it is empty, not PEM, truncated or
- * not base64
+ * Splits a PEM file into its blocks.
+ * @throws AppError `invalid`, naming the file, if it is empty, not PEM, truncated or not base64
  */
 export function pemBlocks(text: string, file: string): PemBlock[] {
   if (text.length > maxPemBytes) throw tlsFileError(file, `is larger than ${maxPemBytes} bytes`);

@@ -65,8 +65,8 @@ const minRsaBits = 2048;
 const maxChain = 10;
 
 /**
- * Parses a CA bundle, certificate and key, and validates them together. @throws AppError `invalid` that names the file
- * and the problem
+ * Parses a CA bundle, certificate and key, and validates them together.
+ * @throws AppError `invalid` that names the file and the problem
  */
 export function tlsMaterial(texts: TlsFileContents, checks: MaterialChecks): TlsMaterial {
   const cas = trustedCas(texts.ca, checks.nowMs);

@@ -32,8 +32,8 @@ interface JoinConnected {
 const maxChain = 16;
 
 /**
- * Performs the join channel's TLS handshake on an open socket and verifies the server. @throws AppError `denied` with
- * the reason, after closing the socket
+ * Performs the join channel's TLS handshake on an open socket and verifies the server.
+ * @throws AppError `denied` with the reason, after closing the socket
  */
 export async function joinConnect(
   raw: Socket,

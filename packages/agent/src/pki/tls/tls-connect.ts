@@ -18,7 +18,8 @@ export interface TlsConnected {
 
 /**
  * Performs a client-side TLS handshake on an open socket. The chain is always verified, and the name if the settings
- * require it. @throws AppError `denied` with the reason, after closing the socket
+ * require it.
+ * @throws AppError `denied` with the reason, after closing the socket
  */
 export async function tlsConnect(
   raw: Socket,

@@ -55,8 +55,8 @@ const defaultSuites = ['AES_256_GCM_SHA384', 'CHACHA20_POLY1305', 'AES_128_GCM_S
 ]);
 
 /**
- * Converts `tls_min_version` and `tls_cipher_suites` to OpenSSL settings. @throws AppError `invalid` with Nomad's
- * messages
+ * Converts `tls_min_version` and `tls_cipher_suites` to OpenSSL settings.
+ * @throws AppError `invalid` with Nomad's messages
  */
 export function tlsPolicy(options: TlsPolicyOptions): TlsPolicy {
   const minVersion = versions[options.minVersion];

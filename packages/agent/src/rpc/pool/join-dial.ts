@@ -42,8 +42,8 @@ export interface JoinChannel extends RpcCaller {
 const maxResponseBytes = 1024 * 1024;
 
 /**
- * Opens a join channel to a server. @throws AppError a connection error if it is unreachable, or `denied` if it is not
- * the expected server
+ * Opens a join channel to a server.
+ * @throws AppError a connection error if it is unreachable, or `denied` if it is not the expected server
  */
 export async function joinDial(
   options: JoinDialOptions,

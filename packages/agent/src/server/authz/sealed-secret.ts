@@ -28,8 +28,8 @@ export function sealWithSecret(
 }
 
 /**
- * Decrypts an ACL token's secret that `sealWithSecret` encrypted for a one-time token or web UI session. @throws Error
- * if it was modified or the secret is wrong
+ * Decrypts an ACL token's secret that `sealWithSecret` encrypted for a one-time token or web UI session.
+ * @throws Error if it was modified or the secret is wrong
  */
 export function openWithSecret(sealed: string, oneTimeSecret: string): string {
   const bytes = Buffer.from(sealed, 'base64');

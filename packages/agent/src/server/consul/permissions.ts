@@ -14,8 +14,8 @@ import type { CatalogContext } from './context.ts';
 import { TaskAccess, taskPolicyName, type VerifiedTask } from './task-access.ts';
 
 /**
- * Resolves the token of a Consul-compatible RPC to the object that checks its ACL permissions. @throws AppError
- * `denied` for an unknown token
+ * Resolves the token of a Consul-compatible RPC to the object that checks its ACL permissions.
+ * @throws AppError `denied` for an unknown token
  */
 export function authorizerOf(
   { catalogTokenResolver }: Pick<CatalogContext, 'catalogTokenResolver'>,

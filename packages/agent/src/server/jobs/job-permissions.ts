@@ -67,8 +67,9 @@ function isSharedBack(group: TaskGroup, volume: string): boolean {
 }
 
 /**
- * Requires `alloc-node-exec` to exec into a task whose driver has no isolation, since that runs on the node itself.
- * A driver that reports nothing counts as not isolated. @throws AppError `denied`
+ * Requires `alloc-node-exec` to exec into a task whose driver has no isolation, since that runs on the node itself. A
+ * driver that reports nothing counts as not isolated.
+ * @throws AppError `denied`
  */
 export function requireExecPermissions(
   guard: Pick<AccessGuard, 'demand'>,

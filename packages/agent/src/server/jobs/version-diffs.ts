@@ -21,7 +21,8 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`
 const totalBytes = (jobs: readonly Job[]): number => jobs.reduce((sum, job) => sum + jobBytes(job), 0);
 
 /**
- * Checks that a job's version history fits in one response. @throws AppError `invalid` if the versions are too large
+ * Checks that a job's version history fits in one response.
+ * @throws AppError `invalid` if the versions are too large
  */
 export function checkHistorySize(versions: readonly Job[]): void {
   const bytes = totalBytes(versions);

@@ -43,8 +43,8 @@ export interface PreparedRows {
 const listedConflicts = 10;
 
 /**
- * Writes all objects of an imported Nomad cluster in a transaction. @throws AppError `conflict` if a job, node or
- * allocation exists
+ * Writes all objects of an imported Nomad cluster in a transaction.
+ * @throws AppError `conflict` if a job, node or allocation exists
  */
 export function importRows(tx: Tx, of: ImportedObjects, prepared: PreparedRows): void {
   refuseKnown(tx, of, prepared);

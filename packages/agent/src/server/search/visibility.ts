@@ -33,8 +33,8 @@ const needs: Readonly<Record<SearchContext, Requirement>> = {
 };
 
 /**
- * Returns the kinds of objects (search contexts) that the caller may search. @throws AppError `denied` if there are
- * none
+ * Returns the kinds of objects (search contexts) that the caller may search.
+ * @throws AppError `denied` if there are none
  */
 export function searchableContexts(
   guard: AccessGuard,

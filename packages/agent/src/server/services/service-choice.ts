@@ -17,7 +17,8 @@ const maxChoiceLength = 1_024;
 
 /**
  * Parses the `choose` parameter of a service lookup, which selects a stable subset of instances. Returns undefined if
- * it is empty. @throws AppError unless it is `<number>|<key>`
+ * it is empty.
+ * @throws AppError unless it is `<number>|<key>`
  */
 export function parseChoice(text: string): InstanceChoice | undefined {
   if (text === '') return undefined;

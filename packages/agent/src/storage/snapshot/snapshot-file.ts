@@ -21,8 +21,8 @@ export interface SnapshotInfo {
 }
 
 /**
- * Verifies a snapshot file, decrypting it if necessary, and describes its contents. @throws AppError `invalid` that
- * describes the problem
+ * Verifies a snapshot file, decrypting it if necessary, and describes its contents.
+ * @throws AppError `invalid` that describes the problem
  */
 export async function inspectSnapshotFile(path: string, key?: Secret): Promise<SnapshotInfo> {
   const { size } = await stat(path);

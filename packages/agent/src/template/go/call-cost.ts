@@ -31,8 +31,8 @@ const accessOf: ReadonlyMap<string, Access> = new Map(
 );
 
 /**
- * Returns how many steps to count against a template's evaluation limit before a function call. @throws Error if an
- * argument is too large
+ * Returns how many steps to count against a template's evaluation limit before a function call.
+ * @throws Error if an argument is too large
  */
 export function callCost(name: string, known: TemplateFunction, args: readonly Value[]): number {
   const access = accessOf.get(name);
@@ -42,8 +42,8 @@ export function callCost(name: string, known: TemplateFunction, args: readonly V
 }
 
 /**
- * Returns how many steps a function's result counts against a template's evaluation limit. @throws Error if it is too
- * large
+ * Returns how many steps a function's result counts against a template's evaluation limit.
+ * @throws Error if it is too large
  */
 export function resultCost(name: string, result: Value): number {
   if (typeof result === 'string' && result.length > maxTemplateOutput) throw tooLong();
@@ -59,8 +59,8 @@ function sizeOf(value: Value, access: Access | undefined): number {
 
 /**
  * Returns how many evaluation steps it costs a template to print or encode values. A list or map that is referenced
- * several times counts each time, as it is printed each time. @throws Error as soon as a limit is exceeded, so the walk
- * itself is bounded.
+ * several times counts each time, as it is printed each time.
+ * @throws Error as soon as a limit is exceeded, so the walk itself is bounded.
  */
 export function deepSize(values: readonly Value[]): number {
   let [items, characters] = [0, 0];

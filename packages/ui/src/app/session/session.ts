@@ -94,8 +94,9 @@ export function onSessionExpired(ended: () => void): () => void {
 }
 
 /**
- * Completes a sign-in from the URL: a one-time token (`?ott=`) or an OIDC callback (`?code=`, `?error=`). The parameters are removed
- * from the URL and the history. @throws Error with the reason if the sign-in fails
+ * Completes a sign-in from the URL: a one-time token (`?ott=`) or an OIDC callback (`?code=`, `?error=`). The
+ * parameters are removed from the URL and the history.
+ * @throws Error with the reason if the sign-in fails
  */
 export async function signInFromUrl(): Promise<void> {
   const address = new URL(location.href);

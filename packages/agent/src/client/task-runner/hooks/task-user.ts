@@ -8,8 +8,8 @@ import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /**
- * Resolves the host user that a task runs as. Returns null to use the agent's. @throws AppError if the user does not
- * exist on this machine
+ * Resolves the host user that a task runs as. Returns null to use the agent's.
+ * @throws AppError if the user does not exist on this machine
  */
 export async function resolveTaskUser(
   context: TaskContext,

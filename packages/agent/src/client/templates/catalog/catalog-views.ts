@@ -42,8 +42,8 @@ export function readServiceQuery(text: string): ServiceQuery {
 }
 
 /**
- * Parses the argument of the `services` template function: `?ns=namespace@datacenter`, both optional. @throws AppError
- * `invalid`
+ * Parses the argument of the `services` template function: `?ns=namespace@datacenter`, both optional.
+ * @throws AppError `invalid`
  */
 export function readServicesQuery(text: string): Pick<ServiceQuery, 'namespace' | 'datacenter'> {
   const match = /^(?:\?ns=([a-zA-Z0-9-]+)(?=@|$))?@?([\w.-]*)$/.exec(text);

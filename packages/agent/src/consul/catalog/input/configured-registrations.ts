@@ -11,8 +11,8 @@ export interface ConfiguredRegistrations {
 }
 
 /**
- * Decodes and validates the services and checks from configuration files, given with the API's field names. @throws
- * AppError `invalid` that names the invalid one
+ * Decodes and validates the services and checks from configuration files, given with the API's field names.
+ * @throws AppError `invalid` that names the invalid one
  */
 export function parseConfiguredRegistrations(written: {
   readonly services: readonly { readonly [key: string]: unknown }[];

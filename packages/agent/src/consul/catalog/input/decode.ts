@@ -7,8 +7,8 @@ import { AppError } from '#base';
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * Parses a JSON request body or file of Consul's API and decodes it by a schema, rejecting unknown keys. @throws
- * AppError `invalid` whose message starts with `what`
+ * Parses a JSON request body or file of Consul's API and decodes it by a schema, rejecting unknown keys.
+ * @throws AppError `invalid` whose message starts with `what`
  */
 export function decodeStrict<S extends Schema>(
   schema: S,
@@ -36,7 +36,8 @@ function jsonProblem(error: unknown, text: string): string {
 
 /**
  * Decodes already parsed JSON by a schema as Consul does: keys ignore case and underscores, and unknown ones are
- * rejected. @throws AppError `invalid`
+ * rejected.
+ * @throws AppError `invalid`
  */
 export function decodeKnown<S extends Schema>(
   schema: S,

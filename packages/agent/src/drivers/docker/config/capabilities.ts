@@ -73,8 +73,8 @@ export interface CapabilityRequest {
 }
 
 /**
- * Returns a container's effective Linux capabilities after `cap_add` and `cap_drop`. @throws AppError `denied` if the
- * client does not allow one, or `invalid` for an unknown name
+ * Returns a container's effective Linux capabilities after `cap_add` and `cap_drop`.
+ * @throws AppError `denied` if the client does not allow one, or `invalid` for an unknown name
  */
 export function containerCapabilities({ allowed, add, drop }: CapabilityRequest): readonly string[] {
   const allowsAll = allowed.includes('ALL');

@@ -32,8 +32,8 @@ export interface CreateInput {
 }
 
 /**
- * Builds the body of Docker's create request for a task. @throws AppError if the configuration is invalid or not
- * allowed on this client
+ * Builds the body of Docker's create request for a task.
+ * @throws AppError if the configuration is invalid or not allowed on this client
  */
 export function containerCreateRequest(input: CreateInput): Readonly<Record<string, unknown>> {
   const { task, config, plugin } = input;

@@ -34,8 +34,8 @@ function extraLabels(task: TaskStart): Readonly<Record<string, string>> {
 }
 
 /**
- * Returns the labels of a task's container. @throws AppError `invalid` if a label in the job misrepresents the
- * container's owner
+ * Returns the labels of a task's container.
+ * @throws AppError `invalid` if a label in the job misrepresents the container's owner
  */
 export function containerLabels(
   task: TaskStart,

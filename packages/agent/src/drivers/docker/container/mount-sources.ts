@@ -11,8 +11,8 @@ import type { BindMount } from './mounts.ts';
 const directoryMode = 0o777;
 
 /**
- * Verifies the bind mount sources inside an allocation's directory. @throws AppError `denied` if a path contains a
- * symlink, or `not-found`
+ * Verifies the bind mount sources inside an allocation's directory.
+ * @throws AppError `denied` if a path contains a symlink, or `not-found`
  */
 export async function checkMountSources(binds: readonly BindMount[], paths: TaskPaths): Promise<void> {
   const allocDir = new SafeDir(dirname(paths.sharedDir));

@@ -59,7 +59,8 @@ const propagation: Readonly<Record<Mount['propagation'], string>> = {
 };
 
 /**
- * Returns all mounts of a task's container. @throws AppError `denied` if this client does not allow one, or `invalid`
+ * Returns all mounts of a task's container.
+ * @throws AppError `denied` if this client does not allow one, or `invalid`
  */
 export function containerMounts(config: DockerTaskConfig, context: MountContext): ContainerMounts {
   const { paths, mounts } = context.task;

@@ -17,8 +17,8 @@ export interface Networking {
 }
 
 /**
- * Returns a container's network settings. @throws AppError `invalid` for options that have no effect in its network
- * mode
+ * Returns a container's network settings.
+ * @throws AppError `invalid` for options that have no effect in its network mode
  */
 export function containerNetworking(config: DockerTaskConfig, task: TaskStart): Networking {
   if (task.network) return groupNetwork(config, task.network.holder);

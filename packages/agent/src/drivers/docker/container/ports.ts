@@ -19,8 +19,8 @@ export interface PortBindings {
 const protocols = ['tcp', 'udp'];
 
 /**
- * Returns a container's exposed ports, port bindings and port environment variables. @throws AppError `invalid` for an
- * unknown port label
+ * Returns a container's exposed ports, port bindings and port environment variables.
+ * @throws AppError `invalid` for an unknown port label
  */
 export function containerPorts(config: DockerTaskConfig, task: TaskStart): PortBindings {
   const exposed: Record<string, object> = {};

@@ -29,8 +29,8 @@ export function authHeader(login: RegistryLogin | undefined): Readonly<Record<st
 }
 
 /**
- * Gets a registry's credentials from a Docker credential helper, or undefined if it has none. @throws AppError `denied`
- * if the helper fails
+ * Gets a registry's credentials from a Docker credential helper, or undefined if it has none.
+ * @throws AppError `denied` if the helper fails
  */
 export async function runCredentialHelper(name: string, server: string): Promise<RegistryLogin | undefined> {
   const program = name.startsWith(prefix) ? name : `${prefix}${name}`;

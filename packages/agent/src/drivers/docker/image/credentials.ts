@@ -31,8 +31,9 @@ interface DockerConfigFile {
 }
 
 /**
- * Returns the credentials for pulling an image, or undefined for an anonymous pull. @throws AppError `denied` if a
- * configured source fails or its helper has nothing for this registry, unless the task sets `auth_soft_fail`
+ * Returns the credentials for pulling an image, or undefined for an anonymous pull.
+ * @throws AppError `denied` if a configured source fails or its helper has nothing for this registry, unless the task
+ * sets `auth_soft_fail`
  */
 export async function findRegistryLogin(
   image: ImageReference,

@@ -17,7 +17,8 @@ export const pauseNetworkPath = '/network';
 const architectures: Readonly<Record<string, string>> = { amd64: 'x64', arm64: 'arm64' };
 
 /**
- * Reads the pause container's binary for an architecture. @throws AppError `unsupported` if this installation has none
+ * Reads the pause container's binary for an architecture.
+ * @throws AppError `unsupported` if this installation has none
  */
 export async function readPauseBinary(arch: string): Promise<Buffer> {
   try {

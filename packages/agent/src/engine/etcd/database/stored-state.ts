@@ -16,8 +16,8 @@ const bucket = 'key';
 const revisionBytes = 17;
 
 /**
- * Reads all rows from the database file of a stopped etcd. @throws AppError `not-found` if it never held a state under
- * this prefix
+ * Reads all rows from the database file of a stopped etcd.
+ * @throws AppError `not-found` if it never held a state under this prefix
  */
 export async function readEtcdDatabaseState(path: string, prefix: string): Promise<RowsAt> {
   const keys = new StateKeys(prefix);

@@ -55,8 +55,8 @@ export interface NomadAlloc {
 }
 
 /**
- * Reads the allocations in a Nomad client's database. @throws AppError if its agent is still running or the file is
- * unreadable
+ * Reads the allocations in a Nomad client's database.
+ * @throws AppError if its agent is still running or the file is unreadable
  */
 export async function readNomadState(path: string): Promise<NomadAlloc[]> {
   await checkUnused(path);

@@ -141,7 +141,8 @@ export function hasAllocStopped(state: StateReader, allocId: string): boolean {
 
 /**
  * Releases a CSI claim: unmounts, detaches, then deletes it. Each step is stored, so that a new leader can resume.
- * `isUnmounted` skips the first step. @throws AppError if a step fails; the call can be retried
+ * `isUnmounted` skips the first step.
+ * @throws AppError if a step fails; the call can be retried
  */
 export async function releaseClaim(
   context: VolumeContext,

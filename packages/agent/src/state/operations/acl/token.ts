@@ -39,7 +39,8 @@ export type NewAclToken = Omit<AclTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
  * Creates or updates ACL tokens, whose roles are given by ID or name. An existing token keeps its secret and
- * timestamps. @throws AppError if a role does not exist or another token has the secret
+ * timestamps.
+ * @throws AppError if a role does not exist or another token has the secret
  */
 export function upsertAclTokens(tx: Tx, tokens: readonly NewAclToken[]): AclTokenRow[] {
   return tokens.map((token) => {

@@ -33,8 +33,8 @@ export const isCatalogTokenExpired = (
 export type NewCatalogToken = Omit<CatalogTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
- * Creates or updates a catalog ACL token, and deletes some expired ones. @throws AppError if another token has the
- * secret
+ * Creates or updates a catalog ACL token, and deletes some expired ones.
+ * @throws AppError if another token has the secret
  */
 export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): CatalogTokenRow {
   const expired = tx

@@ -46,7 +46,8 @@ export interface LockInput {
 
 /**
  * Sets a KV key and acquires its lock. Returns undefined if another session holds the lock or the lock delay is in
- * effect. @throws AppError if the session does not exist
+ * effect.
+ * @throws AppError if the session does not exist
  */
 export function lockKey(tx: Tx, input: KvInput, { session, nowMs }: LockInput): KvPair | undefined {
   checkSession(tx, session);

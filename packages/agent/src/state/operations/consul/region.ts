@@ -77,7 +77,8 @@ function chooseName(
 
 /**
  * Rejects an agent's registration while its name belongs to another client or to a dead member. Its services would be
- * listed with that node's address and health. @throws AppError `conflict`
+ * listed with that node's address and health.
+ * @throws AppError `conflict`
  */
 export function checkAgentOwnsName(tx: Tx, { ID, Node: name }: CatalogNode): void {
   const row = tx.get('catalogNodes', catalogNodeKey(name));

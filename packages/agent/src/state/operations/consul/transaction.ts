@@ -35,8 +35,8 @@ export class TxnRolledBackError extends AppError {
 const maxTxnResultBytes = 32 * 1024 * 1024;
 
 /**
- * Runs KV and catalog operations atomically and returns their results. @throws TxnRolledBackError, or AppError `limit` if the
- * results exceed `maxTxnResultBytes`
+ * Runs KV and catalog operations atomically and returns their results.
+ * @throws TxnRolledBackError, or AppError `limit` if the results exceed `maxTxnResultBytes`
  */
 export function runTransaction(tx: Tx, ops: readonly TxnOp[], nowMs: number): TxnResult[] {
   withOwnIndex(

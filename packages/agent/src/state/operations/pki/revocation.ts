@@ -24,8 +24,8 @@ interface Revocation {
 }
 
 /**
- * Revokes one certificate, whose key then can't be used to rejoin. Returns the revoked serials. @throws AppError
- * `not-found`
+ * Revokes one certificate, whose key then can't be used to rejoin. Returns the revoked serials.
+ * @throws AppError `not-found`
  */
 export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] {
   const certificate = tx.get('pkiCertificates', serial);

@@ -73,8 +73,8 @@ export function reserveCsiVolumes(tx: Tx, alloc: Allocation): void {
 }
 
 /**
- * Marks a CSI claim as published, after which the volume may be attached and mounted on the node. @throws AppError
- * `unavailable` while there are conflicting claims, which may be about to be released
+ * Marks a CSI claim as published, after which the volume may be attached and mounted on the node.
+ * @throws AppError `unavailable` while there are conflicting claims, which may be about to be released
  */
 export function publishCsiClaim(tx: Tx, claim: NewRow<CsiClaimRow>): void {
   const volume = tx.csiVolume(claim.Namespace, claim.VolumeID);

@@ -8,7 +8,8 @@ import { allocIndex, findTaskGroup, isTerminal } from '#model';
 import type { Tx } from '../../tx.ts';
 
 /**
- * Creates or updates a dynamic host volume. @throws AppError `conflict` if the node has another volume with that name
+ * Creates or updates a dynamic host volume.
+ * @throws AppError `conflict` if the node has another volume with that name
  */
 export function putHostVolume(tx: Tx, volume: HostVolume): HostVolume {
   const other = tx

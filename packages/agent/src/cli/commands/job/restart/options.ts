@@ -62,7 +62,8 @@ export const restartFlags: FlagSpecs = {
 };
 
 /**
- * Validates the flags of `job restart`. @throws UsageError for conflicting flags, or if a prompt has no terminal
+ * Validates the flags of `job restart`.
+ * @throws UsageError for conflicting flags, or if a prompt has no terminal
  */
 export function parseRestartOptions(flags: Flags, { ask }: Pick<CommandContext, 'ask'>): RestartOptions {
   const tasks = flags.list('task');

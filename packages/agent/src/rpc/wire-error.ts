@@ -41,7 +41,7 @@ const reasonTexts = {
   'token-not-found': /ACL token not found/,
   'token-expired': /ACL token expired/,
   'consul-acl-not-found': /ACL not found/,
-  'consul-token-denied': /Permission denied: .*token.* lacks permission '/,
+  'consul-token-denied': /Permission denied: .{0,200}token.{0,200} lacks permission '/,
   'node-not-found': /node not found/i,
   'node-secret-mismatch': /node secret ID does not match/i,
   'node-identity-in-use': new RegExp(heldByOther),

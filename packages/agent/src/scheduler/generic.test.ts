@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Job, make, Resources } from '@serai/api';
+import { type Job, make, ReschedulePolicy, Resources } from '@serai/api';
 import {
   mockEvalOf,
   mockJob,
@@ -68,4 +68,25 @@ test('a long evaluation lets others work, sooner when others have to go for it',
   };
   harness.configure({ PreemptionConfig });
   assert.equal(breaths(harness, jobOf('high', 90, 60)), 15);
+});
+
+test('a failed allocation of a purged job does not hold a place of the job that reuses its ID', () => {
+  const harness = new SchedulerHarness();
+  harness.putNodes(mockNode());
+  const group = mockTaskGroup({
+    Count: 1,
+    Networks: null,
+    Update: null,
+    ReschedulePolicy: make(ReschedulePolicy, {}),
+  });
+  const job = mockJob({ Constraints: null, TaskGroups: [group] });
+  const first = harness.putJob(job);
+  harness.evaluate(first);
+  harness.updateAlloc(harness.allocs[0]?.ID ?? '', { ClientStatus: 'failed' });
+  harness.evaluate(first);
+  assert.equal(harness.allocs.length, 1, 'the same job is not rescheduled');
+  harness.removeJob(first);
+  harness.evaluate(first);
+  harness.evaluate(harness.putJob(job));
+  assert.deepEqual(harness.allocs.map(({ ClientStatus }) => ClientStatus).sort(), ['failed', 'pending']);
 });

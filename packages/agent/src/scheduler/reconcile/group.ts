@@ -100,13 +100,16 @@ class GroupReconciler {
     return [...this.#untainted, ...this.#migrate, ...later, ...this.#disconnecting, ...this.#absent];
   }
 
-  /** Drops a batch job's finished allocations of older versions, so that the new version runs again. */
+  /**
+   * Drops finished allocations that must not hold a place: those of a purged job with the same ID, and a batch job's
+   * allocations of older versions, so that the new version runs again.
+   */
   #withoutOld(allocs: readonly Allocation[]): Allocation[] {
-    if (!this.#isBatch) return [...allocs];
     const { job } = this.#from;
     const kept = allocs.filter((alloc) => {
       const older =
-        alloc.Job !== null && (alloc.Job.Version < job.Version || alloc.Job.CreateIndex < job.CreateIndex);
+        alloc.Job !== null &&
+        (alloc.Job.CreateIndex < job.CreateIndex || (this.#isBatch && alloc.Job.Version < job.Version));
       return !(older && isTerminal(alloc));
     });
     this.#counts.ignore += allocs.length - kept.length;

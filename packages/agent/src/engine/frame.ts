@@ -6,7 +6,10 @@
 
 import { crc32 } from 'node:zlib';
 
-/** The kinds of frames in the storage engine's files and snapshots. */
+/**
+ * The type codes of the checksummed records (frames) in the storage engine's files and snapshots, such as header, batch
+ * and trailer.
+ */
 export const frameKind = {
   /** JSON that identifies the file or stream. */
   header: 1,
@@ -22,7 +25,7 @@ export const frameKind = {
 /** The numeric kind of a storage frame. */
 type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
-/** The size in bytes of a storage frame's header. */
+/** Size in bytes of the header of a checksummed record (frame) in a storage engine file or snapshot. */
 export const frameHeaderBytes = 20;
 /**
  * Maximum size in bytes of a frame's payload in a storage file. A header that claims more is treated as invalid. A
@@ -31,10 +34,10 @@ export const frameHeaderBytes = 20;
 export const maxFrameBytes = 64 * 1024 * 1024;
 
 const magic = 0x31465253; // "SRF1"
-/** The bytes with which every storage frame starts. */
+/** The bytes that start every checksummed record (frame) in a storage engine file or snapshot. */
 export const magicBytes: Buffer = Buffer.from('SRF1', 'latin1');
 
-/** A verified frame from a storage file or snapshot. */
+/** A record read from a storage engine file or snapshot, whose checksums have been verified. */
 export interface Frame {
   readonly kind: number;
   readonly payload: Buffer;
@@ -43,7 +46,7 @@ export interface Frame {
   readonly end: number;
 }
 
-/** Wraps a payload in a storage frame with checksums. */
+/** Wraps a payload in a checksummed record (frame) for a storage engine file or snapshot. */
 export function encodeFrame(kind: FrameKind, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(frameHeaderBytes + payload.length);
   frame.set(payload, frameHeaderBytes);
@@ -62,7 +65,7 @@ export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
   return frame;
 }
 
-/** The kind, payload length and payload checksum of a storage frame. */
+/** The kind, payload length and payload checksum that start a record (frame) in a storage engine file or snapshot. */
 export interface FrameHeader {
   readonly kind: number;
   readonly length: number;

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import type { RowsAt } from './contract.ts';
 import { damagedSnapshot, decodeRowStream } from './row-stream.ts';
 
-/** Decodes a snapshot stream into rows, like `Engine.readSnapshot` but without an engine. */
+/** Decodes a snapshot of the server state into its key-value rows, without opening a storage engine. */
 export function readSnapshot(from: Readable): Promise<RowsAt> {
   return decodeRowStream(from, damagedSnapshot);
 }

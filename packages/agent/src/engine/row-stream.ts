@@ -56,7 +56,7 @@ function json(value: unknown): Buffer {
 /** Creates the error for a damaged row stream, given the reason. */
 type DamageErrorFactory = (why: string) => AppError;
 
-/** Creates the error for a damaged snapshot. */
+/** Creates the error for a snapshot of the server state that is corrupt or truncated. */
 export const damagedSnapshot: DamageErrorFactory = (why) =>
   new AppError('invalid', `the snapshot is damaged: ${why}. Nothing was changed; use another copy of it`);
 

@@ -26,7 +26,7 @@ export interface Member {
   readonly delegate: VersionRange;
 }
 
-/** The protocol versions that a member supports, and the one that it uses. */
+/** The protocol versions that a gossip member supports, and the one that it uses. */
 export interface VersionRange {
   readonly min: number;
   readonly max: number;

@@ -16,7 +16,7 @@ export interface FieldCodec<T> {
 
 /** The fields of a protobuf message, by name. */
 export type MessageSchema = Readonly<Record<string, FieldCodec<unknown>>>;
-/** The TypeScript type of a message with the given `MessageSchema`. */
+/** The TypeScript type of a decoded protobuf message, derived from its schema. */
 export type MessageValue<S> = { readonly [K in keyof S]: S[K] extends FieldCodec<infer T> ? T : never };
 
 /** Declares a protobuf `string` field. */
@@ -71,7 +71,10 @@ export const stringMapField = (number: number): FieldCodec<Readonly<Record<strin
   },
 });
 
-/** Declares a nested message field. An absent message is undefined, which differs from an empty one. */
+/**
+ * Declares a protobuf field that holds a nested message. An absent message is undefined, which differs from an empty
+ * one.
+ */
 export const messageField = <S extends MessageSchema>(
   number: number,
   shape: S,
@@ -84,7 +87,7 @@ export const messageField = <S extends MessageSchema>(
   read: ({ bytes }) => decodeMessage(shape, bytes),
 });
 
-/** Declares a repeated nested message field. */
+/** Declares a repeated protobuf field that holds nested messages. */
 export const repeatedMessageField = <S extends MessageSchema>(
   number: number,
   shape: S,

@@ -28,7 +28,7 @@ const maxKept = 50;
  */
 const maxLineShown = 120;
 
-/** Collects the errors and warnings from parsing, decoding and evaluation. */
+/** Collects the errors and warnings from parsing, decoding and evaluating HCL. */
 export class Diagnostics {
   readonly #list: Diagnostic[] = [];
   #errors = 0;
@@ -101,7 +101,9 @@ export function diagnosticOf(
   return subject === undefined ? { severity, ...text } : { severity, ...text, subject };
 }
 
-/** An error thrown while parsing or evaluating an expression. The attribute's evaluator turns it into a diagnostic. */
+/**
+ * An error thrown while parsing or evaluating an HCL expression. The attribute's evaluator turns it into a diagnostic.
+ */
 export class HclError extends Error {
   override readonly name = 'HclError';
   readonly diagnostic: Diagnostic;
@@ -123,19 +125,21 @@ export class LimitError extends HclError {
   }
 }
 
-/** Formats several diagnostics, separated by blank lines. */
+/** Formats several HCL errors and warnings for display, separated by blank lines. */
 export function formatDiagnostics(diagnostics: Iterable<Diagnostic>): string {
   return Array.from(diagnostics, formatDiagnostic).join('\n\n');
 }
 
-/** Formats a diagnostic as `file:line,col-col: Summary; Detail`, followed by the source line with a caret. */
+/**
+ * Formats an HCL error or warning as `file:line,col-col: Summary; Detail`, followed by the source line with a caret.
+ */
 export function formatDiagnostic(diagnostic: Diagnostic): string {
   const head = formatHeadline(diagnostic);
   const snippet = diagnostic.subject ? formatSnippet(diagnostic.subject) : '';
   return snippet === '' ? head : `${head}\n\n${snippet}`;
 }
 
-/** Formats a diagnostic as one line, without the source excerpt. */
+/** Formats an HCL error or warning as one line, without the source excerpt. */
 export function formatHeadline(diagnostic: Diagnostic): string {
   const at = diagnostic.subject ? `${diagnostic.subject}: ` : '';
   return `${at}${diagnostic.summary}; ${diagnostic.detail}`;

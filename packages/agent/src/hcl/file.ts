@@ -20,7 +20,10 @@ export interface HclInput {
   readonly text: string | Uint8Array;
 }
 
-/** Options for `parseHcl`. */
+/**
+ * Settings for parsing an HCL file: where errors are collected, resource limits, native or JSON syntax, and the HCL
+ * version.
+ */
 export interface ParseOptions {
   readonly diagnostics: Diagnostics;
   readonly limits?: HclLimits;
@@ -53,8 +56,8 @@ export function parseHcl(input: HclInput, options: ParseOptions): HclFile {
 const blanksAndComments = /(?:\s|#[^\n]*|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*/y;
 
 /**
- * Whether a source is JSON, judging by its first significant character. Leading comments are skipped, and the JSON
- * parser then reports them.
+ * Whether an HCL file is in JSON syntax, judging by its first significant character. Leading comments are skipped, and
+ * the JSON parser then reports them.
  */
 export function looksLikeJson(text: string): boolean {
   blanksAndComments.lastIndex = 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Source text and positions in it. Lines and columns are computed on demand, which keeps syntax nodes cheap.
 
-/** A position in a source file. */
+/** A line and column position in an HCL source file. */
 export interface Position {
   /** Offset in the UTF-8 bytes of the file, from 0. */
   readonly byte: number;
@@ -88,7 +88,7 @@ function countCodePoints(text: string, from: number, to: number): number {
   return count;
 }
 
-/** A half-open range in a source, from `start` up to but excluding `end`, in UTF-16 offsets. */
+/** A half-open range in HCL source text, from `start` up to but excluding `end`, in UTF-16 offsets. */
 export class Range {
   readonly source: Source;
   readonly start: number;

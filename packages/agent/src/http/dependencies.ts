@@ -156,7 +156,10 @@ export interface Services {
   readonly catalog?: CatalogAgent;
 }
 
-/** Everything that an HttpServer needs from the rest of the agent. */
+/**
+ * Everything that the HTTP API server needs from the rest of the agent, such as the services that its route handlers
+ * call and the authenticator of requests.
+ */
 export interface HttpDependencies extends Services {
   readonly authenticator: Authenticator;
   /** Verifies a workload identity in a region without ACLs, and throws an AppError if it is invalid. Absent: none is valid. */
@@ -169,7 +172,7 @@ export interface HttpDependencies extends Services {
   readonly tls?: TlsStore;
 }
 
-/** The addresses and settings of an HttpServer. */
+/** The listen addresses and settings of the agent's HTTP API server. */
 export interface HttpOptions {
   /** One listener each; port 0 takes any free port. */
   readonly addresses: readonly { readonly host: string; readonly port: number }[];

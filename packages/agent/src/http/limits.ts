@@ -46,7 +46,8 @@ export const streamStallMs = 60_000;
 /** Grace period in milliseconds for active HTTP connections at shutdown. After it, they are closed. */
 export const stopGraceMs = 2_000;
 /**
- * Maximum number of concurrent HTTP requests per rate class. Further ones get a 429. Blocking queries count as reads.
+ * Maximum number of concurrent HTTP requests for each class of route, such as reads and writes. Further ones get a 429.
+ * Blocking queries count as reads.
  */
 export const maxConcurrentCalls = { read: 16_384, write: 1_024, expensive: 64, stream: 1_024 } as const;
 /** Maximum size in bytes of the cache of encoded HTTP responses. The least recently used are evicted first. */
@@ -85,7 +86,10 @@ export const maxPipelinedRequests = 256;
  * never wait.
  */
 export const maxLargeJobRequests = 1;
-/** Size in bytes of a job's versions above which a response with them counts as large. */
+/**
+ * Size in bytes of a job's version history above which an HTTP response that contains it counts against the limit on
+ * concurrent large responses.
+ */
 export const largeHistoryBytes = 2 * 1024 * 1024;
 /**
  * Maximum number of responses with a large job history that one listener encodes and sends concurrently. Further

@@ -207,5 +207,5 @@ const json = `{
 }
 `;
 
-/** What `volume init -type=csi` writes. */
+/** The example CSI volume specification that `volume init -type=csi` writes. */
 export const exampleCsiVolume = { hcl, json } as const;

@@ -4,7 +4,7 @@
 /** File that `job init` writes when no other name is given. */
 export const exampleFilename = 'example.nomad.hcl';
 
-/** The example job without comments. */
+/** The text of the example job file without comments, which `job init -short` writes. */
 export const shortExample = `job "example" {
 
   group "hello" {
@@ -29,7 +29,7 @@ export const shortExample = `job "example" {
 }
 `;
 
-/** The commented example job. */
+/** The text of the commented example job file, which `job init` writes. */
 export const fullExample = `# A job declares what to run, and the cluster decides where. This one runs a small
 # shell loop. The commented-out blocks show optional features: to use one,
 # remove the "#" and adjust the values.

@@ -32,8 +32,8 @@ interface AgentGossipDependencies {
 }
 
 /**
- * Starts gossip, or returns undefined if it has no settings. It starts before the server, which may need to find its
- * peers to get a state.
+ * Starts a server's membership in the gossip pool, or returns undefined if gossip is not configured. It starts before
+ * the rest of the server, which may need to find its peers to get the cluster state.
  */
 export async function startGossip(
   options: Omit<AgentGossipOptions, 'settings'> & { readonly settings: GossipSettings | null },

@@ -82,7 +82,10 @@ const StoredMembers = struct('KnownMembers', {
   rpc: list(str),
 });
 
-/** Parses a members file. @throws if it is not JSON or a field has the wrong type */
+/**
+ * Parses the file in which a server stores its known peers' addresses and its cluster ID.
+ * @throws if it is not JSON or a field has the wrong type
+ */
 export function parseKnownMembers(json: string): KnownMembers {
   const { clusterId, left, gossip, rpc } = decode(StoredMembers, JSON.parse(json));
   return {

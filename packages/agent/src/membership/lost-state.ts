@@ -8,8 +8,8 @@ import { embeddedDirectory, managedDirectory } from '#engine';
 import { membersFile, parseKnownMembers } from './known-members.ts';
 
 /**
- * Whether a server remembers peers but has no stored state. `directory` is the server's directory within the data
- * directory.
+ * Whether a server's stored cluster state has been deleted: it remembers peers, but has no storage engine directory.
+ * `directory` is the server's directory within the data directory.
  */
 export function hasLostState(directory: string): boolean {
   if ([embeddedDirectory, managedDirectory].some((name) => existsSync(join(directory, name)))) return false;

@@ -58,7 +58,10 @@ export function memberRejection(tags: Tags, own: ClusterIdentity): string | unde
   return undefined;
 }
 
-/** Whether a member has no cluster ID yet. A new server learns it only from its region's state. */
+/**
+ * Whether a server in the gossip pool advertises no cluster ID yet. A new server learns it only from its region's
+ * state.
+ */
 export const lacksClusterId = ({ cluster = '' }: Tags): boolean => cluster === '';
 
 function isPort(text: string): boolean {

@@ -23,7 +23,10 @@ export interface CsiClaimRow extends CsiClaimMode {
   readonly ModifyIndex: number;
 }
 
-/** The modes in which an allocation uses, or asks to use, a CSI volume. */
+/**
+ * How an allocation uses, or asks to use, a CSI volume: its access mode, its attachment mode and whether it is
+ * read-only.
+ */
 export interface CsiClaimMode {
   readonly ReadOnly: boolean;
   readonly AccessMode: string;

@@ -57,7 +57,7 @@ export function decodeApiJob(value: unknown): Input<JobSpec> {
 }
 
 /**
- * Decodes, in slices, a request body that has a job in its `Job` field.
+ * Decodes a request body that has a job in its `Job` field, pausing regularly so that the event loop can run.
  * @throws DecodeError that names the invalid field
  */
 export function* decodeJobBody(schema: Schema, body: unknown): SlicedWork<unknown> {

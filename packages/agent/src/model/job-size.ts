@@ -50,7 +50,10 @@ export function* canonicalizeSubmitted(input: Input<JobSpec>, options: Canonical
   return job;
 }
 
-/** Checks a job against the size limits, in slices. @throws AppError `invalid` that names the exceeded limit */
+/**
+ * Checks a job against the size limits, pausing regularly so that the event loop can run.
+ * @throws AppError `invalid` that names the exceeded limit
+ */
 export function* checkJobSize(job: Input<JobSpec>): SlicedWork<void> {
   const tooMany = groupCountError(job);
   if (tooMany !== undefined) throw new AppError('invalid', tooMany);

@@ -102,7 +102,10 @@ export function summaryCounter(
   }
 }
 
-/** The data from which a job summary is computed. */
+/**
+ * The data from which a job summary (allocation counts per task group) is computed, such as the job and its
+ * allocations' statuses.
+ */
 export interface SummaryInput {
   readonly job: Pick<Job, 'ID' | 'Namespace' | 'TaskGroups' | 'Periodic' | 'ParameterizedJob' | 'Dispatched'>;
   readonly allocs: Iterable<Pick<Allocation, 'TaskGroup' | 'DesiredStatus' | 'ClientStatus'>>;
@@ -177,7 +180,7 @@ export function jobListStub(job: Job, summary: JobSummary | null): JobListStub {
   };
 }
 
-/** Whether all of the allocations are client-terminal. */
+/** Whether every one of the allocations has the client status `complete`, `failed` or `lost`. */
 export function allClientTerminal(allocs: Iterable<Pick<Allocation, 'ClientStatus'>>): boolean {
   for (const alloc of allocs) if (!isClientTerminal(alloc)) return false;
   return true;

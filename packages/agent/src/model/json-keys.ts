@@ -39,7 +39,9 @@ export function jobKeyProblems(text: string): string[] {
   return runToCompletion(jobKeyProblemsInSlices(text));
 }
 
-/** Finds unknown and duplicate keys in a JSON job in slices, so that a large job does not block the event loop. */
+/**
+ * Finds unknown and duplicate keys in a JSON job, pausing regularly so that a large job does not block the event loop.
+ */
 export function jobKeyProblemsInSlices(text: string): SlicedWork<string[]> {
   const body: Schema = { kind: 'struct', fields: { Job: JobSpec } };
   const wrapped = /^\s*\{\s*"/.test(text) && /"Job"\s*:\s*\{/.test(text);

@@ -42,7 +42,7 @@ export interface Plan {
   readonly annotations: PlanAnnotations | null;
 }
 
-/** The part of a plan that was committed. */
+/** The part of a scheduler's plan of allocation changes that the leader accepted and committed. */
 export interface PlanResult {
   readonly nodeUpdate: ReadonlyMap<string, readonly Allocation[]>;
   readonly nodeAllocation: ReadonlyMap<string, readonly Allocation[]>;
@@ -56,7 +56,7 @@ export interface PlanResult {
   readonly allocIndex: number;
 }
 
-/** True when committing the plan would change nothing. */
+/** Whether committing a scheduler's plan would change nothing. */
 export function isNoOpPlan(plan: Plan): boolean {
   return (
     plan.nodeUpdate.size === 0 &&

@@ -4,7 +4,10 @@
 
 import type { AllocatedResources, AllocatedTaskResources, Allocation, Node, Task } from '@serai/api';
 
-/** Resource quantities in a comparable form: CPU in MHz, memory and disk in MiB, and cores by ID. */
+/**
+ * The resources of an allocation or node in a form that can be added and compared: CPU in MHz, memory and disk in MiB,
+ * and cores by ID.
+ */
 export interface ComparableResources {
   readonly cpuShares: number;
   readonly cores: readonly number[];
@@ -34,7 +37,10 @@ export function addResources(a: ComparableResources, b: ComparableResources): Co
   };
 }
 
-/** Returns the larger value of each dimension, which is what two things need if they never run at the same time. */
+/**
+ * Returns the larger CPU, memory and disk of two sets of resources, which is what two tasks need if they never run at
+ * the same time.
+ */
 export function maxResources(a: ComparableResources, b: ComparableResources): ComparableResources {
   return {
     cpuShares: Math.max(a.cpuShares, b.cpuShares),
@@ -54,7 +60,10 @@ function unionOfCores(a: readonly number[], b: readonly number[]): readonly numb
 /** When a task runs. Poststart tasks run beside the main tasks; a poststop sidecar is refused by validation. */
 type Phase = 'sidecar' | 'prestart' | 'main' | 'poststop';
 
-/** Returns the phase in which a task with this lifecycle uses its resources. */
+/**
+ * Returns the phase of an allocation (`prestart`, `sidecar`, `main` or `poststop`) in which a task with this
+ * `lifecycle` block uses its resources.
+ */
 export function lifecyclePhase(lifecycle: Task['Lifecycle'] | undefined): Phase {
   if (!lifecycle) return 'main';
   if (lifecycle.Hook === 'prestart') return lifecycle.Sidecar ? 'sidecar' : 'prestart';
@@ -135,7 +144,10 @@ function availableOn(node: Pick<Node, 'NodeResources' | 'ReservedResources'>): C
   };
 }
 
-/** Returns Nomad's name for the first dimension of `ask` that does not fit in `available`, or undefined if all fit. */
+/**
+ * Returns Nomad's name for the first resource, such as `cpu` or `memory`, of which `ask` needs more than `available`
+ * has, or undefined if all fit.
+ */
 export function exhaustedDimension(
   available: ComparableResources,
   ask: ComparableResources,

@@ -31,7 +31,10 @@ const loose =
   /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([0-9A-Za-z~.-]+)|([A-Za-z~][0-9A-Za-z~.-]*))?(?:\+[0-9A-Za-z~.-]+)?$/;
 const strict = /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
 
-/** Parses a version string. Returns undefined if it is not valid in this flavor. */
+/**
+ * Parses a version string for a job's `version` or `semver` constraint. Returns undefined if it is not valid under that
+ * operator's rules.
+ */
 export function parseVersion(text: string, flavor: VersionFlavor = 'version'): Version | undefined {
   const trimmed = text.trim();
   if (trimmed.length > maxVersionLength) return undefined;

@@ -36,7 +36,10 @@ const requestOverheadBytes = 16 * 1024;
 /** Bytes of a change besides its key and value: the row path and protobuf framing. */
 const changeOverheadBytes = 64;
 
-/** Returns batch limits under which a batch always fits in one etcd request, whatever the size of its rows. */
+/**
+ * Returns the size limits for one batch of state writes under which it always fits in one etcd request, whatever the
+ * size of its rows.
+ */
 export function batchLimits({ operations, bytes }: RequestLimits, prefix: string): BatchLimits {
   const room = Math.min(bytes, maxRequestBytes) - requestOverheadBytes;
   const eachBytes = Buffer.byteLength(prefix) + changeOverheadBytes;

@@ -75,12 +75,19 @@ function range(prefix: string): { readonly key: string; readonly end: string } {
   return { key: prefix, end: prefixEnd(prefix) };
 }
 
-/** Formats the value of the state's head key in etcd. `mark` identifies the commit. */
+/**
+ * Formats the value of etcd's `state/head` key, which records the last commit of the server state, as
+ * `index/generation/mark`. `mark` identifies the commit.
+ */
 export function formatHead({ index, generation }: StateHead, mark: string): string {
   return `${index}/${generation}/${mark}`;
 }
 
-/** Parses the value of the state's head key in etcd. @throws AppError `internal` */
+/**
+ * Parses the value of etcd's `state/head` key into the last committed index and the key prefix (generation) that holds
+ * the server state.
+ * @throws AppError `internal`
+ */
 export function parseHead(value: Uint8Array): StateHead {
   const text = Buffer.from(value).toString('utf8');
   const match = /^(\d{1,16})\/([0-9a-f]+)\//.exec(text);

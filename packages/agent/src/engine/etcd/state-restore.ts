@@ -22,7 +22,10 @@ interface RestoreDependencies {
   readonly log: Logger;
 }
 
-/** Replaces all rows in etcd with a snapshot's and returns the new head. A damaged snapshot changes nothing. */
+/**
+ * Replaces the server state in etcd with a snapshot's rows, and returns the new commit index, key prefix and etcd
+ * revision. A damaged snapshot changes nothing.
+ */
 export async function restoreRows(source: RowsAt, parts: RestoreDependencies): Promise<HeadAt> {
   const { client, keys, random, log } = parts;
   const before = await readHead(client, keys);

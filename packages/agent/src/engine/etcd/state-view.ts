@@ -21,12 +21,18 @@ export const rangeMethod = '/etcdserverpb.KV/Range';
 /** The gRPC path of etcd's Watch method. */
 export const watchMethod = '/etcdserverpb.Watch/Watch';
 
-/** The state's head key in etcd, with the revision at which it was read. */
+/**
+ * The last committed index of the server state in etcd and the key prefix that holds its rows, with the etcd revision
+ * at which they were read.
+ */
 export interface HeadAt extends StateHead {
   readonly revision: number;
 }
 
-/** Reads the state's head key from etcd. The read is linearizable, so it sees every acknowledged commit. */
+/**
+ * Reads the server state's last committed index and current key prefix from etcd. The read is linearizable, so it sees
+ * every acknowledged commit.
+ */
 export async function readHead(
   client: EtcdClient,
   keys: StateKeys,

@@ -30,7 +30,10 @@ interface StateWatchDependencies {
   readonly onHead: (head: HeadAt) => void;
 }
 
-/** Watches etcd for all servers' commits and pushes them into the batch feed. */
+/**
+ * Watches etcd for the state changes that any server commits, and passes them in order to this server's feed of
+ * committed write batches.
+ */
 export class StateWatch {
   readonly #with: StateWatchDependencies;
   #generation: string;

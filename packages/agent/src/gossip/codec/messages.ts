@@ -89,15 +89,17 @@ const shapes = {
 
 /** A direct memberlist probe. */
 export type Ping = Decoded<typeof pingShape>;
-/** A request to probe a member on the sender's behalf. */
+/** A gossip message that asks the receiver to probe another member on the sender's behalf. */
 export type IndirectPing = Decoded<typeof indirectPingShape>;
 /** The response to a memberlist probe. */
 export type Ack = Decoded<typeof ackShape>;
-/** The body of a `suspect` or `dead` message: `From` reports that `Node` is unreachable. */
+/**
+ * The body of a `suspect` or `dead` gossip message: the member `From` reports that the member `Node` is unreachable.
+ */
 export type SuspectMessage = Decoded<typeof accusationShape>;
-/** A message that announces a live member with its address, metadata and incarnation. */
+/** A gossip message that announces a live member with its address, metadata and incarnation number. */
 export type Alive = Decoded<typeof aliveShape>;
-/** One member's entry in a push/pull exchange. */
+/** One member's entry in a gossip full-state (push/pull) exchange. */
 export type NodeState = Decoded<typeof nodeStateShape>;
 
 type Kind = keyof typeof shapes;
@@ -117,7 +119,7 @@ export function encodeMessage<K extends Kind>(kind: K, body: Body<K>): Buffer {
   return withType(messageType[kind], encodeMsgpack(shapes[kind] as MsgpackShape<Body<K>>, body));
 }
 
-/** Prefixes a message body with its type byte. */
+/** Prefixes the encoded body of a gossip message with the byte that identifies its type. */
 export function withType(type: number, body: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(body.length + 1);
   out[0] = type;

@@ -19,7 +19,7 @@ const maxMessagesPerPacket = 1024;
 const maxCompoundParts = 255;
 const checksumHeaderBytes = 5;
 
-/** The callbacks through which `readPacket` delivers messages and errors. */
+/** The callbacks that receive each message, and each error, found while unpacking a gossip datagram. */
 export interface PacketReader {
   readonly onMessage: (message: Message) => void;
   /** Called for an invalid part. The remaining parts are still delivered. */

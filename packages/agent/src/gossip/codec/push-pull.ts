@@ -15,14 +15,14 @@ import { PacketError } from './packet-error.ts';
 /** Maximum number of members in one gossip push/pull exchange. Exchanges with more are rejected. */
 export const maxExchangeMembers = 16_384;
 
-/** The full state that one member sends in a push/pull exchange. `userState` is Serf's part. */
+/** The full state that a gossip member sends in a memberlist push/pull exchange. `userState` is Serf's part. */
 export interface PushPullState {
   readonly join: boolean;
   readonly nodes: readonly NodeState[];
   readonly userState: Buffer;
 }
 
-/** Encodes a push/pull message, including its type byte. */
+/** Encodes a gossip full-state (push/pull) message, including its type byte. */
 export function encodeExchange({ join, nodes, userState }: PushPullState): Buffer {
   const header = encodeMsgpack(pushPullHeaderShape, {
     Nodes: nodes.length,
@@ -33,7 +33,7 @@ export function encodeExchange({ join, nodes, userState }: PushPullState): Buffe
   return withType(messageType.pushPull, Buffer.concat([header, ...states, userState]));
 }
 
-/** Decodes a push/pull message, given without its type byte. @throws PacketError */
+/** Decodes a gossip full-state (push/pull) message, given without its type byte. @throws PacketError */
 export function decodeExchange(body: Buffer): PushPullState {
   try {
     const reader = new MsgpackReader(body);

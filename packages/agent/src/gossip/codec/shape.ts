@@ -28,15 +28,15 @@ export const float: MsgpackShape<number> = { kind: 'float' };
 /** Schema of a Go []byte in a gossip message. */
 export const bytes: MsgpackShape<Uint8Array | null> = { kind: 'bytes', raw: true };
 
-/** Returns the schema of a Go slice. */
+/** Returns the msgpack schema of a Go slice in a gossip message. */
 export function list<T>(of: MsgpackShape<T>): MsgpackShape<T[] | null> {
   return { kind: 'list', of: () => of };
 }
-/** Returns the schema of a Go map with string keys. */
+/** Returns the msgpack schema of a Go map with string keys in a gossip message. */
 export function map<T>(of: MsgpackShape<T>): MsgpackShape<Record<string, T> | null> {
   return { kind: 'map', of: () => of };
 }
-/** Returns the schema of a Go pointer. */
+/** Returns the msgpack schema of a Go pointer in a gossip message. */
 export function pointer<T>(of: MsgpackShape<T>): MsgpackShape<T | null> {
   return { kind: 'pointer', of: () => of };
 }
@@ -44,7 +44,7 @@ export function pointer<T>(of: MsgpackShape<T>): MsgpackShape<T | null> {
 export function optional<T>(of: MsgpackShape<T>): MsgpackShape<T> & { readonly optional: true } {
   return { ...of, optional: true };
 }
-/** Returns the schema of a Go struct. */
+/** Returns the msgpack schema of a Go struct in a gossip message. */
 export function struct<F extends Fields>(name: string, fields: F): MsgpackShape<Struct<F>> {
   return { kind: 'struct', name, fields };
 }

@@ -15,7 +15,7 @@ export interface KeyringStore {
   replace(ring: Keyring): Promise<void>;
 }
 
-/** The combined responses of all members to a keyring operation. */
+/** The combined responses of all gossip members to a request to install, use, remove or list encryption keys. */
 export interface KeyReport {
   /** members that were asked */
   readonly members: number;

@@ -56,14 +56,20 @@ function tryKey(sealed: Buffer, extra: Uint8Array, key: GossipKey): Buffer | und
   }
 }
 
-/** Returns the header that carries a pool's label at the start of a packet or connection. Empty without a label. */
+/**
+ * Returns the header that starts each gossip packet or connection with the pool's memberlist label, which keeps pools
+ * apart. Empty without a label.
+ */
 export function labelHeader(label: Uint8Array): Buffer {
   return label.length === 0
     ? Buffer.alloc(0)
     : Buffer.concat([Buffer.from([labelMark, label.length]), label]);
 }
 
-/** Strips the expected label header from a packet. @throws PacketError if it has a different one or none */
+/**
+ * Strips the header with the pool's memberlist label from a gossip packet.
+ * @throws PacketError if it has a different label or none
+ */
 export function withoutLabel(packet: Buffer, label: Uint8Array): Buffer {
   const header = labelHeader(label);
   if (packet.length < header.length || !packet.subarray(0, header.length).equals(header))

@@ -28,7 +28,9 @@ const maxRttSeconds = 10;
 const maxFiltered = 4096;
 
 const shape = struct('Coordinate', { Vec: list(float), Error: float, Adjustment: float, Height: float });
-/** A member's network coordinate. Distances are in seconds. */
+/**
+ * A gossip member's Vivaldi network coordinate, from which round-trip times are estimated. Distances are in seconds.
+ */
 export type Coordinate = Decoded<typeof shape>;
 
 const origin = (): Coordinate => ({

@@ -8,14 +8,14 @@ import type { TimerQueue } from '../swim/timer-queue.ts';
 
 const reconnectIntervalMs = 30_000;
 
-/** Dependencies for reconnecting to failed gossip members. */
+/** The timers, random source and member list needed to periodically reconnect to failed gossip members. */
 export interface ReconnectorDependencies {
   readonly timers: TimerQueue;
   readonly random: Random;
   readonly members: () => readonly Member[];
 }
 
-/** Periodically reconnects to a random failed member, which heals network partitions. */
+/** Periodically reconnects to a random failed gossip member, which heals network partitions. */
 export class Reconnector {
   readonly #deps: ReconnectorDependencies;
   readonly #connect: (to: Address) => void;

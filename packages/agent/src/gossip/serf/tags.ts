@@ -12,7 +12,7 @@ export type Tags = Readonly<Record<string, string>>;
 const tagsMark = 0xff;
 const tagsShape = map(text);
 
-/** Encodes a member's tags as its metadata. @throws AppError `limit` if they are too large */
+/** Encodes a gossip member's Serf tags as its memberlist metadata. @throws AppError `limit` if they are too large */
 export function encodeTags(tags: Tags): Buffer {
   const meta = withType(tagsMark, encodeMsgpack(tagsShape, { ...tags }));
   if (meta.length > maxMetaBytes) {
@@ -24,7 +24,7 @@ export function encodeTags(tags: Tags): Buffer {
   return meta;
 }
 
-/** Decodes a member's tags from its metadata. Damaged metadata gives no tags. */
+/** Decodes a gossip member's Serf tags from its memberlist metadata. Damaged metadata gives no tags. */
 export function decodeTags(meta: Buffer): Tags {
   if (meta[0] !== tagsMark) return { role: meta.toString('utf8') };
   try {

@@ -9,7 +9,10 @@ interface Broadcast {
   live: boolean;
 }
 
-/** Options for queueing a gossip broadcast. */
+/**
+ * The subject of a queued gossip broadcast, by which a newer one replaces it, and a callback for when it leaves the
+ * queue.
+ */
 export interface BroadcastOptions {
   /** The subject. A new broadcast replaces a queued one with the same subject. */
   readonly about?: string;
@@ -17,7 +20,7 @@ export interface BroadcastOptions {
   readonly onSent?: () => void;
 }
 
-/** Limits on the broadcasts that are piggybacked on one packet. */
+/** Limits on the gossip broadcasts that are piggybacked on one outgoing packet. */
 export interface BroadcastBudget {
   /** Free space in the packet, in bytes. */
   readonly bytes: number;

@@ -5,7 +5,10 @@
 /** Highest score; probe intervals stretch to this plus one. */
 const worstHealth = 7;
 
-/** Lifeguard's local health score, which lengthens probe intervals while this member is degraded. */
+/**
+ * This gossip member's estimate of its own health (SWIM's Lifeguard extension), which lengthens its probe intervals
+ * while it is degraded.
+ */
 export class LocalHealth {
   #score = 0;
 

@@ -32,7 +32,7 @@ export interface Peer {
   suspicion: Suspicion | undefined;
 }
 
-/** Whether a peer is alive or suspect, as opposed to dead or left. */
+/** Whether the gossip failure detector considers a member alive or suspect, as opposed to dead or left. */
 export function isAliveOrSuspect(peer: Peer): boolean {
   return peer.state === 'alive' || peer.state === 'suspect';
 }

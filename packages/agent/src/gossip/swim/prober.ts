@@ -16,7 +16,10 @@ const maxRelays = 1024;
 const answersStreams = 3;
 const sendsNacks = 4;
 
-/** Dependencies of the gossip failure detector. */
+/**
+ * What the gossip failure detector needs to probe members: timers, the member list, the local health score, a logger
+ * and ways to send messages.
+ */
 export interface ProberDependencies {
   readonly timers: TimerQueue;
   readonly table: PeerTable;

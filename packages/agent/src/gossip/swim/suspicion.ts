@@ -12,7 +12,7 @@ export interface SuspicionOptions {
   readonly accuser: string;
 }
 
-/** The timer after which a suspected member is declared dead. Confirmations by other members shorten it. */
+/** The timer after which a suspected gossip member is declared dead. Confirmations by other members shorten it. */
 export class Suspicion {
   readonly #options: SuspicionOptions;
   readonly #timers: TimerQueue;

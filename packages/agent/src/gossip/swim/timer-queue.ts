@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A timer queue without a clock: the caller supplies the time.
 
-/** A cancelable timer in a `TimerQueue`. */
+/** A handle to a cancelable timer of the gossip state machine, which fires when the caller advances the time. */
 export interface QueuedTimer {
   cancel(): void;
 }

@@ -57,7 +57,7 @@ export const localAreaTiming: SwimTiming = {
   streamTimeoutMs: 10_000,
 };
 
-/** Returns how many times a broadcast is sent in a pool with this many members. */
+/** Returns how many times a gossip broadcast is sent in a pool with this many members. */
 export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
@@ -70,7 +70,10 @@ export function suspicionMinMs(timing: SwimTiming, members: number): number {
 
 const pushPullScaleFrom = 32;
 
-/** Returns the interval between push/pull exchanges, which grows with the pool because each exchange does. */
+/**
+ * Returns the interval in milliseconds between gossip full-state (push/pull) exchanges, which grows with the pool
+ * because each exchange does.
+ */
 export function pushPullDelayMs(timing: SwimTiming, members: number): number {
   if (members <= pushPullScaleFrom) return timing.pushPullIntervalMs;
   const multiplier = Math.ceil(Math.log2(members) - Math.log2(pushPullScaleFrom)) + 1;

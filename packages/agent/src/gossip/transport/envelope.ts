@@ -19,7 +19,7 @@ export const maxStreamMessageBytes = 8 * 1024 * 1024;
 /** Maximum decompressed size in bytes of a gossip message over TCP. Larger ones are rejected. */
 const maxStreamUnpackedBytes = 16 * 1024 * 1024;
 
-/** Dependencies for wrapping and unwrapping gossip messages. */
+/** The random source and keyring needed to encrypt and decrypt gossip messages. */
 export interface EnvelopeDependencies {
   readonly random: Random;
   /** Returns the current keyring. Called for each message, because the keys can change. */

@@ -14,7 +14,10 @@ import { StreamReader } from './stream-reader.ts';
 
 const nothing = Buffer.alloc(0);
 
-/** Dependencies of gossip exchanges over TCP. */
+/**
+ * What gossip over TCP (full-state exchanges and fallback pings) needs: the Serf state machine, sockets, encryption, a
+ * logger and a timeout.
+ */
 export interface ExchangerDependencies {
   /** with its time up to date */
   readonly serf: () => Serf;

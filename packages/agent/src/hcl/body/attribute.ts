@@ -14,8 +14,8 @@ import type { Value } from '../value/value.ts';
 import type { RawAttribute } from './raw-body.ts';
 
 /**
- * An HCL attribute bound to its scope. The getters return null for a null value. For an invalid one, they report a
- * diagnostic and return undefined.
+ * An HCL attribute with the variables and functions needed to evaluate it. The getters return null for a null value.
+ * For an invalid one, they report a diagnostic and return undefined.
  */
 export class Attribute {
   readonly name: string;

@@ -9,7 +9,7 @@ import { expandDynamicBlocks, withDynamicBlocks } from './dynamic.ts';
 import type { RawBlock, RawBody } from './raw-body.ts';
 import type { BodySchema } from './schema.ts';
 
-/** An HCL block whose body is bound to a scope. */
+/** An HCL block whose body carries the variables and functions needed to evaluate it. */
 export interface Block {
   readonly type: string;
   readonly typeRange: Range;
@@ -54,13 +54,16 @@ export class Content {
   }
 }
 
-/** Options for reading an HCL body. */
+/** Whether `dynamic` blocks are expanded when the body of an HCL file or block is read. */
 export interface BodyOptions {
   /** Expand `dynamic "type" {}` blocks. Off by default. */
   readonly dynamicBlocks?: boolean;
 }
 
-/** The body of an HCL file or block, bound to a scope. Errors go to the scope's diagnostics. */
+/**
+ * The attributes and nested blocks of an HCL file or block, with the scope (variables and functions) in which they are
+ * evaluated. Errors go to the scope's diagnostics.
+ */
 export class Body {
   readonly raw: RawBody;
   readonly scope: Scope;

@@ -16,7 +16,7 @@ const dynamicSchema: BodySchema = {
   blocks: [{ type: 'content' }],
 };
 
-/** Returns a body schema that also allows `dynamic` blocks. */
+/** Returns a copy of an HCL body's schema that also allows `dynamic` blocks. */
 export function withDynamicBlocks(schema: BodySchema): BodySchema {
   return { ...schema, blocks: [...schema.blocks, ...schemaOf([], { dynamic: ['type'] }).blocks] };
 }
@@ -29,7 +29,10 @@ interface ScopedBlock {
   readonly scope: Scope;
 }
 
-/** Expands every dynamic block. If a schema is given, it must allow the block's type. */
+/**
+ * Expands every HCL `dynamic` block into the blocks that it generates. If a schema is given, it must allow the block's
+ * type.
+ */
 export function expandDynamicBlocks(
   blocks: readonly RawBlock[],
   scope: Scope,

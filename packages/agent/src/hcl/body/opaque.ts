@@ -5,9 +5,9 @@ import { emptyObject, type HclObject, type Value } from '../value/value.ts';
 import type { Block, Body } from './body.ts';
 
 /**
- * Converts a body into an object. Attributes become members, and blocks of one type become a list of objects, wrapped
- * in one object per label: `logging { type = "x" }` gives { logging: [{ type: "x" }] }, and `a "b" {}` gives { a: [{ b:
- * [{}] }] }.
+ * Converts an HCL body without a schema into an object. Attributes become members, and blocks of one type become a list
+ * of objects, wrapped in one object per label: `logging { type = "x" }` gives { logging: [{ type: "x" }] }, and `a "b"
+ * {}` gives { a: [{ b: [{}] }] }.
  */
 export function opaqueValue(body: Body): HclObject {
   const content = body.everything();

@@ -24,7 +24,7 @@ export interface RawBlock {
   readonly body: RawBody;
 }
 
-/** The unevaluated attributes and blocks of a body. */
+/** The unevaluated attributes and nested blocks of an HCL file or block. */
 export interface RawContent {
   readonly attributes: readonly RawAttribute[];
   readonly blocks: readonly RawBlock[];

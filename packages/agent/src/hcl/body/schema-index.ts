@@ -6,7 +6,7 @@ import type { Diagnostics } from '../diagnostic.ts';
 import type { Range } from '../source.ts';
 import type { BlockSchema, BodySchema } from './schema.ts';
 
-/** The attribute and block names that a body schema allows, indexed for lookups. */
+/** The attribute and block names that the schema of an HCL body allows, indexed for lookups. */
 export class SchemaIndex {
   readonly #schema: BodySchema;
   readonly #attributes: ReadonlySet<string>;
@@ -65,7 +65,7 @@ export class SchemaIndex {
 
 const cache = new WeakMap<BodySchema, SchemaIndex>();
 
-/** Returns the lookup index of a body schema. */
+/** Returns an index, by name, of the attributes and blocks that the schema of an HCL body allows. */
 export function schemaIndexOf(schema: BodySchema): SchemaIndex {
   const known = cache.get(schema);
   if (known) return known;

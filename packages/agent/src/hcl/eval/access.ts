@@ -21,7 +21,7 @@ export function applySteps(value: Value, steps: readonly Step[]): Value {
   return current;
 }
 
-/** Evaluates `value.name`. @throws HclError if there is no such attribute */
+/** Evaluates the HCL attribute access `value.name`. @throws HclError if there is no such attribute */
 export function attributeOf(value: Value, name: string, range: Range): Value {
   if (value === null) {
     throw new HclError(
@@ -53,7 +53,7 @@ export function attributeOf(value: Value, name: string, range: Range): Value {
   );
 }
 
-/** Evaluates `value[key]`. @throws HclError if there is no such element */
+/** Evaluates the HCL index access `value[key]`. @throws HclError if there is no such element */
 export function elementOf(value: Value, key: Value, range: Range): Value {
   if (value === null) {
     throw new HclError(

@@ -10,7 +10,7 @@ import { isArray, isSet, normalizeNfc, type Value } from '../value/value.ts';
 import { type Evaluate, runtimeHint } from './operators.ts';
 import type { Scope } from './scope.ts';
 
-/** Evaluates a function call, checking and converting its arguments. */
+/** Evaluates an HCL function call, checking and converting its arguments. */
 export function evaluateCall(node: FunctionCall, scope: Scope, evaluate: Evaluate): Value {
   const spec = findFunction(node, scope);
   if (spec.special) return callSpecial(spec, { node, scope, evaluate });

@@ -17,7 +17,10 @@ import {
 import { conditionOf, type Evaluate } from './operators.ts';
 import type { Scope } from './scope.ts';
 
-/** The scope name that holds a splat's current element. It is not a valid identifier, so it can't collide. */
+/**
+ * Name of the internal variable that holds the current element while an HCL splat expression (`list[*].a`) is
+ * evaluated. It is not a valid identifier, so it can't collide.
+ */
 export const splatItemName = '*';
 
 /**
@@ -51,7 +54,7 @@ export function requireCollection(collection: Value, range: Range): void {
   );
 }
 
-/** Evaluates a `for` expression to a tuple or an object. */
+/** Evaluates an HCL `for` expression to a tuple or an object. */
 export function evaluateFor(node: For, scope: Scope, evaluate: Evaluate): Value {
   const collection = evaluate(node.collection, scope);
   requireCollection(collection, node.collection.range);
@@ -94,7 +97,7 @@ function passes(value: Value, node: Expression, scope: Scope): boolean {
   return conditionOf(value, node, scope, { wrong: "Invalid 'for' condition", null: 'Condition is null' });
 }
 
-/** Converts a value to an object key. @throws HclError for null and collections */
+/** Converts an HCL value to the string that serves as an object key. @throws HclError for null and collections */
 export function keyText(value: Value, node: Expression, summary?: string): string {
   if (value === null) {
     throw new HclError(summary ?? 'Null value as key', "Can't use a null value as a key.", node.range);
@@ -109,7 +112,10 @@ export function keyText(value: Value, node: Expression, summary?: string): strin
   return toText(value);
 }
 
-/** Evaluates a splat expression. A null source gives no elements, and a non-list is treated as a list of one. */
+/**
+ * Evaluates an HCL splat expression such as `list[*].a`. A null source gives no elements, and a non-list is treated as
+ * a list of one.
+ */
 export function evaluateSplat(node: Splat, scope: Scope, evaluate: Evaluate): Value {
   const source = evaluate(node.source, scope);
   if (source === null) return [];

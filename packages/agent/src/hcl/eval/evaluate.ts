@@ -13,7 +13,7 @@ import { chooseResult, evaluateBinary, evaluateUnary } from './operators.ts';
 import type { Scope } from './scope.ts';
 import { evaluateTemplate } from './template.ts';
 
-/** Evaluates an expression in a scope. @throws HclError at the first error */
+/** Evaluates an HCL expression with the variables and functions of a scope. @throws HclError at the first error */
 export function evaluate(expression: Expression, scope: Scope): Value {
   const { budget } = scope;
   budget.charge(1);

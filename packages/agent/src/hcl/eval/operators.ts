@@ -9,10 +9,10 @@ import { boolType, type HclType, numberType } from '../value/type.ts';
 import { equalValues, type Value } from '../value/value.ts';
 import type { Scope } from './scope.ts';
 
-/** The expression evaluator, passed as an argument to avoid import cycles. */
+/** The function that evaluates an HCL expression, passed as an argument to avoid import cycles. */
 export type Evaluate = (expression: Expression, scope: Scope) => Value;
 
-/** Evaluates `!` and unary `-`. */
+/** Evaluates an HCL expression with the prefix operator `!` or `-`. */
 export function evaluateUnary(node: Unary, scope: Scope, evaluate: Evaluate): Value {
   const value = evaluate(node.operand, scope);
   const wanted = node.operator === '!' ? boolType : numberType;
@@ -20,7 +20,7 @@ export function evaluateUnary(node: Unary, scope: Scope, evaluate: Evaluate): Va
   return node.operator === '!' ? !operand : finite(calculate('-', 0, operand as HclNumber), node);
 }
 
-/** Evaluates an arithmetic, comparison or logical operator. */
+/** Evaluates an HCL expression with an arithmetic, comparison or logical operator. */
 export function evaluateBinary(node: Binary, scope: Scope, evaluate: Evaluate): Value {
   const left = evaluate(node.left, scope);
   if (node.operator === '&&' || node.operator === '||') {
@@ -128,8 +128,8 @@ export function conditionOf(
 }
 
 /**
- * Evaluates a conditional expression. The branch not taken is also evaluated to find a common type, but its errors are
- * ignored.
+ * Evaluates an HCL conditional expression (`a ? b : c`). The branch not taken is also evaluated to find a common type,
+ * but its errors are ignored.
  */
 export function chooseResult(
   node: Extract<Expression, { kind: 'conditional' }>,

@@ -9,7 +9,7 @@ import { entriesOf, requireCollection } from './comprehension.ts';
 import { conditionOf, type Evaluate } from './operators.ts';
 import type { Scope } from './scope.ts';
 
-/** Evaluates a string template. */
+/** Evaluates an HCL string template, including its interpolations and directives. */
 export function evaluateTemplate(node: Template, scope: Scope, evaluate: Evaluate): string {
   const first = node.parts[0];
   if (!first) return '';

@@ -83,7 +83,7 @@ export const textList = parameterOf(listOf(stringType));
 /** Declares a set parameter of an HCL function. */
 export const set = parameterOf(setOf(anyType));
 
-/** Returns a copy of a function parameter that also accepts null. */
+/** Returns a copy of an HCL function's parameter declaration that also accepts null. */
 export function nullable(parameter: Parameter): Parameter {
   return { ...parameter, nullable: true };
 }

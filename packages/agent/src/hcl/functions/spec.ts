@@ -46,7 +46,10 @@ export interface SpecialContext extends CallContext {
 /** HCL functions by name. */
 export type FunctionTable = ReadonlyMap<string, FunctionSpec>;
 
-/** Reads files for file(), fileexists() and the like. Paths are as the user wrote them; the access resolves and confines them. */
+/**
+ * The file system access behind HCL's `file()`, `fileexists()` and the like. Paths are as the user wrote them; the
+ * implementation resolves and confines them.
+ */
 export interface FileAccess {
   /** Content, or throws an Error whose message the user sees. At most `maxBytes`. */
   read(path: string, maxBytes: number): Uint8Array;

@@ -11,7 +11,7 @@ const notCalled = (): never => {
   throw new FunctionError('this function takes expressions');
 };
 
-/** The HCL functions that take unevaluated expressions. */
+/** The HCL functions, such as `try` and `can`, that receive their arguments as unevaluated expressions. */
 export const specialFunctions: readonly FunctionSpec[] = [
   {
     name: 'try',

@@ -14,7 +14,7 @@ import { specialFunctions } from './special.ts';
 import { formatFunctions } from './text/format.ts';
 import { stringFunctions } from './text/string.ts';
 
-/** Returns all functions available in job files. */
+/** Returns all HCL functions that job files can call, by name. */
 export function standardFunctions(options: FunctionOptions): FunctionTable {
   const all: readonly FunctionSpec[] = [
     ...numericFunctions,

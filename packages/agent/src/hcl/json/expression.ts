@@ -10,7 +10,10 @@ import type { JsonNode, JsonString } from './node.ts';
 
 const cache = new WeakMap<JsonNode, Expression>();
 
-/** Converts a JSON node to an expression. A string that is not a valid template is reported and kept as a literal. */
+/**
+ * Converts a value in HCL's JSON syntax to an HCL expression. A string that is not a valid template is reported and
+ * kept as a literal.
+ */
 export function jsonExpression(
   node: JsonNode,
   context: { diagnostics: Diagnostics; dialect: Dialect },

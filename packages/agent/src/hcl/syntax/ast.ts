@@ -8,7 +8,7 @@ interface Node {
   readonly range: Range;
 }
 
-/** A literal expression: null, true, false or a number. Strings are templates. */
+/** An HCL literal expression: null, true, false or a number. Strings are parsed as templates instead. */
 export interface Literal extends Node {
   readonly kind: 'literal';
   readonly value: null | boolean | HclNumber;
@@ -16,7 +16,7 @@ export interface Literal extends Node {
   readonly written?: string;
 }
 
-/** A string template of literal and interpolated parts. A plain string has at most one literal part. */
+/** An HCL string template of literal and interpolated parts. A plain string has at most one literal part. */
 export interface Template extends Node {
   readonly kind: 'template';
   readonly parts: readonly TemplatePart[];
@@ -28,14 +28,14 @@ export interface TemplateWrap extends Node {
   readonly wrapped: Expression;
 }
 
-/** A literal, interpolation or directive in a template. */
+/** A literal, interpolation or directive in an HCL string template. */
 export type TemplatePart =
   | { readonly kind: 'text'; readonly text: string; readonly range: Range }
   | { readonly kind: 'interpolation'; readonly expression: Expression; readonly range: Range }
   | TemplateIf
   | TemplateFor;
 
-/** An `%{ if }` directive. */
+/** An `%{ if }` directive in an HCL string template. */
 export interface TemplateIf extends Node {
   readonly kind: 'if';
   readonly condition: Expression;
@@ -43,7 +43,7 @@ export interface TemplateIf extends Node {
   readonly otherwise: readonly TemplatePart[];
 }
 
-/** A `%{ for }` directive. */
+/** A `%{ for }` directive in an HCL string template. */
 export interface TemplateFor extends Node {
   readonly kind: 'for';
   readonly keyName: string | undefined;
@@ -59,7 +59,7 @@ export interface Step extends Node {
   readonly form: 'attribute' | 'index';
 }
 
-/** A variable reference with only constant steps, such as `root.a["b"]`. */
+/** An HCL variable reference followed only by constant attribute or index accesses, such as `root.a["b"]`. */
 export interface Traversal extends Node {
   readonly kind: 'traversal';
   readonly root: string;
@@ -74,7 +74,7 @@ export interface RelativeTraversal extends Node {
   readonly steps: readonly Step[];
 }
 
-/** An index expression with a computed key: `collection[key]`. */
+/** An HCL index expression with a computed key: `collection[key]`. */
 export interface Index extends Node {
   readonly kind: 'index';
   readonly collection: Expression;
@@ -91,7 +91,7 @@ export interface Splat extends Node {
   readonly each: Expression;
 }
 
-/** The placeholder for the current element inside `Splat.each`. */
+/** The syntax tree node that stands for the current list element in an HCL splat expression such as `list[*].a`. */
 export interface SplatItem extends Node {
   readonly kind: 'splat-item';
 }

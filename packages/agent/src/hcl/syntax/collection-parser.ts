@@ -4,7 +4,7 @@
 import type { Expression, ObjectItem, Template } from './ast.ts';
 import { type Cursor, describeToken } from './cursor.ts';
 
-/** Parses a tuple or a `for` expression, with the cursor at `[`. */
+/** Parses an HCL tuple or `for` expression, starting at the current token `[`. */
 export function parseBrackets(cursor: Cursor): Expression {
   return cursor.nested(() => {
     const open = cursor.range;
@@ -41,7 +41,7 @@ function parseItems(cursor: Cursor): Expression[] {
   return items;
 }
 
-/** Parses an object or a `for` expression, with the cursor at `{`. */
+/** Parses an HCL object or `for` expression, starting at the current token `{`. */
 export function parseBraces(cursor: Cursor): Expression {
   return cursor.nested(() => {
     const open = cursor.range;

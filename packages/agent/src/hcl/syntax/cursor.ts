@@ -7,7 +7,7 @@ import type { Range, Source } from '../source.ts';
 import type { Expression } from './ast.ts';
 import { Scanner, type TokenKind } from './scanner.ts';
 
-/** The entry points through which the mutually recursive parts of the parser call each other. */
+/** The entry points through which the mutually recursive parts of the HCL parser call each other. */
 export interface Grammar {
   expression(cursor: Cursor): Expression;
   /** A template that begins at the current `"` or `<<` token. */
@@ -32,7 +32,7 @@ export interface CursorOptions {
   readonly dialect: Dialect;
 }
 
-/** The parser's position in the token stream, with nesting and size limits. */
+/** The HCL parser's position in the token stream, which also enforces nesting and size limits. */
 export class Cursor {
   readonly source: Source;
   readonly diagnostics: Diagnostics;
@@ -175,7 +175,7 @@ export class Cursor {
   }
 }
 
-/** Describes the current token for an error message. */
+/** Describes the HCL parser's current token for an error message. */
 export function describeToken(cursor: Cursor): string {
   switch (cursor.kind) {
     case 'end':

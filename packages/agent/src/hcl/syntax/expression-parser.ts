@@ -24,7 +24,7 @@ const precedence: Partial<Record<TokenKind, number>> = {
   '%': 6,
 };
 
-/** Parses the expression at the cursor. */
+/** Parses the HCL expression that starts at the parser's current token. */
 export function parseExpression(cursor: Cursor): Expression {
   return cursor.nested(() => {
     const start = cursor.start;

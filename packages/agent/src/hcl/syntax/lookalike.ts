@@ -30,8 +30,8 @@ const blanksAndQuotes = /[\u00a0\u202f\u3000\u2000-\u200d\u2060\ufeff\u00ad“�
 const closingQuotes = /[“”]/u;
 
 /**
- * Returns a diagnostic that points out a lookalike character if one caused the error, otherwise the original
- * diagnostic.
+ * Rewrites an HCL syntax error to point out a Unicode character that only looks like valid syntax, if one caused it.
+ * Otherwise returns the original diagnostic.
  */
 export function withLookalike(diagnostic: Diagnostic): Diagnostic {
   const { subject } = diagnostic;

@@ -11,7 +11,7 @@ import { parseExpression } from './expression-parser.ts';
 import { withLookalike } from './lookalike.ts';
 import { parseBareTemplate, parseTemplate } from './template-parser.ts';
 
-/** Options for parsing native HCL syntax. */
+/** Settings for parsing native (non-JSON) HCL: where errors are collected, resource limits and the HCL version. */
 export interface SyntaxOptions {
   readonly diagnostics: Diagnostics;
   readonly limits?: HclLimits;
@@ -20,7 +20,10 @@ export interface SyntaxOptions {
 
 const grammar: Grammar = { expression: parseExpression, template: parseTemplate };
 
-/** Parses a file in native syntax. Errors are reported as diagnostics, and whatever could be parsed is returned. */
+/**
+ * Parses an HCL file in native (non-JSON) syntax. Errors are reported as diagnostics, and whatever could be parsed is
+ * returned.
+ */
 export function parseNative(source: Source, options: SyntaxOptions): BodyNode {
   const end = source.text.length;
   const empty: BodyNode = {
@@ -32,7 +35,7 @@ export function parseNative(source: Source, options: SyntaxOptions): BodyNode {
   return attempt(options.diagnostics, () => parseFileBody(cursorFor(source, options))) ?? empty;
 }
 
-/** Parses a source that is a single expression, such as the value of `-var`. */
+/** Parses text that is a single HCL expression, such as the value of `-var`. */
 export function parseSingleExpression(source: Source, options: SyntaxOptions): Expression | undefined {
   return attempt(options.diagnostics, () => {
     const cursor = cursorFor(source, options);
@@ -50,7 +53,7 @@ export function parseSingleExpression(source: Source, options: SyntaxOptions): E
   });
 }
 
-/** Parses a range of a source as a template. @throws HclError */
+/** Parses a range of source text as an HCL string template. @throws HclError */
 export function parseTemplateText(
   source: Source,
   options: SyntaxOptions & { start: number; end: number },

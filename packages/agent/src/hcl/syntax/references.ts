@@ -4,14 +4,14 @@
 import type { Expression, TemplatePart, Traversal } from './ast.ts';
 
 /**
- * Returns all variable references in an expression. It includes names that an inner `for` binds, since extra names are
- * harmless to callers.
+ * Returns all variable references in an HCL expression. It includes names that an inner `for` binds, since extra names
+ * are harmless to callers.
  */
 export function referencesOf(expression: Expression): Traversal[] {
   return [...nodesOf(expression)].filter((node) => node.kind === 'traversal');
 }
 
-/** Whether an expression contains a function call. */
+/** Whether an HCL expression contains a function call. */
 export function callsFunctions(expression: Expression): boolean {
   return nodesOf(expression).some(({ kind }) => kind === 'call');
 }

@@ -7,7 +7,7 @@ import type { Cursor } from './cursor.ts';
 
 const simpleEscapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\' };
 
-/** Reads the escape sequence whose backslash is at offset `at`. */
+/** Reads the escape sequence in a quoted HCL string whose backslash is at offset `at`. */
 export function readEscape(source: Source, at: number): { text: string; end: number } {
   const text = source.text;
   const selector = String.fromCodePoint(text.codePointAt(at + 1) ?? 0x20);
@@ -72,7 +72,7 @@ export function readPlainString(cursor: Cursor): { text: string; end: number } {
   }
 }
 
-/** Throws the error for a string that is not closed on its line. */
+/** Throws the syntax error for a quoted HCL string that is not closed on its line. */
 export function unterminated(source: Source, start: number): never {
   throw new HclError(
     'Unterminated string literal',

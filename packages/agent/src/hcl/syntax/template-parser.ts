@@ -9,7 +9,9 @@ import type { Cursor } from './cursor.ts';
 import { readEscape, unterminated } from './string-literal.ts';
 import { buildTemplate, type Piece, type TextPiece } from './template-tree.ts';
 
-/** Parses a quoted string or heredoc, with the cursor at `"` or `<<`, and moves the cursor past it. */
+/**
+ * Parses a quoted HCL string or heredoc, starting at the current token `"` or `<<`, and advances the parser past it.
+ */
 export function parseTemplate(cursor: Cursor): Expression {
   return cursor.at('"') ? parseQuoted(cursor) : parseHeredoc(cursor);
 }

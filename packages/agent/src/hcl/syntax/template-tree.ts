@@ -34,7 +34,9 @@ export type Piece =
       readonly collection: Expression;
     });
 
-/** Builds a template expression from its flat pieces. */
+/**
+ * Builds the syntax tree of an HCL string template from a flat list of its text, interpolations and directive markers.
+ */
 export function buildTemplate(
   pieces: readonly Piece[],
   range: Range,

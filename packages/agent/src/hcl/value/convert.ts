@@ -15,14 +15,16 @@ import {
   type Value,
 } from './value.ts';
 
-/** Error for a failed type conversion. Its message has no final period: "a number is required". */
+/**
+ * Error for an HCL value that can't be converted to a type. Its message has no final period: "a number is required".
+ */
 export class ConversionError extends Error {
   override readonly name = 'ConversionError';
 }
 
 type Charge = (steps: number) => void;
 
-/** Converts a value to a type. null converts to every type. @throws ConversionError */
+/** Converts an HCL value to an HCL type. null converts to every type. @throws ConversionError */
 export function convert(value: Value, type: HclType, charge: Charge): Value {
   charge(1);
   if (value === null) return null;
@@ -52,7 +54,7 @@ function required(type: HclType): never {
   throw new ConversionError(`${describeTypeWithArticle(type)} is required`);
 }
 
-/** Converts a primitive value to a string. @throws ConversionError for other values */
+/** Converts an HCL string, number or boolean to a string. @throws ConversionError for other values */
 export function toText(value: Value): string {
   if (typeof value === 'string') return value;
   if (isNumber(value)) return formatNumber(value);
@@ -128,7 +130,7 @@ function unifyPrimitives(items: readonly Value[], shapes: ReadonlySet<string>): 
 }
 
 /**
- * Converts values to one common type, or returns undefined if there is none. A mix of strings and numbers becomes
+ * Converts HCL values to one common type, or returns undefined if there is none. A mix of strings and numbers becomes
  * strings, also inside lists and objects.
  */
 export function unifyAll(items: readonly Value[], charge: Charge): readonly Value[] | undefined {
@@ -238,7 +240,10 @@ function at<T>(place: string, run: () => T): T {
   }
 }
 
-/** Converts the two results of a conditional to one type, or returns undefined if there is none. Lists and objects that differ only in their elements are unchanged. */
+/**
+ * Converts the two results of an HCL conditional expression to one type, or returns undefined if there is none. Lists
+ * and objects that differ only in their elements are unchanged.
+ */
 export function unifyPair(a: Value, b: Value, charge: Charge): { a: Value; b: Value } | undefined {
   if (a === null || b === null) return { a, b };
   const unified = unifyAll([a, b], charge);

@@ -33,20 +33,22 @@ export class LongNumber {
 
 const decimal = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
-/** Converts a number to a LongNumber by its decimal digits, so 0.1 is exactly one tenth. */
+/** Converts an HCL number to an arbitrary-precision decimal by its decimal digits, so 0.1 is exactly one tenth. */
 export function toLongNumber(value: number | LongNumber): LongNumber {
   if (typeof value !== 'number') return value;
   return Number.isSafeInteger(value) ? new LongNumber(BigInt(value), 0) : readDecimal(String(value));
 }
 
-/** Parses a string, which must be a valid decimal number, into a LongNumber. */
+/** Parses a string, which must be a valid decimal number, into an arbitrary-precision decimal for HCL arithmetic. */
 export function readDecimal(text: string): LongNumber {
   const [, sign = '', whole = '', fraction = '', power = '0'] = decimal.exec(text) ?? [];
   const digits = BigInt(`${whole}${fraction}` || '0');
   return new LongNumber(sign === '-' ? -digits : digits, Number(power) - fraction.length);
 }
 
-/** Narrows a LongNumber to a double if no digits are lost. Returns undefined if it is too large. */
+/**
+ * Converts an arbitrary-precision HCL decimal to a double if no digits are lost. Returns undefined if it is too large.
+ */
 export function narrowNumber(value: LongNumber): number | LongNumber | undefined {
   const kept = rounded(value, keptDigits);
   const double = Number(`${kept.digits}e${kept.exponent}`);
@@ -55,18 +57,18 @@ export function narrowNumber(value: LongNumber): number | LongNumber | undefined
   return sameNumber(trimmed(readDecimal(String(double))), kept) ? double : rounded(value, workDigits);
 }
 
-/** Whether two LongNumbers are equal. */
+/** Whether two arbitrary-precision HCL decimals are equal. */
 export function sameNumber(a: LongNumber, b: LongNumber): boolean {
   return a.digits === b.digits && a.exponent === b.exponent;
 }
 
-/** Compares two LongNumbers. The result is negative if `a` is smaller. */
+/** Compares two arbitrary-precision HCL decimals. The result is negative if `a` is smaller. */
 export function compareExact(a: LongNumber, b: LongNumber): number {
   const [x, y] = aligned(a, b);
   return x === y ? 0 : x < y ? -1 : 1;
 }
 
-/** Applies an arithmetic operator to two LongNumbers. */
+/** Applies an arithmetic operator to two arbitrary-precision HCL decimals. */
 export function calculateExact(
   operator: '+' | '-' | '*' | '/' | '%',
   a: LongNumber,
@@ -90,7 +92,7 @@ export function calculateExact(
   );
 }
 
-/** Rounds a number up or down to an integer. */
+/** Rounds an arbitrary-precision HCL decimal up or down to an integer. */
 export function roundToInteger(direction: 'up' | 'down', value: LongNumber): bigint {
   if (value.exponent >= 0) return value.digits * 10n ** BigInt(value.exponent);
   const unit = 10n ** BigInt(-value.exponent);
@@ -100,14 +102,14 @@ export function roundToInteger(direction: 'up' | 'down', value: LongNumber): big
   return value.digits < 0n ? cut - 1n : cut;
 }
 
-/** Formats a number with exactly `places` decimal places, rounding half to even. */
+/** Formats an HCL number with exactly `places` decimal places, rounding half to even. */
 export function fixedText(value: LongNumber, places: number): string {
   const drop = -value.exponent - places;
   const digits = drop > 0 ? roundedOff(value.digits, drop) : value.digits * 10n ** BigInt(-drop);
   return placePoint(digits, -places);
 }
 
-/** Formats a number in decimal notation, without an exponent. */
+/** Formats an arbitrary-precision HCL number in decimal notation, without an exponent. */
 export function decimalText(value: LongNumber): string {
   const { digits, exponent } = rounded(value, keptDigits);
   return placePoint(digits, exponent);

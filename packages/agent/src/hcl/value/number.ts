@@ -26,7 +26,7 @@ export function isNumber(value: unknown): value is HclNumber {
   return typeof value === 'number' || value instanceof LongNumber;
 }
 
-/** Parses a decimal number. Returns undefined if it is invalid or too large. */
+/** Parses a decimal string into an HCL number. Returns undefined if it is invalid or too large. */
 export function parseNumber(text: string): HclNumber | undefined {
   if (text.length > 1000 || !decimal.test(text)) return undefined;
   const value = Number(text);

@@ -45,7 +45,7 @@ export function mapOf(element: HclType): HclType {
   return { kind: 'map', element };
 }
 
-/** The type as messages name it: "list of string", "object". */
+/** Returns the name of an HCL type for error messages, such as "list of string" or "object". */
 export function describeType(type: HclType): string {
   switch (type.kind) {
     case 'list':
@@ -61,7 +61,7 @@ export function describeType(type: HclType): string {
   }
 }
 
-/** Describes a type with its article for messages: "a string", "a list of string", "an object". */
+/** Returns the name of an HCL type with its article for error messages: "a string", "a list of string", "an object". */
 export function describeTypeWithArticle(type: HclType): string {
   const text = describeType(type);
   return /^[aeio]/.test(text) ? (type.kind === 'any' ? text : `an ${text}`) : `a ${text}`;

@@ -24,7 +24,7 @@ export function isObject(value: Value): value is HclObject {
   return isStructure(value) && !Array.isArray(value);
 }
 
-/** Whether a value is a list, set, map or object. */
+/** Whether an HCL value is a list, set, map or object. */
 export function isStructure(value: Value): value is readonly Value[] | HclObject {
   return typeof value === 'object' && value !== null && !(value instanceof LongNumber);
 }
@@ -127,8 +127,8 @@ export function canonicalText(value: Value, charge: (steps: number) => void): st
 }
 
 /**
- * Creates a sorted set without duplicates. Numbers sort by value, strings by code point, and anything else by its
- * canonical string.
+ * Creates an HCL set, sorted and without duplicates. Numbers sort by value, strings by code point, and anything else by
+ * its canonical string.
  */
 export function makeSet(items: Iterable<Value>, charge: (steps: number) => void): HclSet {
   const unique = new Map<string, Value>();

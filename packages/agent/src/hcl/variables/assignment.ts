@@ -12,7 +12,10 @@ import type { HclType } from '../value/type.ts';
 import type { Value } from '../value/value.ts';
 import type { VariableDeclaration } from './declaration.ts';
 
-/** The sources of input variable values. */
+/**
+ * Where the values of a job file's HCL input variables come from: `NOMAD_VAR_` environment variables, `-var-file` files
+ * and `-var` flags.
+ */
 export interface VariableSources {
   /** The whole environment; names that begin with NOMAD_VAR_ are looked at. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -24,17 +27,20 @@ export interface VariableSources {
   readonly strict?: boolean;
 }
 
-/** A value assigned to an input variable, with its origin. */
+/** A value assigned to an HCL input variable of a job file, with where it came from. */
 export interface Assignment {
   readonly value: Value;
   /** Where it came from, for messages: a place in a file, or "the -var option". */
   readonly origin: string;
 }
 
-/** The prefix of environment variables that set input variables. */
+/** The prefix, `NOMAD_VAR_`, of environment variables that set a job file's HCL input variables. */
 export const variablePrefix = 'NOMAD_VAR_';
 
-/** Returns the highest-precedence assignment of each declared variable, before type conversion. */
+/**
+ * Returns the highest-precedence value given for each HCL input variable that a job file declares, before type
+ * conversion.
+ */
 export function collectAssignments(
   declared: ReadonlyMap<string, VariableDeclaration>,
   sources: VariableSources,

@@ -14,14 +14,14 @@ import { ConversionError, convert } from '../value/convert.ts';
 import { anyType, type HclType } from '../value/type.ts';
 import type { Value } from '../value/value.ts';
 
-/** A variable's `validation` block. */
+/** The `validation` block of an HCL input variable in a job file. */
 export interface Validation {
   readonly condition: Attribute;
   readonly message: string;
   readonly range: Range;
 }
 
-/** A declared input variable. */
+/** An HCL input variable as a job file declares it. */
 export interface VariableDeclaration {
   readonly name: string;
   readonly range: Range;
@@ -44,7 +44,10 @@ const validationSchema: BodySchema = {
   blocks: [],
 };
 
-/** Reads `variable` and `variables` blocks, in order. Reports duplicates and returns the first of them. */
+/**
+ * Reads the input variable declarations (`variable` and `variables` blocks) of an HCL file, in order. Reports
+ * duplicates and returns the first of them.
+ */
 export function readVariables(blocks: readonly Block[]): ReadonlyMap<string, VariableDeclaration> {
   const variables = new Map<string, VariableDeclaration>();
   for (const block of blocks) {

@@ -12,7 +12,10 @@ import { type Assignment, collectAssignments, type VariableSources } from './ass
 import { readVariables, type VariableDeclaration } from './declaration.ts';
 import { evaluateLocals } from './locals.ts';
 
-/** Returns a scope that defines `var` and `local`. Errors go to the diagnostics of `scope`. */
+/**
+ * Returns an HCL evaluation scope in which a file's input variables (`var`) and locals (`local`) are defined. Errors go
+ * to the diagnostics of `scope`.
+ */
 export function inputScope(blocks: readonly Block[], sources: VariableSources, scope: Scope): Scope {
   const declared = readVariables(
     blocks.filter((each) => each.type === 'variable' || each.type === 'variables'),
@@ -26,7 +29,7 @@ export function inputScope(blocks: readonly Block[], sources: VariableSources, s
   return scope.child({ var: values, local: locals });
 }
 
-/** Resolves every input variable to its value, converted to its type and validated. */
+/** Resolves every input variable of an HCL file to its value, converted to its type and validated. */
 export function resolveVariables(
   declared: ReadonlyMap<string, VariableDeclaration>,
   sources: VariableSources,

@@ -35,7 +35,10 @@ import { RequestAudit } from './request-audit.ts';
 import type { ResponseWriter } from './response-writer.ts';
 import type { UiFiles } from './ui-files.ts';
 
-/** Options of the HTTP request pipeline. */
+/**
+ * What an HTTP listener needs to process requests: the API that it serves, the region, allowed host names, web UI
+ * files, the response writer and rate limits.
+ */
 export interface PipelineOptions {
   readonly api: HttpApi;
   readonly region: string;

@@ -34,8 +34,8 @@ const tableBytes = tableWriter({
 });
 
 /**
- * Encodes the same JSON as `metricsSummary`, without allocating an object for each of the seven gauges of ten thousand
- * jobs.
+ * Encodes a metrics snapshot as the bytes of Nomad's JSON metrics summary, without allocating an object for each of the
+ * seven gauges of ten thousand jobs.
  */
 export function metricsSummaryBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
   const { table, ...others } = snapshot;

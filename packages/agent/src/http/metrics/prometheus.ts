@@ -15,8 +15,8 @@ const tableBytes = tableWriter({
 });
 
 /**
- * Encodes a metrics snapshot in Prometheus' text format, with families sorted by name and those of the gauge table
- * last.
+ * Encodes a metrics snapshot in Prometheus' text format, with metric families sorted by name. Gauges that are kept in
+ * bulk as a table, such as those per job, come last.
  */
 export function prometheusBytes(snapshot: MetricsSnapshot, labels: Labels): Buffer {
   const ofTable = snapshot.table ? tableBytes(snapshot.table, labels) : [];

@@ -48,7 +48,10 @@ export function auditedCall(parts: AuditedRequest): AuditedCall {
 /** The body fields that identify an object. No other field is recorded. */
 const names = ['ID', 'Name', 'AccessorID', 'Path'] as const;
 
-/** Returns the audit subject of a job or other object in a request body, or undefined if the body names none. */
+/**
+ * Identifies, for the audit log, the job or other object that an HTTP request body refers to. Returns undefined if the
+ * body names none.
+ */
 export function subjectOf(body: unknown, namespace: string): AuditedSubject | undefined {
   const whole = fieldsOf(body);
   const inner = Object.keys(fieldsOf(whole['Job'])).length > 0 ? fieldsOf(whole['Job']) : whole;
@@ -62,7 +65,10 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** Returns the accessor ID of a token in a response, for the audit log. A new token has none before that. */
+/**
+ * Returns the accessor ID of the ACL token in an HTTP response, for the audit log, since a newly created token has none
+ * in the request. Returns undefined if there is none.
+ */
 export function createdToken(outcome: Outcome): string | undefined {
   const accessor = outcome.kind === 'json' ? fieldsOf(outcome.value)['AccessorID'] : undefined;
   return typeof accessor === 'string' && accessor !== '' ? accessor : undefined;

@@ -109,13 +109,19 @@ export async function decodeBody(spec: RequestSpec, bytes: Buffer): Promise<unkn
 /** The source text of request bodies that contain a job, kept for the duration of the request. */
 const leftOut = new WeakMap<object, string>();
 
-/** Returns messages about the keys of a job in this request body that decoding ignored. */
+/**
+ * Returns messages about the unknown and duplicate JSON keys that were ignored when the job in this HTTP request body
+ * was decoded.
+ */
 export async function keyProblemsOf(body: object): Promise<readonly string[]> {
   const text = leftOut.get(body);
   return text === undefined ? [] : await runCooperatively(jobKeyProblemsInSlices(text));
 }
 
-/** Whether a body contains a job large enough to count against `maxLargeJobRequests`. */
+/**
+ * Whether an HTTP request body contains a job large enough to count against the limit on concurrent requests with large
+ * jobs.
+ */
 export function isLargeJob(spec: RequestSpec, bytes: Buffer): boolean {
   if (spec.kind !== 'json' || !spec.sparse) return false;
   return bytes.length > largeJobBytes || containerCount(bytes) > largeJobContainers;

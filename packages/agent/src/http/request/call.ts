@@ -16,14 +16,17 @@ import type { Services } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
 import { readOptions, requestedNamespace, writeOptions } from './options.ts';
 
-/** The parts of a request that a handler may read in addition to what its route declares. */
+/** The method, headers and remote address of an HTTP request, which any route handler may read. */
 export interface RequestHead {
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
   readonly remoteAddress: string;
 }
 
-/** The decoded parts of an HTTP request, from which a Call is built. */
+/**
+ * The decoded parts of an HTTP request (headers, path parameters, query and body), from which the request object for
+ * its route handler is built.
+ */
 export interface CallParts {
   readonly head: RequestHead;
   readonly params: Readonly<Record<string, string>>;
@@ -104,10 +107,10 @@ export class Call<R extends Route = Route> {
   }
 }
 
-/** The function that handles requests to one route. */
+/** The function that handles the requests to one HTTP API route. */
 export type Handler<R extends Route> = (call: Call<R>) => Promise<Outcome> | Outcome;
 
-/** The handlers of a group of routes. A missing one is a type error. */
+/** The handler functions for a group of HTTP API routes, by route name. A missing one is a type error. */
 export type HandlersOf<Routes> = {
   readonly [K in keyof Routes]: Routes[K] extends Route ? Handler<Routes[K]> : never;
 };

@@ -7,7 +7,7 @@ import { maxConcurrentCalls } from '../limits.ts';
 
 type RateClass = Security['rate'];
 
-/** Limits the number of concurrent HTTP requests per rate class. */
+/** Limits the number of concurrent HTTP requests for each class of route, such as reads and writes. */
 export class ConcurrencyLimiter {
   readonly #limits: Readonly<Record<RateClass, number>>;
   readonly #working: Record<RateClass, number> = { read: 0, write: 0, expensive: 0, stream: 0 };

@@ -19,7 +19,10 @@ export function requestedNamespace(search: URLSearchParams): string {
   return search.get('namespace') ?? '';
 }
 
-/** Converts the common query parameters of a read (index, wait, stale, filter, paging) into RPC fields. */
+/**
+ * Converts the common query parameters of an HTTP API read (index, wait, stale, filter, paging) into RPC request
+ * fields.
+ */
 export function readOptions(search: URLSearchParams, defaults: RequestDefaults): QueryOptions {
   return {
     Region: search.get('region') || defaults.region,
@@ -37,7 +40,7 @@ export function readOptions(search: URLSearchParams, defaults: RequestDefaults):
   };
 }
 
-/** Converts the common query parameters of a write into RPC fields. */
+/** Converts the common query parameters of an HTTP API write into RPC request fields. */
 export function writeOptions(search: URLSearchParams, defaults: RequestDefaults): WriteRequest {
   return {
     Region: search.get('region') || defaults.region,

@@ -5,12 +5,14 @@ import type { Route } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { Authenticator, Credentials } from '../dependencies.ts';
 
-/** Interval in milliseconds at which the caller of an open stream is re-authorized. */
+/**
+ * Interval in milliseconds at which the ACL permissions of the caller of a streaming HTTP request are checked again.
+ */
 export const recheckMs = 500;
 
 /**
- * Periodically re-authorizes a caller, and calls `refused` once if access is lost. Returns a function that stops the
- * checks.
+ * Periodically checks the ACL permissions of a streaming HTTP request's caller again, and calls `refused` once if
+ * access is lost. Returns a function that stops the checks.
  */
 export function reauthorizePeriodically(
   asked: { readonly credentials: Credentials; readonly route: Route },

@@ -8,7 +8,7 @@ import type { HttpMethod, Route } from '@serai/api';
 /** The routes of one path, by HTTP method. */
 export type Methods<T> = ReadonlyMap<HttpMethod, T>;
 
-/** The routes that match a request path, with its parameters. */
+/** The HTTP routes that match a request's URL path, with the path parameters extracted from it. */
 export interface Match<T> {
   readonly methods: Methods<T>;
   /** The names and values of the path parameters. */
@@ -26,7 +26,7 @@ interface Pattern<T> {
 
 const noParams: Readonly<Record<string, string>> = {};
 
-/** Finds the routes for a request path. */
+/** Finds the HTTP API routes that match a request's URL path. */
 export class RouteTable<T extends { readonly route: Route }> {
   readonly #fixed = new Map<string, Match<T> & { readonly methods: Map<HttpMethod, T> }>();
   /** Keyed by the first two path segments. */

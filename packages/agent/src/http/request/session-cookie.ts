@@ -20,7 +20,7 @@ function isSecure(request: IncomingMessage): boolean {
   return 'encrypted' in request.socket || request.headers['x-forwarded-proto'] === 'https';
 }
 
-/** Returns the session secret from a request's cookie, or '' if there is none. */
+/** Returns the secret of the web UI session from an HTTP request's cookie, or '' if there is none. */
 export function readSession(headers: IncomingHttpHeaders): string {
   const { cookie = '' } = headers;
   if (cookie === '') return '';

@@ -13,7 +13,7 @@ interface Entry {
   isRead: boolean;
 }
 
-/** An LRU cache of the encoded JSON of immutable response values. */
+/** An LRU cache of the encoded JSON bodies of HTTP responses whose values are immutable. */
 export class EncodedBodies {
   readonly #entries = new WeakMap<object, Entry>();
   /** Least recently used first. Dropping an entry here lets its buffers go. */

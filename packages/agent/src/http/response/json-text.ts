@@ -15,7 +15,7 @@ const charactersPerSlice = 500_000;
 const levels = 3;
 const step = '    ';
 
-/** An encoded response body. A small one is a string, so that it is sent in one write with the headers. */
+/** An encoded HTTP response body. A small one is a string, so that it is sent in one write with the headers. */
 export type Body = Buffer | string;
 
 /**

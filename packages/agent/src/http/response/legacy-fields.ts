@@ -31,7 +31,8 @@ export function withLegacyFields(alloc: Allocation): Allocation {
 const completedLists = new WeakMap<readonly Allocation[], readonly Allocation[]>();
 
 /**
- * Adds the legacy fields to each allocation in a list. The result is cached, so the same list gives the same object.
+ * Adds the legacy API fields Resources, SharedResources and TaskResources to each allocation in a list. The result is
+ * cached, so the same list gives the same object.
  */
 export function allWithLegacyFields(allocs: readonly Allocation[]): readonly Allocation[] {
   const known = completedLists.get(allocs);

@@ -71,7 +71,7 @@ export type Outcome =
       readonly serve: (socket: WebSocketSession, audit: SessionAudit) => Promise<void>;
     };
 
-/** What an exec session runs. Unknown parts are ''. */
+/** The allocation, job and program of an exec session, for its audit record. Unknown parts are ''. */
 export interface SessionSubject {
   readonly allocId: string;
   readonly job: string;
@@ -99,7 +99,7 @@ export function empty(meta?: Meta): Extract<Outcome, { kind: 'empty' }> {
   return { kind: 'empty', meta };
 }
 
-/** Creates a JSON response for an immutable value, whose encoding may be cached. */
+/** Creates an HTTP route handler's JSON response for an immutable value, whose encoding may be cached. */
 export function sharedJson(value: unknown, meta: Meta): Outcome {
   return { kind: 'json', value, meta, shared: true };
 }

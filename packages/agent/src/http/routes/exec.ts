@@ -19,7 +19,10 @@ export interface ExecTarget {
   readonly Action: string;
 }
 
-/** An exec target that must be looked up first, using the token from the WebSocket handshake. */
+/**
+ * An exec session's task and command that are not yet known, such as those of a job action, with a function that looks
+ * them up using the ACL token from the WebSocket handshake.
+ */
 export interface LateTarget extends Pick<ExecTarget, 'JobID' | 'Action'> {
   readonly tty: boolean;
   readonly find: (token: string) => Promise<Omit<ExecTarget, 'Tty'>>;
@@ -154,7 +157,10 @@ async function takeInput(messages: AsyncIterable<string>, stream: RpcStream): Pr
   stream.close();
 }
 
-/** Parses a client's exec message into an input frame. `{}` is a heartbeat. @throws AppError if it is invalid */
+/**
+ * Parses a WebSocket message from the caller of `alloc exec` into an input frame for the exec RPC. `{}` is a heartbeat.
+ * @throws AppError if it is invalid
+ */
 export function inputOf(text: string): ExecInput {
   const message = parseObject(text);
   const { stdin, tty_size: size } = message;

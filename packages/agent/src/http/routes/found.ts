@@ -11,7 +11,7 @@ export function notFound({ Index, KnownLeader, LastContact }: QueryMeta, text: s
 }
 
 /**
- * Returns a JSON response for an object.
+ * Returns the HTTP API's JSON response to a read of one object.
  * @throws AppError `not-found` with the message `missing` if it is null or undefined
  */
 export function found(value: unknown, meta: QueryMeta, missing: string): Outcome {
@@ -19,7 +19,7 @@ export function found(value: unknown, meta: QueryMeta, missing: string): Outcome
   return sharedJson(value, meta);
 }
 
-/** Returns a JSON response for a list, with `[]` instead of null, as Nomad does. */
+/** Returns the HTTP API's JSON response to a list request, with `[]` instead of null, as Nomad does. */
 export function listed(items: readonly unknown[] | null, meta: QueryMeta): Outcome {
   return sharedJson(items ?? nothing, meta);
 }

@@ -8,7 +8,7 @@ import { AppError, type Clock } from '#base';
 import { maxSocketMessageBytes } from '../limits.ts';
 import { WebSocketSession } from './web-socket-session.ts';
 
-/** The socket and first bytes that node:http hands over with an upgrade request. */
+/** The socket and first bytes that node:http hands over with a request to upgrade to a WebSocket. */
 export interface Upgrade {
   readonly socket: Duplex;
   readonly head: Buffer;

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 import { AppError, type Clock } from '#base';
 import { maxSocketBufferBytes, socketCloseMs, socketPingMs, streamStallMs } from '../limits.ts';
 
-/** Close codes of RFC 6455. */
+/** The WebSocket close codes of RFC 6455, by name. */
 export const closeCodes = { normal: 1000, goingAway: 1001, policy: 1008, internal: 1011 } as const;
 /** Maximum size in bytes of the reason in a WebSocket close frame. Longer reasons are truncated. */
 const maxReasonBytes = 123;

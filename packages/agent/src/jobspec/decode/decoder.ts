@@ -14,7 +14,10 @@ import { attributeValue } from './attribute-value.ts';
 import type { BlockSpec, Fields, NestedBlock } from './block-spec.ts';
 import { freeForm, plain, setOwn } from './free-form.ts';
 
-/** Decodes HCL bodies into API objects according to their `BlockSpec`. */
+/**
+ * Decodes the HCL blocks of a job file into API objects, following each block's declared mapping of attributes and
+ * nested blocks to fields.
+ */
 export class Decoder {
   /** Body schemas by block table: each is built once per file. */
   readonly #schemas = new Map<BlockSpec, BodySchema>();

@@ -6,7 +6,7 @@ import type { Token } from './tokens.ts';
 /** Tokens after which a minus is a sign, not a subtraction. */
 const beforeSign: ReadonlySet<string> = new Set('( { [ = : , ? + * / % - == != > >= < <= && || !'.split(' '));
 
-/** Returns the change in bracket depth that a token causes: 1, -1 or 0. */
+/** Returns the change in bracket depth that an HCL token causes, for the formatter's indentation: 1, -1 or 0. */
 export function bracketChange(token: Token): number {
   if (token.kind === 'sequence') return 1;
   if (token.kind === 'sequence-end') return -1;
@@ -20,7 +20,8 @@ function isOperator(token: Token | undefined, text: string): boolean {
 }
 
 /**
- * Whether a space belongs between two tokens. `before` precedes `left`, and distinguishes a sign from a subtraction.
+ * Whether the HCL formatter puts a space between two tokens. `before` precedes `left`, and distinguishes a sign from a
+ * subtraction.
  */
 export function needsSpace(left: Token, right: Token, before: Token | undefined): boolean {
   return besidePunctuation(left, right) ?? afterOperator(left, right, before) ?? betweenBrackets(left, right);
@@ -63,7 +64,7 @@ function betweenBrackets(left: Token, right: Token): boolean {
   return bracketChange(left) <= 0 && bracketChange(right) >= 0;
 }
 
-/** Joins the tokens of a line with canonical spacing. */
+/** Joins the tokens of one line of HCL with the formatter's canonical spacing. */
 export function joinTokens(tokens: readonly Token[]): string {
   let out = '';
   for (const [i, token] of tokens.entries()) {

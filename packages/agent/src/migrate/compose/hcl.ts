@@ -15,14 +15,17 @@ export type HclNode =
     }
   | { readonly kind: 'comment'; readonly text: string };
 
-/** Returns an HCL attribute node as a list, which is empty if the value is undefined or empty. */
+/**
+ * Creates a `name = value` attribute for generated HCL, as a list of one node. The list is empty if the value is
+ * undefined or empty.
+ */
 export function attribute(name: string, value: HclValue | undefined): readonly HclNode[] {
   if (value === undefined || value === '') return [];
   const isEmpty = typeof value === 'object' && Object.keys(value).length === 0;
   return isEmpty ? [] : [{ kind: 'attribute', name, value }];
 }
 
-/** Creates an HCL block node. */
+/** Creates a block for generated HCL, such as the job file converted from a Compose file. */
 export const block = (name: string, labels: readonly string[], body: readonly HclNode[]): HclNode => ({
   kind: 'block',
   name,
@@ -30,7 +33,7 @@ export const block = (name: string, labels: readonly string[], body: readonly Hc
   body,
 });
 
-/** Creates an HCL comment node. */
+/** Creates a comment for generated HCL, such as the job file converted from a Compose file. */
 export const comment = (text: string): HclNode => ({ kind: 'comment', text });
 
 /** Serializes nodes as HCL source. */

@@ -3,7 +3,10 @@
 
 import type { ComposeFile } from './document.ts';
 
-/** The job and group in which a Compose service is converted, its file access, and where its notes go. */
+/**
+ * What converting one Docker Compose service to a task needs from the conversion of the whole file: the job and group,
+ * the resolved Compose file, file access, and where notes for the user go.
+ */
 export interface ServiceContext {
   readonly job: string;
   readonly file: ComposeFile;

@@ -92,7 +92,7 @@ export interface PortMapping {
   readonly protocol: string;
 }
 
-/** Reads a service's `ports`: `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long syntax. */
+/** Reads a Compose service's `ports`: `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long syntax. */
 export function portMappings(value: unknown): PortMapping[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : value === undefined ? [] : [value];
   return list.flatMap((item) => {
@@ -143,7 +143,7 @@ export interface ComposeMount {
   readonly size?: number | undefined;
 }
 
-/** Reads a service's `tmpfs`: `/tmp` or `/tmp:size=64m,mode=1777`. */
+/** Reads a Compose service's `tmpfs` mounts: `/tmp` or `/tmp:size=64m,mode=1777`. */
 export function tmpfsMounts(value: unknown): ComposeMount[] {
   return stringList(value).map((text) => {
     const [target = '', options = ''] = text.split(':');
@@ -158,7 +158,7 @@ export function tmpfsMounts(value: unknown): ComposeMount[] {
   });
 }
 
-/** Reads a service's `volumes`, in the short or long syntax. */
+/** Reads a Compose service's `volumes`, in the short or long syntax. */
 export function volumeMounts(value: unknown): ComposeMount[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return list.map((item) => {

@@ -5,7 +5,7 @@ import type { ApiTransport } from '@serai/api';
 import { type AgentTls, ApiClient, routes } from '@serai/api';
 import { AppError } from '#base';
 
-/** An agent that takes part in a TLS migration. */
+/** The role, name and HTTP address of an agent in a cluster that is being switched from plaintext to TLS. */
 export interface FleetAgent {
   readonly role: 'server' | 'client';
   readonly name: string;

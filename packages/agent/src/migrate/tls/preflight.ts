@@ -18,7 +18,10 @@ interface Seen {
   readonly problem: string;
 }
 
-/** Whether the caller has the CA and client certificate that it will need after a TLS migration. */
+/**
+ * Whether the CLI user has the CA and client certificate that they will need once the cluster is switched from
+ * plaintext to TLS.
+ */
 export interface CallerTlsFiles {
   readonly ca: boolean;
   readonly certificate: boolean;

@@ -17,7 +17,7 @@ interface TlsMigrationOptions {
   readonly own: CallerTlsFiles;
 }
 
-/** The operations on a cluster's agents that a TLS migration needs. */
+/** The operations on a cluster's agents that are needed to switch it from plaintext to TLS. */
 export interface FleetOperations {
   agents(): Promise<readonly FleetAgent[]>;
   nodes(server: string): Promise<readonly { ID: string; Name: string; Status: string }[]>;

@@ -10,7 +10,7 @@ import type { FilterBudget } from './budget.ts';
 /** Maximum length in characters of a `matches` pattern in a filter. Longer patterns are rejected. */
 export const maxPatternLength = 1024;
 
-/** A compiled comparison that tests one value. It is built once per filter. */
+/** One compiled comparison of an API `filter` expression, which tests one value. It is built once per filter. */
 export type ValueTest = (value: unknown, budget: FilterBudget) => boolean;
 
 /** Compiles a filter operator and its literal into a test on the selected value. */

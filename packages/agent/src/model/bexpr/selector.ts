@@ -5,29 +5,41 @@ import type { Schema } from '@serai/api';
 import { AppError } from '#base';
 import type { Selector } from './ast.ts';
 
-/** The values that a filter can refer to: the root object, and the names bound by `any` and `all`. */
+/**
+ * The values that an API `filter` expression can refer to: the object being tested, and the names bound by `any` and
+ * `all`.
+ */
 export interface Scope {
   readonly root: unknown;
   readonly names: ReadonlyMap<string, unknown>;
 }
 
-/** The result of resolving a selector. `absent` means a missing map key or a field behind a nil pointer. */
+/**
+ * The value at a field path of an API `filter` expression, or `absent` for a missing map key or a field behind a nil
+ * pointer.
+ */
 export type SelectorResult = { readonly value: unknown } | 'absent';
 
-/** A compiled filter selector: a function that looks up its value, and that value's schema. */
+/** A compiled field path of an API `filter` expression: a function that looks up its value, and that value's schema. */
 export interface CompiledSelector {
   readonly find: (scope: Scope) => SelectorResult;
   /** undefined: not known before the object is seen */
   readonly schema: Schema | undefined;
 }
 
-/** The schemas of a filter's root object and of the names bound by `any` and `all`. */
+/**
+ * The schemas against which an API `filter` expression is type-checked: those of the object being tested and of the
+ * names bound by `any` and `all`.
+ */
 export interface TypeScope {
   readonly root: Schema | undefined;
   readonly names: ReadonlyMap<string, Schema | undefined>;
 }
 
-/** Compiles a filter selector, checking it against the schemas. @throws AppError `invalid` for an unknown field */
+/**
+ * Compiles a field path of an API `filter` expression, checking it against the schemas.
+ * @throws AppError `invalid` for an unknown field
+ */
 export function resolveSelector(selector: Selector, types: TypeScope): CompiledSelector {
   const first = selector[0] ?? '';
   const bound = types.names.has(first);
@@ -98,8 +110,8 @@ function schemaAt(
 }
 
 /**
- * Returns the length of the selector prefix that names a list whose elements the rest applies to, or 0 if there is
- * none.
+ * For a field path of an API `filter` expression that passes through a list, returns how many leading segments name
+ * that list; the rest applies to its elements. Returns 0 if there is no such list.
  */
 export function listPrefixLength(selector: Selector, types: TypeScope): number {
   const [first = ''] = selector;

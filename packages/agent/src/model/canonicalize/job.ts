@@ -22,7 +22,7 @@ import { mapGroupsInSlices } from './group-slices.ts';
 import { normalize } from './normalize.ts';
 import { defaultUpdate, hasUpdateBlock } from './policies.ts';
 
-/** Defaults for a job's fields that depend on where it is submitted. */
+/** The region, namespace and node pool that a submitted job gets if it names none. */
 export interface CanonicalizeOptions {
   /** The region of the agent that receives the job. */
   readonly region?: string;
@@ -43,7 +43,7 @@ export function canonicalizeJob(input: Input<JobSpec>, options: CanonicalizeOpti
   return runToCompletion(canonicalizeInSlices(input, options));
 }
 
-/** Fills in all of a job's defaults in slices, so that a large submitted job does not block the event loop. */
+/** Fills in all of a job's defaults, pausing regularly so that a large submitted job does not block the event loop. */
 export function* canonicalizeInSlices(
   input: Input<JobSpec>,
   options: CanonicalizeOptions = {},

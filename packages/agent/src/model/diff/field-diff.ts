@@ -5,10 +5,10 @@ import type { FieldDiff } from '@serai/api';
 
 /** How a field or object changed between two job versions. */
 export type DiffType = 'None' | 'Added' | 'Deleted' | 'Edited';
-/** Flattened field names, such as `Meta[key]`, with their values as strings. */
+/** The fields of an object in a job diff, as a map from flattened names such as `Meta[key]` to string values. */
 export type FlatFields = ReadonlyMap<string, string>;
 
-/** Creates the diff of one field from its old and new value. */
+/** Creates the entry for one field in a job diff from its old and new value. */
 export function fieldDiff(name: string, values: { readonly old: string; readonly new: string }): FieldDiff {
   return { Type: typeOf(values), Name: name, Old: values.old, New: values.new, Annotations: null };
 }
@@ -20,8 +20,8 @@ function typeOf(values: { readonly old: string; readonly new: string }): DiffTyp
 }
 
 /**
- * Returns the diffs of changed fields, sorted by name. With `context`, unchanged fields are included if at least one
- * changed.
+ * Returns the job diff entries of an object's changed fields, sorted by name. With `context`, unchanged fields are
+ * included if at least one changed.
  */
 export function fieldDiffs(old: FlatFields, next: FlatFields, context: boolean): FieldDiff[] {
   const names = new Set([...old.keys(), ...next.keys()]);
@@ -45,7 +45,9 @@ export function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-/** Diffs two unordered lists into added and deleted entries, all under one field name. */
+/**
+ * Compares two unordered lists for a job diff, and returns their added and deleted entries, all under one field name.
+ */
 export function setFieldDiffs(
   name: string,
   lists: { readonly old: readonly string[]; readonly new: readonly string[] },

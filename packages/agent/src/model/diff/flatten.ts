@@ -13,12 +13,12 @@ const primitives: ReadonlySet<string> = new Set([
   'bytes',
 ]);
 
-/** Returns the schema that a pointer schema ultimately refers to, or the schema itself. */
+/** Returns the schema of an API type with any Go pointers around it removed. */
 export function pointee(schema: Schema): Schema {
   return schema.kind === 'pointer' && schema.of ? pointee(schema.of()) : schema;
 }
 
-/** Whether a schema describes a scalar, possibly behind a pointer. */
+/** Whether the schema of an API type describes a scalar, possibly behind a Go pointer. */
 export function isPrimitive(schema: Schema): boolean {
   return primitives.has(pointee(schema).kind);
 }
@@ -30,7 +30,7 @@ export function primitiveText(value: unknown): string {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : JSON.stringify(value);
 }
 
-/** Flattens a struct's own primitive fields and its maps of primitives. */
+/** Flattens a struct's own scalar fields and its maps of scalars into names and string values, for a job diff. */
 export function flattenStruct(
   schema: Schema,
   value: object | null,
@@ -52,13 +52,16 @@ export function flattenStruct(
   return out;
 }
 
-/** Whether a schema describes a map of scalars. */
+/** Whether the schema of an API type describes a map of scalars. */
 export function isPrimitiveMap(schema: Schema): boolean {
   const of = schema.kind === 'map' ? schema.of?.() : undefined;
   return of !== undefined && isPrimitive(of);
 }
 
-/** Flattens a free-form value, such as driver configuration, with nested indexes and keys in brackets. */
+/**
+ * Flattens a free-form value, such as driver configuration, into names and string values for a job diff. Nested indexes
+ * and keys go in brackets.
+ */
 export function flattenAny(value: unknown): Map<string, string> {
   const out = new Map<string, string>();
   if (value === null || value === undefined || typeof value !== 'object') return out;

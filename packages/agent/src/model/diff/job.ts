@@ -19,7 +19,7 @@ export function diffJobs(
   return runToCompletion(diffInSlices(old, next, contextual));
 }
 
-/** Diffs two versions of a job in slices, so that large jobs do not block the event loop. */
+/** Diffs two versions of a job, pausing regularly so that large jobs do not block the event loop. */
 export function* diffInSlices(
   old: Job | null | undefined,
   next: Job | null | undefined,

@@ -21,7 +21,10 @@ export interface StructDiff {
   readonly objects: readonly ObjectDiff[];
 }
 
-/** Diffs a struct's fields and nested objects. With `context`, unchanged fields of changed objects are included. */
+/**
+ * Compares two versions of a struct for a job diff, including its nested objects. With `context`, unchanged fields of
+ * changed objects are included.
+ */
 export function structDiff(schema: Schema, pair: Pair<object>, context: boolean): StructDiff {
   const ignore = ignoredFields(schema.name);
   const fields = fieldDiffs(
@@ -66,7 +69,9 @@ function one(diff: ObjectDiff | undefined): ObjectDiff[] {
   return diff ? [diff] : [];
 }
 
-/** Diffs two versions of an object under a title. Returns undefined if they are equal. */
+/**
+ * Returns the job diff entry, under a title, for two versions of a nested object. Returns undefined if they are equal.
+ */
 export function objectDiff(
   title: string,
   schema: Schema,
@@ -80,7 +85,7 @@ export function objectDiff(
   return named(title, { type: pairType(pair), fields, objects });
 }
 
-/** Classifies a pair of differing values as added, deleted or edited. */
+/** Classifies the differing old and new version of a value in a job diff as added, deleted or edited. */
 export function pairType(pair: Pair<unknown>): DiffType {
   if (pair.old === null) return 'Added';
   return pair.new === null ? 'Deleted' : 'Edited';

@@ -8,7 +8,7 @@ export const deniedDescription = 'denied by the options of the client';
 /** The health description of a driver that its plugin block has not enabled. */
 const disabledDescription = 'disabled';
 
-/** The name and driver health of a node. */
+/** A node's name and the health of its task drivers, used to explain why no node can run a task. */
 export interface DriverNode {
   readonly Name: string;
   readonly Drivers: Readonly<Record<string, DriverInfo>> | null;

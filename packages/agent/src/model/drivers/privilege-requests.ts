@@ -32,8 +32,8 @@ type Request = Omit<PrivilegeRequest, 'driver'>;
 const maxShown = 80;
 
 /**
- * Returns a task's privilege requests in job order. Values known only on the client, such as `${node.datacenter}`, are
- * skipped.
+ * Returns the settings of a task that a client must explicitly allow, such as `privileged = true`, in job order. Values
+ * known only on the client, such as `${node.datacenter}`, are skipped.
  */
 export function privilegeRequests(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,
@@ -49,7 +49,10 @@ export function privilegeRequests(
   return [...requests, ...sandboxRequests(task)].map((request) => ({ driver, ...request }));
 }
 
-/** Returns the first privilege request that a node does not allow, or undefined if it allows all. */
+/**
+ * Returns the first of a task's privileged settings, such as `privileged = true`, that a node does not allow, or
+ * undefined if it allows all.
+ */
 export function deniedPrivilegeRequest(
   requests: readonly PrivilegeRequest[],
   node: Pick<Node, 'Attributes'>,

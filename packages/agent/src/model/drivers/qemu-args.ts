@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which `args` a qemu task may pass to QEMU. Pure.
 
-/** The node attribute with the plugin's `args_allowlist`, separated by commas, or `default`. */
+/**
+ * Name of the node attribute that publishes the QEMU driver's `args_allowlist`. Its value is the list separated by
+ * commas, or `default`.
+ */
 export const qemuArgsAttribute = 'driver.qemu.args_allowlist';
 
 /** Options without a value that are allowed by default. */
@@ -36,8 +39,9 @@ const defaultValues: ReadonlyMap<string, RegExp> = new Map([
 ]);
 
 /**
- * Returns the first argument that is not allowed, with its value if that is the reason. An empty `allowlist` stands for
- * the default options, and `*` allows everything. An option that the operator lists may have any value.
+ * Returns the first of a QEMU task's `args` that the client does not allow, with its value if that is the reason. An
+ * empty `allowlist` stands for the default options, and `*` allows everything. An option that the operator lists may
+ * have any value.
  */
 export function deniedQemuArgument(
   args: readonly string[],

@@ -11,7 +11,7 @@ import {
   settingForUser,
 } from './task-users.ts';
 
-/** A privilege request for a task's user or QEMU arguments. */
+/** A task's `user` or QEMU arguments, as a setting that a client must allow before the task can be placed on it. */
 export interface SandboxRequest {
   readonly description: string;
   readonly setting: string;
@@ -26,8 +26,8 @@ export interface SandboxRequest {
 const maxShownLength = 80;
 
 /**
- * Returns a task's privilege requests for its user and its QEMU arguments. Values with `${…}` are known only on the
- * client, which checks them when it starts the task.
+ * Returns a task's `user` and QEMU arguments as settings that a client must allow. Values with `${…}` are known only on
+ * the client, which checks them when it starts the task.
  */
 export function sandboxRequests(
   task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User'>>,

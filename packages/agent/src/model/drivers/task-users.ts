@@ -22,8 +22,8 @@ export const rootCapabilities: readonly string[] =
   );
 
 /**
- * Reads the policy for one driver from the client's `options`. `isSandboxed`: the driver confines tasks that run under
- * an account of the host.
+ * Reads from a client's `options` which host accounts the tasks of one driver may run as. `isSandboxed`: the driver
+ * confines tasks that run under an account of the host.
  */
 export function userPolicy(
   options: Strings,
@@ -54,12 +54,12 @@ export function optionDenyingUser(
   return isAllowed ? undefined : 'user.allowlist';
 }
 
-/** Whether a user policy lets tasks run as root. */
+/** Whether a client's allowlist and denylist of task users let tasks run as root. */
 export function allowsRoot(policy: UserPolicy): boolean {
   return optionDenyingUser(policy, 'root', { name: 'root', uid: 0 }) === undefined;
 }
 
-/** The client configuration that allows `user`, for error messages. */
+/** Returns the client configuration that would let tasks run as the host account `user`, for error messages. */
 export function settingForUser(user: string): string {
   const option = ['root', '0'].includes(user)
     ? '"user.denylist" = "Administrator"'
@@ -67,7 +67,7 @@ export function settingForUser(user: string): string {
   return `client { options = { ${option} } }`;
 }
 
-/** Returns the node attributes that publish a driver's user policy. */
+/** Returns the node attributes with which a client publishes the host accounts that a driver's tasks may run as. */
 export function userAttributes(driver: string, { allowed, denied }: UserPolicy): Strings {
   return {
     [`driver.${driver}.users.allowed`]: [sandboxUser, ...allowed].join(','),
@@ -75,7 +75,10 @@ export function userAttributes(driver: string, { allowed, denied }: UserPolicy):
   };
 }
 
-/** The inverse of `userAttributes`. A client that publishes no policy decides when it starts the task. */
+/**
+ * Reads from a node's attributes which host accounts a driver's tasks may run as. A client that publishes no such
+ * policy decides when it starts the task.
+ */
 export function publishedUserPolicy(driver: string, attributes: Strings): UserPolicy {
   return {
     allowed: names(attributes[`driver.${driver}.users.allowed`] ?? '*'),

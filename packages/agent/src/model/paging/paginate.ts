@@ -6,7 +6,7 @@ import type { Schema } from '@serai/api';
 import { AppError } from '#base';
 import { compileFilter, type Filter } from '../bexpr/filter.ts';
 
-/** Creates and orders the pagination tokens of a list. */
+/** Creates and orders the pagination tokens (`next_token`) for one kind of object in the API's list responses. */
 export interface Tokenizer<T> {
   of(item: T): string;
   compare(a: string, b: string): number;

@@ -5,7 +5,7 @@
 import { AppError } from '#base';
 import { applyFilter, type Page, type PageOptions, pageFilter } from './paginate.ts';
 
-/** The sort keys that a list offers, by name. Strings are compared case-insensitively. */
+/** The sort keys that an API list endpoint offers, by name. Strings are compared case-insensitively. */
 export type SortOrders<T> = Readonly<Record<string, (item: T) => string | number>>;
 
 /** The parameters of a list request that chooses its sort order. */

@@ -58,7 +58,7 @@ export function validateAclToken(token: ACLToken): readonly string[] {
   return errors.messages;
 }
 
-/** The allowed range of a token's TTL, in nanoseconds. */
+/** The allowed range of an ACL token's TTL, in nanoseconds. */
 export interface TtlRange {
   readonly min: number;
   readonly max: number;

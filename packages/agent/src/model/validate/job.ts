@@ -36,7 +36,7 @@ export function validateJob(job: Job, options: ValidateOptions = {}): JobValidat
   return runToCompletion(validateInSlices(job, options));
 }
 
-/** Validates a job in slices, so that a large submitted job does not block the event loop. */
+/** Validates a job, pausing regularly so that a large submitted job does not block the event loop. */
 export function* validateInSlices(job: Job, options: ValidateOptions = {}): SlicedWork<JobValidation> {
   const errors = new ErrorList();
   const tooLong = groupCountError(job);

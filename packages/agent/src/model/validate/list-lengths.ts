@@ -23,7 +23,10 @@ export function groupCountError(job: {
   return `Job.TaskGroups has ${count} elements; at most ${maxListLength} are allowed: use "count" for groups that are alike, or several jobs`;
 }
 
-/** Adds an error for each list that is too long. Lists in a driver's configuration are left to the driver. */
+/**
+ * Adds a validation error for each list in a job that has too many elements. Lists in a driver's configuration are left
+ * to the driver.
+ */
 export function validateListLengths(
   errors: ErrorList,
   schema: Schema,

@@ -17,6 +17,7 @@ export function escapesAllocDir(path: string, startDepth = 1): boolean {
   return false;
 }
 
+/** Whether a string from a job, such as a name or path, contains the NUL character (U+0000). */
 export function hasNulCharacter(text: string): boolean {
   return text.includes('\0');
 }

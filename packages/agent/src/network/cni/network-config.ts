@@ -26,7 +26,7 @@ const networkName = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 /** The type is used as a file name in the plugin directories. */
 const pluginType = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 
-/** True for a plugin that publishes ports on the node. */
+/** Whether a CNI plugin's configuration makes it publish an allocation's ports on the node. */
 export function mapsPorts({ capabilities }: CniPluginConfig): boolean {
   return isObject(capabilities) && capabilities['portMappings'] === true;
 }

@@ -21,7 +21,7 @@ export interface PublishedPort {
   readonly port: number;
 }
 
-/** A port that other allocations may reach directly. */
+/** An allocation's address and port that the bridge firewall lets other allocations reach directly. */
 export interface OpenPort {
   readonly address: string;
   readonly port: number;

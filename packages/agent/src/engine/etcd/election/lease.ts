@@ -7,7 +7,7 @@ import type { EtcdClient } from '../client/etcd-client.ts';
 import { isTransientEtcdError } from '../client/etcd-errors.ts';
 import { decodeTtl, encodeId, encodeLease } from '../wire/cluster.ts';
 
-/** The services that an etcd lease uses. */
+/** The etcd client, clock, random source and logger needed to acquire and renew an etcd lease. */
 export interface LeaseDependencies {
   readonly client: EtcdClient;
   readonly clock: Clock;

@@ -24,7 +24,7 @@ export const managedFiles = {
  * agent.
  */
 export const etcdPeerSocket = managedFiles.peerSocket;
-/** The peer URL of a managed etcd that has no peers. */
+/** The placeholder peer URL of an agent-managed etcd that is the only member of its cluster. */
 export const lonePeerUrl = `unix://${etcdPeerSocket}`;
 
 /** The name and peer URL of an etcd member. */

@@ -10,7 +10,10 @@ const pollMs = 2_000;
 /** How long the region's leader must be stable first, in milliseconds. Losing the target mid-transfer would stall writes. */
 const steadyMs = 3_000;
 
-/** The services needed to keep etcd's leader on the region's leader. */
+/**
+ * What a server needs to keep etcd's Raft leadership on the region's leader: a stream of the region's leaders, and an
+ * etcd client that can transfer leadership.
+ */
 export interface LeaderColocationDependencies {
   /** Yields the etcd member name of the region's leader, or '' if it is unknown. */
   readonly leaders: (signal: AbortSignal) => AsyncIterable<string>;

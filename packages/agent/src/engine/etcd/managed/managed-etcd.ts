@@ -70,7 +70,10 @@ interface ManagedEtcdOptions {
   readonly outlivesAgent: boolean;
 }
 
-/** The services and callbacks that a managed etcd uses. */
+/**
+ * What the agent needs to run its own etcd process: clock, random source, logger, metrics, and callbacks such as the
+ * one that supplies the peer certificate.
+ */
 export interface ManagedEtcdDependencies {
   readonly clock: Clock;
   readonly random: Random;

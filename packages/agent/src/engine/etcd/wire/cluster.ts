@@ -21,7 +21,9 @@ export function encodeLease(lease: { readonly ttlSeconds: number; readonly id: b
   return writer.finish();
 }
 
-/** Encodes a physical compaction request, to which etcd responds once the space of old revisions is free. */
+/**
+ * Encodes an etcd request for a physical compaction, to which etcd responds once the space of old revisions is free.
+ */
 export function encodeCompaction(revision: number): Buffer {
   const writer = new ProtoWriter();
   writer.flag(2, true);
@@ -36,7 +38,7 @@ export function encodeId(id: bigint | number): Buffer {
   return writer.finish();
 }
 
-/** Decodes a lease's remaining TTL in seconds. 0 or less means that it has expired. */
+/** Decodes the remaining TTL in seconds from an etcd lease response. 0 or less means that the lease has expired. */
 export function decodeTtl(message: Buffer): number {
   for (const { number, value } of protoFields(message)) {
     if (number === 3) return Number(BigInt.asIntN(64, value));

@@ -5,7 +5,7 @@ import type { Budget } from '../../budget.ts';
 import { makeObject, type Value } from '../../value/value.ts';
 import { FunctionError } from '../spec.ts';
 
-/** Decodes CSV with a header line into a list of objects. */
+/** Decodes CSV with a header line into a list of HCL objects, for HCL's `csvdecode`. */
 export function decodeCsv(text: string, budget: Budget): Value {
   budget.charge(text.length >> 2);
   const [header, ...rows] = readRows(text, budget);

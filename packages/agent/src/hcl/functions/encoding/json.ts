@@ -12,7 +12,7 @@ const maxDepth = 200;
 
 const unsafe = /[<>&\u2028\u2029]/g;
 
-/** Encodes a value as compact JSON with sorted keys, escaping HTML characters as Go does. */
+/** Encodes an HCL value as compact JSON with sorted keys, escaping HTML characters as Go does. */
 export function encodeJson(value: Value): string {
   if (value === null) return 'null';
   if (typeof value === 'string') return encodeText(value);

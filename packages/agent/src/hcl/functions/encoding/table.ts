@@ -46,7 +46,7 @@ export function decodeBase64(value: string): Buffer {
   throw new ArgumentError(0, 'failed to decode base64 data');
 }
 
-/** Decodes UTF-8, and throws `message` if it is invalid. */
+/** Decodes bytes as UTF-8 for an HCL function, and throws an error with `message` if they are invalid. */
 export function utf8(bytes: Uint8Array, message: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);

@@ -66,8 +66,8 @@ function tagged(name: string, accepts: (value: Plain) => boolean): ScalarTag {
 const isNumeric = (value: Plain): boolean => typeof value === 'number' || value instanceof LongNumber;
 
 /**
- * YAML tags that resolve plain scalars. Use them with the `failsafe` schema, in which every scalar is otherwise a
- * string.
+ * The YAML tags with which HCL's `yamldecode` determines the types of unquoted scalars. Use them with the `failsafe`
+ * schema, in which every scalar is otherwise a string.
  */
 export const scalarTags: Tags = [
   {

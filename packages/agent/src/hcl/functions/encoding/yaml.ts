@@ -15,7 +15,7 @@ function library(): typeof import('yaml') {
   return createRequire(import.meta.url)('yaml') as typeof import('yaml');
 }
 
-/** Encodes a value as YAML, with strings and keys in double quotes so that none is mistaken for another type. */
+/** Encodes an HCL value as YAML, with strings and keys in double quotes so that none is mistaken for another type. */
 export function encodeYaml(value: Value, budget: Budget): string {
   const document = new (library().Document)(value as unknown, {
     schema: 'failsafe',

@@ -12,7 +12,10 @@ const maxPatternLength = 1000;
 /** `$1`, `${1}`, `$name`, `${name}` and `$$` in the replacement, as in Go. */
 const reference = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 
-/** Replaces every match of an RE2 pattern, charging the budget for the search. */
+/**
+ * Replaces every match of an RE2 pattern for HCL's string functions, counting the search against the evaluation's
+ * resource limits.
+ */
 export function regexReplace(value: string, change: { pattern: string; by: string }, budget: Budget): string {
   const { pattern, by } = change;
   const size = regexSize(pattern);

@@ -67,7 +67,7 @@ export function reverseText(value: string, budget: Budget): string {
   return splitGraphemes(value).reverse().join('');
 }
 
-/** Joins strings with a separator. @throws ArgumentError for a null element */
+/** Joins a list of HCL strings with a separator, for HCL's `join`. @throws ArgumentError for a null element */
 export function joinTexts(separator: string, parts: readonly Value[], budget: Budget): string {
   const texts = parts.map((part, i) => {
     if (part === null) throw new ArgumentError(1, `element ${i} is null; cannot concatenate null values`);

@@ -199,7 +199,7 @@ const methodEntries: readonly Entry[] = [
 
 const loginBody = struct('Login', { AuthMethod: str, BearerToken: str });
 
-/** The routes of Consul's ACL API. */
+/** The HTTP routes of Consul's ACL API, with their handlers. */
 export const aclEntries: readonly Entry[] = [
   ...put('/v1/acl/bootstrap', async (call) => {
     const body = await optionalBody(call, struct('Bootstrap', { BootstrapSecret: str }));

@@ -119,7 +119,10 @@ async function deregister(call: Call): Promise<Outcome> {
   return done;
 }
 
-/** Parses a request's required `enable` query parameter as a Go boolean. @throws AppError `invalid` */
+/**
+ * Parses the required `enable` query parameter of a Consul maintenance mode request as a Go boolean.
+ * @throws AppError `invalid`
+ */
 export function enableOf(call: Call): boolean {
   const text = call.search.get('enable') ?? '';
   if (text === '') throw new AppError('invalid', 'Missing value for enable');

@@ -37,8 +37,8 @@ export async function jsonBody<S extends Schema>(call: Call, schema: S, what?: s
 }
 
 /**
- * Decodes a request's JSON body, or returns undefined if it is empty. Unknown fields are ignored, as Consul does on
- * these routes.
+ * Decodes a Consul API request's JSON body, or returns undefined if it is empty. Unknown fields are ignored, as Consul
+ * does on routes whose body is optional.
  */
 export async function optionalBody<S extends Schema>(call: Call, schema: S): Promise<Static<S> | undefined> {
   const bytes = await rawBody(call);

@@ -38,7 +38,7 @@ import { filtered, filterOf, hasMeta, nodeMetaOf, sorted } from './select.ts';
 const beyond = { Namespace: str, Partition: str, PeerName: str, Locality: any } as const;
 const address = struct('ServiceAddress', { Address: str, Port: int });
 
-/** The schema of a check in a catalog registration or transaction request. */
+/** The JSON schema of a health check in a Consul catalog registration or transaction request. */
 export const checkBody = struct('Check', {
   Node: str,
   CheckID: str,
@@ -61,7 +61,7 @@ export const checkBody = struct('Check', {
   ...beyond,
 });
 
-/** The schema of a service in a catalog registration or transaction request. */
+/** The JSON schema of a service in a Consul catalog registration or transaction request. */
 export const serviceBody = struct('Service', {
   Kind: str,
   ID: str,
@@ -110,7 +110,7 @@ const deregisterBody = struct('Deregistration', {
   Partition: str,
 });
 
-/** Converts a service in a request body into its catalog entry, with defaults. */
+/** Converts a service in a Consul API request body into its entry in the Consul catalog, with defaults. */
 export function serviceFrom(body: Static<typeof serviceBody>): CatalogService {
   const { Weights: weights, Kind, SocketPath, TaggedAddresses: tagged } = body;
   const isWeighted = weights !== null && weights.Passing + weights.Warning > 0;
@@ -134,7 +134,10 @@ export function serviceFrom(body: Static<typeof serviceBody>): CatalogService {
   };
 }
 
-/** Converts a check in a request body into its catalog entry. `node` is its default node. */
+/**
+ * Converts a health check in a Consul API request body into its entry in the Consul catalog. `node` is its default
+ * node.
+ */
 export function checkFrom(body: Static<typeof checkBody>, node: string): CatalogCheck {
   const { Interval, Timeout, ExposedPort } = body;
   return {

@@ -10,7 +10,7 @@ import type { Outcome } from '../../response/outcome.ts';
 import { agentOf } from './rpc-call.ts';
 import { scopeCheck } from './scope.ts';
 
-/** Maximum size in bytes of a KV value or a whole transaction. Larger requests get a 413. */
+/** Maximum size in bytes of a Consul KV value or a whole Consul transaction. Larger requests get a 413. */
 export const maxValueBytes = 512 * 1024;
 /** The listener's body limit. It is higher than `maxValueBytes`, so that handlers can return Consul's message. */
 const bodyRoomBytes = 4 * 1024 * 1024;
@@ -95,12 +95,15 @@ function checkPath(call: Call): void {
     throw new AppError('invalid', '');
 }
 
-/** Returns a path parameter of a request, or '' if the path ends before it. */
+/** Returns a URL path parameter of a Consul API request, or '' if the path ends before it. */
 export function pathParam(call: Call, name = 'name'): string {
   return (call.params as Readonly<Record<string, string>>)[name] ?? '';
 }
 
-/** Returns a required path parameter. @throws AppError `invalid` with the message `missing` if it is empty */
+/**
+ * Returns a required URL path parameter of a Consul API request.
+ * @throws AppError `invalid` with the message `missing` if it is empty
+ */
 export function requiredParam(call: Call, missing: string, name = 'name'): string {
   const value = pathParam(call, name);
   if (value === '') throw new AppError('invalid', missing);

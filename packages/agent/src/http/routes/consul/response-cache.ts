@@ -34,7 +34,10 @@ interface CachedReply {
   readonly atMs: number;
 }
 
-/** A read that may be served from the agent's response cache. */
+/**
+ * A Consul API read with `?cached` that may be served from the agent's response cache: its cache key, its Cache-Control
+ * directives, and how to fetch it on a miss.
+ */
 export interface CacheLookup {
   readonly key: string;
   readonly cacheControl: CacheControl;

@@ -157,8 +157,8 @@ async function fromCache<M extends ReadMethod>(
 }
 
 /**
- * Builds a JSON response from a value and a read's metadata. `shared` means that the value is immutable and later
- * readers may get the same object.
+ * Builds the JSON response to a Consul API read from a value and the RPC reply's query metadata. `shared` means that
+ * the value is immutable and later readers may get the same object.
  */
 export function readResponse(value: unknown, of: ReadReply<unknown>, shared = false): Outcome {
   const { Index, KnownLeader, LastContact } = of.reply as QueryMeta;

@@ -15,8 +15,8 @@ export function filtered<T extends object>(call: Call, items: readonly T[], sche
 }
 
 /**
- * Compiles a request's `filter` expression, or returns undefined if it has none. Call it before reading, so that an
- * invalid filter fails regardless of the data.
+ * Compiles a Consul API request's `filter` expression, or returns undefined if it has none. Call it before reading, so
+ * that an invalid filter fails regardless of the data.
  */
 export function filterOf(call: Call, schema: Schema): ((item: object) => boolean) | undefined {
   const text = call.search.get('filter') ?? '';
@@ -44,7 +44,7 @@ export function filterOf(call: Call, schema: Schema): ((item: object) => boolean
   }
 }
 
-/** Parses a request's `node-meta=key:value` parameters into a map. */
+/** Parses a Consul API request's `node-meta=key:value` query parameters into a map. */
 export function nodeMetaOf(call: Call): Readonly<Record<string, string>> {
   const pairs = call.search.getAll('node-meta').map((text) => {
     const at = text.indexOf(':');
@@ -53,7 +53,7 @@ export function nodeMetaOf(call: Call): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs) as Readonly<Record<string, string>>;
 }
 
-/** Whether a node has all of the wanted metadata values. */
+/** Whether a Consul catalog node has all of the metadata values that a request filters by. */
 export function hasMeta(
   wanted: Readonly<Record<string, string>>,
   { Meta }: Pick<CatalogNode, 'Meta'>,

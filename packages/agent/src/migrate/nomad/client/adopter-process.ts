@@ -76,7 +76,10 @@ const TasksFile = list(
   }),
 );
 
-/** The body of the adopter process: supervises the Nomad tasks listed in a file, and resolves when all have exited. */
+/**
+ * Runs the background process that takes over the running tasks of a migrated Nomad client: supervises the tasks listed
+ * in a file, and resolves when all have exited.
+ */
 export async function runAdopter(tasksFile: string, clock: Clock): Promise<void> {
   const tasks = decode(TasksFile, JSON.parse(await readFile(tasksFile, 'utf8')), tasksFile) ?? [];
   await superviseAdoptedTasks(

@@ -4,7 +4,10 @@
 import type { ServiceCheck, Task, TaskGroup } from '@serai/api';
 import type { NomadAlloc, NomadTask } from './nomad-state.ts';
 
-/** The drivers whose processes are children of Nomad's executor. */
+/**
+ * The task drivers (`raw_exec`, `exec`, `java`) whose tasks Nomad runs as children of its executor process, which
+ * matters when a Nomad client is migrated.
+ */
 export const executorDrivers: ReadonlySet<string> = new Set(['raw_exec', 'exec', 'java']);
 /** The executor drivers that isolate the task, so that Serai cannot run commands inside it. */
 const inContainer: ReadonlySet<string> = new Set(['exec', 'java']);

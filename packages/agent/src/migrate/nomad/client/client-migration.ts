@@ -19,7 +19,7 @@ import {
 import { executorDrivers, migrationBlocker, taskDefinition } from './blockers.ts';
 import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
 
-/** The directories of the client that is being migrated. */
+/** The directories of the Nomad client that is being migrated to Serai. */
 export interface ClientDirectories {
   /** The agent's data directory. */
   readonly dataDir: string;

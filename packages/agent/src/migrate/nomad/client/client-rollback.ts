@@ -44,7 +44,10 @@ interface RollbackDependencies {
   readonly cleanUp: () => Promise<unknown>;
 }
 
-/** The rollback of a client migration. It locks the data directory against Serai agents until it is disposed. */
+/**
+ * Reverts the migration of a Nomad client to Serai, handing the node back to Nomad. It locks the data directory against
+ * Serai agents until it is disposed.
+ */
 export class NomadClientRollback implements Disposable {
   readonly running: readonly RollbackTask[];
   readonly #directories: ClientDirectories;

@@ -5,7 +5,7 @@ import type { ImportKind } from '@serai/api';
 import { hasApiReason } from '@serai/api';
 import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
-/** What an export of a Nomad cluster includes besides its API objects. */
+/** The region name and root encryption keys that an export of a Nomad cluster includes besides its API objects. */
 export interface ExportOptions {
   readonly region: string;
   readonly rootKeys: readonly { readonly KeyID: string; readonly Key: string }[];

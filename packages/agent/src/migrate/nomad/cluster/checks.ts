@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { type Json, memberOf, stringOf } from './nomad-api.ts';
 
-/** The result of one preflight check of a cluster migration. */
+/** The result of one check that runs before a Nomad cluster is migrated to Serai. */
 export interface PreflightFinding {
   /** `stop` blocks the migration. */
   readonly level: 'ok' | 'note' | 'stop';

@@ -37,7 +37,10 @@ export async function openMigrationSource(
   };
 }
 
-/** Checks whether each client that is not down can be pointed at other servers. */
+/**
+ * Checks, for a migration to Serai, whether each Nomad client that is not down can be pointed at other servers through
+ * its API.
+ */
 export async function checkClientReachability({
   facts,
   agentOf,
@@ -60,7 +63,10 @@ async function problemOf(agent: NomadApi): Promise<string | undefined> {
   }
 }
 
-/** Reads a Serai cluster's settings and returns it as a migration target. */
+/**
+ * Reads the settings of the Serai cluster that a Nomad cluster migrates to, and returns the operations that the
+ * migration performs on it.
+ */
 export async function openMigrationTarget(client: ApiClient): Promise<MigrationTarget> {
   const { config } = await client.value(routes.agent.self, {});
   const { RPC } = await client.value(routes.agent.tls, {});

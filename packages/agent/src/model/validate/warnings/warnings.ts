@@ -8,7 +8,10 @@ import { mapGroupsInSlices } from '../../canonicalize/group-slices.ts';
 import { quote } from '../error-list.ts';
 import { shortDurations } from './short-durations.ts';
 
-/** The cluster settings that job warnings depend on. */
+/**
+ * The cluster settings that decide which warnings a submitted job gets, such as whether memory oversubscription is
+ * enabled.
+ */
 export interface WarningOptions {
   /** the cluster's scheduler configuration allows memory_max; unknown when missing */
   readonly memoryOversubscription?: boolean;
@@ -16,7 +19,10 @@ export interface WarningOptions {
   readonly catalog?: boolean;
 }
 
-/** Returns warnings about a job's deprecated, ignored or suspicious settings, in slices. */
+/**
+ * Returns warnings about a job's deprecated, ignored or suspicious settings, pausing regularly so that the event loop
+ * can run.
+ */
 export function* jobWarnings(job: Job, options: WarningOptions): SlicedWork<string[]> {
   const warnings = shortDurations(Job, { ...job, TaskGroups: null });
   yield* mapGroupsInSlices(job.TaskGroups ?? [], (group) => {

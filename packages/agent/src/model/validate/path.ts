@@ -17,7 +17,7 @@ export function escapesAllocDir(path: string, startDepth = 1): boolean {
   return false;
 }
 
-/** Whether a string from a job, such as a name or path, contains the NUL character (U+0000). */
+/** Whether a string, such as a job ID or a group or task name, contains the NUL character (U+0000). */
 export function hasNulCharacter(text: string): boolean {
   return text.includes('\0');
 }

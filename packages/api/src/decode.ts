@@ -19,12 +19,15 @@ export class DecodeError extends Error {
 /** Maximum nesting depth of a decoded JSON body. Deeper bodies are rejected. */
 export const maxDecodeDepth = 100;
 
-/** Decodes parsed JSON by a schema, giving missing fields their zero value. */
+/** Converts parsed JSON to a typed API object according to its schema, giving missing fields their Go zero value. */
 export function decode<S extends Schema>(schema: S, value: unknown, path = schema.name ?? ''): Static<S> {
   return decodeValue(schema, value, path, true, 0) as Static<S>;
 }
 
-/** Decodes parsed JSON by a schema, keeping only the fields that were given. null counts as not given. */
+/**
+ * Converts parsed JSON to a partial API object according to its schema, keeping only the fields that were given. null
+ * counts as not given.
+ */
 export function decodeInput<S extends Schema>(
   schema: S,
   value: unknown,
@@ -174,7 +177,7 @@ function setOwn(target: Record<string, unknown>, key: string, value: unknown): v
 
 const foldedNames = new WeakMap<Schema, Map<string, string>>();
 
-/** Finds the struct field that a JSON key refers to, ignoring case as Go does. */
+/** Finds the field of an API struct schema that a JSON key refers to, ignoring case as Go does. */
 export function fieldName(schema: Schema, key: string): string | undefined {
   const fields = schema.fields ?? {};
   if (Object.hasOwn(fields, key)) return key;

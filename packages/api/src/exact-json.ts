@@ -28,7 +28,10 @@ function withoutLoneSurrogates(json: string): string {
   return json.replace(escapeSequence, (whole, lone?: string) => (lone === undefined ? whole : '\\ufffd'));
 }
 
-/** Parses JSON from a user. Long numbers become `ExactNumber`s, and every string is well-formed Unicode. */
+/**
+ * Parses user-supplied JSON without rounding: numbers that a double can't hold are kept as `ExactNumber` objects. Every
+ * resulting string is well-formed Unicode.
+ */
 export function parseExactJson(json: string): unknown {
   const text = withoutLoneSurrogates(json);
   return longDigits.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);

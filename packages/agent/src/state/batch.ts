@@ -11,7 +11,9 @@ import type { TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import { DeferOperation, type RowChange, Tx } from './tx.ts';
 
-/** A queued state operation with the callbacks that settle its promise. */
+/**
+ * A write to the cluster state that is waiting to be committed, with the callbacks that settle its caller's promise.
+ */
 export interface PendingWrite {
   readonly name: string;
   readonly operation: (tx: Tx) => unknown;
@@ -21,7 +23,7 @@ export interface PendingWrite {
 
 type Outcome = { readonly result: unknown } | { readonly error: AppError };
 
-/** One operation of a committed batch, with the row changes that this operation made. */
+/** One write to the cluster state that was committed in a batch with others, and the row changes that it made. */
 export interface CommittedOperation {
   /** The name passed to `WriteLoop.write`, or '' if another server wrote it. */
   readonly name: string;

@@ -17,8 +17,8 @@ export interface StateFollowerDependencies {
 const retryMs = 500;
 
 /**
- * Applies the engine's committed batches to the tables. Runs only while this server is not the writer, since the tables
- * have one writer at a time.
+ * Keeps a follower server's in-memory cluster state current by applying the storage engine's commits. It runs only
+ * while this server does not write the state itself.
  */
 export class StateFollower {
   readonly #deps: StateFollowerDependencies;

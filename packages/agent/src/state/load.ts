@@ -28,8 +28,8 @@ interface LoadedTables {
 }
 
 /**
- * Builds the tables from stored rows in any order. An allocation is held back until the job version that it refers to
- * is loaded.
+ * Builds the in-memory cluster state from the storage engine's rows, given in any order. An allocation is held back
+ * until the job version that it refers to is loaded.
  */
 export async function loadTables(
   rows: AsyncIterable<StoredRow>,

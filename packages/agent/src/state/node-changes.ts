@@ -8,7 +8,10 @@ import type { RowChange } from './tx.ts';
 /** Maximum number of commits whose node changes are remembered. A scheduler that lags further compares all nodes. */
 const maxCommits = 1024;
 
-/** Remembers which nodes each recent commit changed, including through their allocations. */
+/**
+ * Records which client nodes each recent state commit changed, including through their allocations, so that the
+ * scheduler rereads only those nodes.
+ */
 export class NodeChanges {
   readonly #commits: { readonly index: number; readonly nodes: ReadonlySet<string> }[] = [];
   /** nothing is known up to this index */

@@ -40,14 +40,17 @@ import {
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableName, TableRows } from './tables/rows.ts';
 import { type TableSet, tableOf } from './tables/table.ts';
 
-/** The inclusive start and the direction of a scan over state objects in creation order. */
+/** The inclusive start and the direction of a scan over objects of the cluster state, ordered by their create index. */
 export interface CreationRange {
   readonly from?: { readonly createIndex: number; readonly id: string };
   /** newest first */
   readonly reverse?: boolean;
 }
 
-/** The index at which each table last changed, or 0 if it never did. */
+/**
+ * For each table of the cluster state, the commit index (like a Raft index) at which it last changed, or 0 if it never
+ * did.
+ */
 export type TableIndexes = Readonly<Partial<Record<TableName, number>>>;
 
 /** Typed lookups over the state's tables. The base class of snapshots and write transactions. */

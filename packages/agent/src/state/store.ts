@@ -20,7 +20,10 @@ import { WatchHub, WatchSet } from './watch.ts';
 /** Maximum number of distinct values that a follower interns, enough for the active nodes and jobs. */
 const sharedValues = 4096;
 
-/** An immutable view of the tables at one index. Taking one is free, so don't hold it longer than needed. */
+/**
+ * An immutable, in-memory view of the cluster state at one commit index. Taking one is free, so don't hold it longer
+ * than needed.
+ */
 export class StateSnapshot extends StateReader {
   readonly index: number;
   readonly tables: TableSet;
@@ -72,7 +75,10 @@ interface StateStoreOptions {
   readonly freezeRows?: boolean;
 }
 
-/** Called after each commit with the rows that changed, in commit order; `reset` instead of rows after a restore. */
+/**
+ * A callback that runs after each commit to the cluster state, in commit order, with the rows that changed. After a
+ * snapshot restore it gets `reset` instead of rows.
+ */
 export type CommitListener = (commit: {
   readonly index: number;
   readonly changes: readonly RowChange[];
@@ -82,7 +88,10 @@ export type CommitListener = (commit: {
   readonly snapshot: StateSnapshot;
 }) => void;
 
-/** Holds the latest committed tables, and provides snapshots, blocking queries and commit notifications. */
+/**
+ * A server's in-memory cluster state. It holds the latest committed tables, and provides snapshots, blocking queries
+ * and commit notifications.
+ */
 export class StateStore {
   readonly freezeRows: boolean;
   readonly #clock: Clock;

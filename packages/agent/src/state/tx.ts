@@ -21,7 +21,10 @@ export interface RowChange<N extends TableName = TableName> {
 /** The row changes of a state transaction, by storage key (`<table>/<primary key>`). */
 export type RowChanges = Map<string, RowChange>;
 
-/** Thrown by `tx.defer()` to make a state write run again as the first one of the next commit batch. */
+/**
+ * The exception with which a write to the cluster state postpones itself: it runs again as the first write of the next
+ * commit.
+ */
 export class DeferOperation extends Error {
   override readonly name = 'DeferOperation';
 }
@@ -38,8 +41,8 @@ interface TxBase {
 }
 
 /**
- * A write transaction, whose reads see its own writes. Collect rows into an array before writing to their table,
- * because iterating over a table while it changes is undefined.
+ * A write transaction on the cluster state, whose reads see its own writes. Collect rows into an array before writing
+ * to their table, because iterating over a table while it changes is undefined.
  */
 export class Tx extends StateReader {
   readonly index: number;

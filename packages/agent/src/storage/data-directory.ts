@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { AppError, makeDurableDirectory, type Random, writeFileAtomic } from '#base';
 
 /**
- * Creates the data directory with mode 0711: other users can traverse it to reach their tasks, but not list it. Secrets
- * are kept in subdirectories of mode 0700.
+ * Creates an agent's data directory with mode 0711: other users can traverse it to reach their tasks, but not list it.
+ * Secrets are kept in subdirectories of mode 0700.
  * @throws AppError if that fails
  */
 export async function prepareDataDirectory(path: string): Promise<void> {

@@ -39,7 +39,9 @@ interface StateMigration {
   readonly kept: string;
 }
 
-/** The services needed to open a stopped server's state. */
+/**
+ * The runtime services with which maintenance commands open the storage engine in a stopped server's data directory.
+ */
 export interface OfflineStateDependencies {
   readonly clock: Clock;
   readonly random: Random;
@@ -52,7 +54,10 @@ const directories: Readonly<Record<EngineKind, string>> = {
   etcd: managedDirectory,
 };
 
-/** Copies a stopped server's state to the other storage engine, verifies the copy, and sets the original aside. */
+/**
+ * Copies a stopped server's cluster state from one storage engine to another, verifies the copy, and sets the original
+ * aside.
+ */
 export async function migrateState(
   options: StateMigrationOptions,
   dependencies: OfflineStateDependencies,
@@ -154,7 +159,10 @@ async function membersSoon(
   return undefined;
 }
 
-/** Returns the index, row count and digest of an engine's state. The digest does not depend on row order. */
+/**
+ * Returns the commit index, row count and content hash of the cluster state in a storage engine, for comparing copies.
+ * The hash does not depend on row order.
+ */
 export async function stateDigest(
   engine: Pick<Engine, 'open'>,
 ): Promise<{ index: number; rows: number; digest: string }> {

@@ -13,7 +13,10 @@ export interface DatagramSocketOptions extends HelperBinaryOptions {
   readonly path: string;
 }
 
-/** Maximum size in bytes of one datagram (bufferBytes in supervisor.c). Sending a larger one fails. */
+/**
+ * Maximum size in bytes of one message sent to a Unix datagram socket such as /dev/log (bufferBytes in supervisor.c).
+ * Sending a larger one fails.
+ */
 export const maxDatagramBytes = 64 * 1024;
 /** Maximum size in bytes of a datagram socket's path (maxSocketPath in supervisor.c). Longer paths are rejected. */
 const maxPathBytes = 107;

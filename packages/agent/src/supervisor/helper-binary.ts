@@ -30,7 +30,10 @@ export interface HelperBinaryOptions {
   readonly arch?: string;
 }
 
-/** Returns the path of the supervisor binary, compiling it if needed. @throws AppError `unsupported` if that is impossible */
+/**
+ * Returns the path of the native binary that supervises task processes, compiling it if needed.
+ * @throws AppError `unsupported` if that is impossible
+ */
 export async function locateHelper(options: HelperBinaryOptions): Promise<string> {
   const platform = options.platform ?? process.platform;
   const arch = options.arch ?? process.arch;

@@ -49,7 +49,10 @@ const openPath = 0o10000000;
 const connectAttempts = 100;
 const connectPauseMs = 10;
 
-/** Starts supervisor processes without forking the agent. */
+/**
+ * Starts the supervisor processes, which run and monitor tasks, through a small helper process, so that the agent
+ * itself does not fork.
+ */
 export class Launcher {
   readonly #options: LauncherOptions;
   readonly #clock: Clock;

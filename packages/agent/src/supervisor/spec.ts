@@ -75,8 +75,8 @@ export interface SessionSpec extends ProcessSpec {
 }
 
 /**
- * Maximum size in bytes of a supervisor's task specification (maxSpecBytes in supervisor.c), mostly arguments and
- * environment. Larger ones are rejected.
+ * Maximum size in bytes of the description of a process to start, mostly arguments and environment, that the agent
+ * sends to a task supervisor (maxSpecBytes in supervisor.c). Larger ones are rejected.
  */
 export const maxSpecBytes = 4 * 1024 * 1024;
 /**
@@ -91,7 +91,10 @@ const maxLogNameBytes = 200;
  */
 const maxTerminalSide = 65_535;
 
-/** Encodes a task specification for a supervisor. @throws AppError `invalid` for NUL bytes, relative paths or excessive size */
+/**
+ * Serializes a task's command, environment and isolation settings for the native supervisor process that starts it.
+ * @throws AppError `invalid` for NUL bytes, relative paths or excessive size
+ */
 export function encodeSpec(
   spec: LaunchSpec,
   resolved: { bootId: string; cgroupPath?: string | undefined; runtimeCgroup?: RuntimeCgroup | undefined },

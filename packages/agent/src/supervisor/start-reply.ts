@@ -5,7 +5,7 @@ import { AppError } from '#base';
 import { type StartingProcess, startFailure } from './start-failure.ts';
 import type { ProcessRecord } from './state-files.ts';
 
-/** The process name of supervisor helpers, as `ps` shows it. */
+/** The process name that `ps` shows for the native supervisor processes that run and monitor tasks. */
 export const helperArgv0 = 'serai-supervisor';
 /**
  * Maximum size in bytes of a supervisor's reply. Further input is dropped, since a real supervisor never sends that

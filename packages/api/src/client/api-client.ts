@@ -27,7 +27,10 @@ export interface ApiReply<T> {
   readonly meta: ReplyMeta;
 }
 
-/** The query metadata in an API response's headers. */
+/**
+ * The metadata in an HTTP API response's `X-Nomad-*` headers, such as the index for blocking queries and the last
+ * contact with the leader.
+ */
 export interface ReplyMeta extends QueryMeta {
   /** For a sorted list, the number of rows on all pages. */
   readonly Total?: number;

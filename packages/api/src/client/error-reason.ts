@@ -23,7 +23,9 @@ const reasonTexts = {
   'consul-token-not-found': /ACL not found/,
 } as const;
 
-/** A cause of an HTTP API error that clients tell apart, where the status alone is not enough. */
+/**
+ * A specific cause of an HTTP API error, which API clients need to recognize when the status code alone is ambiguous.
+ */
 export type ApiReason = keyof typeof reasonTexts;
 
 /** Whether the error is an error response of the HTTP API with the given reason. */

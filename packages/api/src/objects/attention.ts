@@ -3,7 +3,10 @@
 
 import { int, list, map, type Static, str, struct, time } from '../schema.ts';
 
-/** One issue that needs an operator's attention, with its cause and fix. */
+/**
+ * One entry of the report of cluster problems that need an operator's attention, such as a crashing task or a down
+ * node, with its cause and fix.
+ */
 export const AttentionItem = struct('AttentionItem', {
   /** `job-unplaced`, `task-crashing`, `node-down`, … */
   Kind: str,

@@ -182,5 +182,8 @@ export const UserEvent = struct('UserEvent', {
 });
 export interface UserEvent extends Static<typeof UserEvent> {}
 
-/** The Consul version that the catalog reports. Clients and job constraints check it before they use newer features. */
+/**
+ * The Consul version that Serai's Consul-compatible API reports. Consul clients and job constraints check it before
+ * they use newer features.
+ */
 export const consulVersion = '1.16.0';

@@ -3,7 +3,10 @@
 
 import { bool, int, list, map, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 
-/** The health states of a job in the overview, worst first, which is the order for sorting by state. */
+/**
+ * The health states that the job overview (a job list with health and allocation counts) can show, worst first, which
+ * is the order for sorting by state.
+ */
 export const jobStates = [
   'failing',
   'failed',
@@ -20,7 +23,10 @@ export const jobStates = [
   'scaled-down',
   'stopped',
 ] as const;
-/** The health state of a job in the overview. */
+/**
+ * A job's health, as the job overview (a job list with health and allocation counts) shows it. It is distinct from the
+ * job's Nomad status.
+ */
 export type JobState = (typeof jobStates)[number];
 
 const RollOut = struct('JobRollOut', {

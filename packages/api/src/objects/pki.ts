@@ -44,7 +44,10 @@ export const PkiCertificate = struct('PkiCertificate', {
 });
 export interface PkiCertificate extends Static<typeof PkiCertificate> {}
 
-/** A join token's metadata, without its secret. */
+/**
+ * The metadata of a join token, with which a new agent obtains its first certificate from the built-in CA. The secret
+ * is omitted.
+ */
 export const JoinTokenStub = struct('JoinTokenStub', {
   ID: str,
   Role: str,

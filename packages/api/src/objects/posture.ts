@@ -4,7 +4,10 @@
 import { bool, duration, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
 import { AgentTlsStatus } from './tls-status.ts';
 
-/** A sensitive file of an agent with its permissions, for security checks. */
+/**
+ * The permissions of one of an agent's sensitive files, as the agent reports them for the cluster's security posture
+ * assessment.
+ */
 export const PostureFile = struct('PostureFile', {
   /** What the file contains, such as `tls key`, `configuration` or `state`. */
   Kind: str,
@@ -16,10 +19,12 @@ export const PostureFile = struct('PostureFile', {
 /** A sensitive file of an agent with its permissions, for security checks. */
 export interface PostureFile extends Static<typeof PostureFile> {}
 
-/** A host volume of an agent, for security checks. */
+/** One of an agent's host volumes, as the agent reports it for the cluster's security posture assessment. */
 export const PostureVolume = struct('PostureVolume', { Name: str, Path: str, ReadOnly: bool });
 
-/** The security-relevant configuration that an agent reports for the posture checks. */
+/**
+ * The security-relevant configuration that an agent reports so that the cluster can be checked for insecure settings.
+ */
 export const AgentFacts = struct('AgentFacts', {
   Name: str,
   Region: str,
@@ -88,7 +93,7 @@ export const AgentFacts = struct('AgentFacts', {
 /** The security-relevant configuration that an agent reports for the posture checks. */
 export interface AgentFacts extends Static<typeof AgentFacts> {}
 
-/** One security finding, with its severity and fix. */
+/** One weakness found by the check of the cluster's security configuration, with its severity and fix. */
 export const PostureFinding = struct('PostureFinding', {
   /** The ID of the check. */
   Check: str,

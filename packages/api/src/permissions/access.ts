@@ -46,7 +46,10 @@ export interface Access {
   readonly session?: true;
 }
 
-/** Declares an RPC that reads an object or a list in the request's namespace. */
+/**
+ * Returns the access rules of an RPC that reads an object or a list and requires the given ACL permission in the
+ * request's namespace.
+ */
 export const reads = (capability: Requirement, rate: 'read' | 'list' = 'read'): Access => ({
   callers: ['user', 'server'],
   capability,
@@ -54,19 +57,28 @@ export const reads = (capability: Requirement, rate: 'read' | 'list' = 'read'): 
   rate,
   audit: 'read',
 });
-/** Declares an RPC that lists one namespace or, with `*`, all that the caller may see. */
+/**
+ * Returns the access rules of an RPC that lists the objects of one namespace or, with `*`, of all namespaces in which
+ * the caller has the given ACL permission.
+ */
 export const lists = (capability: Requirement): Access => ({ ...reads(capability, 'list'), wildcard: true });
-/** Declares an RPC that reads an object by ID and is authorized against that object's namespace. */
+/**
+ * Returns the access rules of an RPC that reads an object by ID and is authorized against that object's namespace
+ * instead of the request's.
+ */
 export const readsObject = (capability: Requirement): Access => ({
   ...reads(capability),
   namespace: 'object',
 });
-/** Declares an RPC that reads data outside any namespace. */
+/**
+ * Returns the access rules of an RPC that reads objects that belong to no namespace, such as nodes, and requires the
+ * given ACL permission.
+ */
 export const readsShared = (capability: Requirement, rate: 'read' | 'list' = 'read'): Access => ({
   ...reads(capability, rate),
   namespace: 'none',
 });
-/** Declares an RPC that writes, with the permission that it requires. */
+/** Returns the access rules of an RPC that writes and requires the given ACL permission. */
 export const writes = (capability: Requirement, namespace: Access['namespace'] = 'request'): Access => ({
   callers: ['user', 'server'],
   capability,
@@ -84,7 +96,10 @@ export const globalManagementWrite: Access = { ...manages, global: 'always' };
  */
 export const readsOwnedObjects: Access = { ...reads('holder', 'list'), namespace: 'object' };
 
-/** Declares an RPC that a client agent calls for its own node. The method's `actsFor` identifies that node. */
+/**
+ * Returns the access rules of an RPC that a client agent calls for its own node, and that users can't call. The
+ * method's `actsFor` identifies that node.
+ */
 export const clientOnly = (rate: Access['rate']): Access => ({
   callers: ['client', 'server'],
   capability: 'none',

@@ -37,14 +37,16 @@ export type NodePoolCapability = 'read' | 'write' | 'delete';
 /** A capability that an ACL policy can grant on a host volume. */
 export type HostVolumeCapability = 'mount-readonly' | 'mount-readwrite';
 /**
- * The ACL policy blocks that have no label. Only `plugin` supports `list`. `keyring` is the gossip keyring, to which
- * agent write access also applies unless a `keyring` block overrides it. `sentinel` covers Sentinel policies.
+ * The names of the ACL policy blocks that have no label, such as `node`, `agent` and `operator`. Only `plugin` supports
+ * `list`. `keyring` is the gossip keyring, to which agent write access also applies unless a `keyring` block overrides
+ * it. `sentinel` covers Sentinel policies.
  */
 export type Coarse = 'agent' | 'node' | 'operator' | 'quota' | 'plugin' | 'keyring' | 'sentinel';
 
 /**
- * One required permission. `any` is any capability on the namespace, and `none` requires nothing. Node pool and
- * variable permissions refer to an object that only the handler knows, so the handler checks them.
+ * One ACL permission that an RPC or HTTP route requires. `any` is any capability on the namespace, and `none` requires
+ * nothing. Node pool and variable permissions refer to an object that only the handler knows, so the handler checks
+ * them.
  */
 export type Permission =
   | 'none'
@@ -61,15 +63,15 @@ export type Permission =
   /** Requires any capability on a namespace that uses the quota. */
   | 'quota_user';
 
-/** The permissions that a call requires: a single one, or any or all of several. */
+/** The ACL permissions that an RPC or HTTP route requires: a single one, or any or all of several. */
 export type Requirement =
   | Permission
   | { readonly anyOf: readonly Requirement[] }
   | { readonly allOf: readonly Requirement[] };
 
-/** Requires at least one of several permissions. */
+/** Builds an ACL requirement for an RPC or HTTP route that is met by at least one of several permissions. */
 export const anyOf = (...parts: readonly Requirement[]): Requirement => ({ anyOf: parts });
-/** Requires all of several permissions. */
+/** Builds an ACL requirement for an RPC or HTTP route that is met only by all of several permissions. */
 export const allOf = (...parts: readonly Requirement[]): Requirement => ({ allOf: parts });
 
 /** Descriptions of the requirements that are not policy capabilities. */

@@ -89,6 +89,7 @@ const deleting = {
   security: { ...manages, bodyLimitBytes: 0 },
 } as const;
 
+/** HTTP route declarations for managing ACL auth methods. */
 export const aclAuthMethodRoutes = {
   list: route({
     ...reading,
@@ -129,6 +130,7 @@ export const aclAuthMethodRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for managing ACL binding rules. */
 export const aclBindingRuleRoutes = {
   list: route({
     ...reading,

@@ -53,7 +53,10 @@ import {
  */
 export const policyBodyBytes = 256 * 1024;
 
-/** The response to a policy write that has warnings. Without any, the response has no body, as in Nomad. */
+/**
+ * The HTTP response to creating or updating an ACL policy that has warnings. Without any, the response has no body, as
+ * in Nomad.
+ */
 export const PolicyWarnings = struct('', { Warnings: list(str) });
 /** Request body that creates the first ACL management token, optionally with a secret that the operator chose. */
 export const ACLBootstrapBody = struct('', { BootstrapSecret: str });
@@ -107,6 +110,7 @@ const deleting = {
   security: deletes,
 } as const;
 
+/** HTTP route declarations for managing ACL policies. */
 export const aclPolicyRoutes = {
   list: route({
     ...reading,
@@ -146,6 +150,7 @@ export const aclPolicyRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for managing ACL tokens. */
 export const aclTokenRoutes = {
   bootstrap: route({
     ...changing,
@@ -223,7 +228,10 @@ export const aclTokenRoutes = {
   }),
 } as const;
 
-/** Request body with the actions to check the caller's permissions for. */
+/**
+ * Request body that asks whether the caller's ACL token permits each of several actions, such as `submit-job on
+ * namespace prod`.
+ */
 export const ACLMayBody = struct('', { Actions: list(str) });
 /** Request body with ACL rules to validate and actions to test against them. */
 export const ACLPolicyCheckBody = struct('', { Rules: str, Actions: list(str) });
@@ -284,6 +292,7 @@ export const aclExplainRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for managing ACL roles. */
 export const aclRoleRoutes = {
   list: route({
     ...reading,

@@ -68,6 +68,7 @@ const reading = {
   security: readJob,
 } as const;
 
+/** HTTP route declarations for allocations. */
 export const allocationRoutes = {
   list: route({
     ...reading,
@@ -100,6 +101,7 @@ export const allocationRoutes = {
   }),
 } as const;
 
+/** HTTP route declarations for scheduler evaluations. */
 export const evaluationRoutes = {
   list: route({
     ...reading,
@@ -159,6 +161,7 @@ const update = {
   security: change,
 } as const;
 
+/** HTTP route declarations for deployments. */
 export const deploymentRoutes = {
   list: route({
     ...reading,

@@ -135,6 +135,7 @@ const readParts = {
 } as const;
 const action = { methods: write, query: {}, blocking: false, paginated: false } as const;
 
+/** HTTP route declarations for submitting, inspecting and managing jobs. */
 export const jobRoutes = {
   list: route({
     ...readParts,

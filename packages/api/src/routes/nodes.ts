@@ -89,6 +89,7 @@ const changing = {
 /** Request body that creates an introduction token for a new node. */
 export const NodeIntroductionBody = struct('', { TTL: duration, NodeName: str, NodePool: str });
 
+/** HTTP route declarations for inspecting and managing client nodes. */
 export const nodeRoutes = {
   list: route({
     ...reading,
@@ -162,6 +163,7 @@ export const nodeRoutes = {
 const readPool: Security = readNode;
 const writePool: Security = writeNode;
 
+/** HTTP route declarations for managing node pools. */
 export const nodePoolRoutes = {
   list: route({
     ...reading,
@@ -235,6 +237,7 @@ export const nodePoolRoutes = {
 const readNamespace: Security = readNode;
 const writeNamespace: Security = { ...writeNode, audit: 'critical' };
 
+/** HTTP route declarations for managing namespaces. */
 export const namespaceRoutes = {
   list: route({
     ...reading,

@@ -40,6 +40,7 @@ const writes: Security = {
 };
 const puts = { ...changing, request: body(QuotaSpec), response: emptyResponse, security: writes } as const;
 
+/** HTTP route declarations for resource quotas and their usage. */
 export const quotaRoutes = {
   list: route({
     ...reading,

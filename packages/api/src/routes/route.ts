@@ -22,7 +22,10 @@ export const remove: readonly HttpMethod[] = ['DELETE'];
 /** The HTTP methods of a write route that does not accept POST. */
 export const putOnly: readonly HttpMethod[] = ['PUT'];
 
-/** The permissions that an agent checks itself, for routes that it serves without forwarding to a server. */
+/**
+ * The ACL requirements, by name, of the HTTP routes that an agent serves itself instead of forwarding an RPC to a
+ * server.
+ */
 export const agentPermissions = {
   'agent:read': 'agent:read',
   'agent:write': 'agent:write',
@@ -37,10 +40,16 @@ export const agentPermissions = {
     'read-job',
   ),
 } as const satisfies Readonly<Record<string, Requirement>>;
-/** The name of a permission that an agent checks itself. */
+/**
+ * The name of an ACL requirement, such as `agent:read`, of an HTTP route that an agent serves itself instead of
+ * forwarding an RPC to a server.
+ */
 export type AgentPermission = keyof typeof agentPermissions;
 
-/** A route's access control, size limit, rate class and audit level. */
+/**
+ * The security settings of an HTTP route: who may call it, its body size limit, its rate limit class and its audit
+ * level.
+ */
 export interface Security {
   /** `anyone`: no identity needed. `user`: a token, or the anonymous identity where ACLs are off. */
   readonly callers: 'anyone' | 'user';
@@ -82,12 +91,18 @@ export const jobBodyBytes = 4 * 1024 * 1024;
  */
 export const snapshotBodyBytes = 4 * 1024 * 1024 * 1024;
 
-/** Describes a route's response body. */
+/**
+ * The part of an HTTP route's declaration that gives the format of its response body, such as JSON of a schema, bytes
+ * or a stream.
+ */
 export type ResponseSpec<R = unknown> =
   | { readonly kind: 'json'; readonly schema: Schema<R> }
   | { readonly kind: 'empty' | 'text' | 'bytes' | 'stream' | 'websocket' };
 
-/** Describes a route's request body. */
+/**
+ * The part of an HTTP route's declaration that gives the format of its request body, such as JSON of a schema, a stream
+ * or none.
+ */
 export type RequestSpec<B = unknown> =
   | { readonly kind: 'none' }
   | {
@@ -128,14 +143,14 @@ export interface Route<P extends string = string, Q extends QuerySpec = QuerySpe
 }
 
 /**
- * Returns the permissions that a route requires: its own, else those of its RPC method, else those that the agent
- * checks.
+ * Returns the ACL permissions that an HTTP route requires: those that it declares, else those of the RPC method that
+ * serves it, else those that the agent checks when it serves the route itself.
  */
 export function needsOf({ by, needs, security }: Pick<Route, 'by' | 'needs' | 'security'>): Requirement {
   return needs ?? by?.access.capability ?? (security.here ? agentPermissions[security.here] : 'none');
 }
 
-/** Declares a route and infers the types of its path, query, body and response. */
+/** Declares an HTTP API route and infers the types of its path, query, body and response. */
 export function route<const P extends string, const Q extends QuerySpec, B = undefined, R = undefined>(
   declaration: Route<P, Q, B, R>,
 ): Route<P, Q, B, R> {

@@ -17,6 +17,7 @@ const search: Security = {
   audit: 'read',
 };
 
+/** HTTP route declarations for searching cluster objects by ID prefix or by fuzzy name match. */
 export const searchRoutes = {
   prefix: route({
     name: 'search.prefix',

@@ -6,8 +6,9 @@ import { any, bool, int, list, ptr, type Static, str, struct, time } from '../sc
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /**
- * Authorizes a request that an agent serves itself. `Right` is an `AgentPermission`, or '' to only identify the caller.
- * `Operation` is the name under which a denial is recorded. A denial is the error "Permission denied".
+ * RPC with which an agent has the servers check the ACL token of an HTTP request that it serves itself. `Right` is the
+ * required permission, such as `agent:read`, or '' to only identify the caller. `Operation` is the name under which a
+ * denial is recorded. A denial is the error "Permission denied".
  */
 export const ACL_Authorize = method('ACL.Authorize', open, {
   request: struct('ACLAuthorizeRequest', { Right: str, Operation: str, ...queryOptions }),
@@ -30,7 +31,10 @@ export const ACL_Authorize = method('ACL.Authorize', open, {
 /** The rule of a policy that decided. */
 const decidingRule = struct('ACLDecidingRule', { Policy: str, Block: str, Line: int, Grants: list(str) });
 
-/** An ACL decision with its explanation. */
+/**
+ * Whether an ACL token may perform an action, and why: the required permission, the deciding rule, and a policy that
+ * would allow it.
+ */
 export const ACLExplanation = struct('ACLExplanation', {
   Allowed: bool,
   /** Identifies the token. Empty if there is none. */
@@ -54,7 +58,7 @@ export const ACL_Explain = method('ACL.Explain', readsShared('none'), {
   reply: struct('ACLExplainResponse', { Explanation: ptr(ACLExplanation), ...queryMeta }),
 });
 
-/** The record of one denied request, for operators. */
+/** The record of one request that the ACL system denied, which operators can look up by request ID. */
 export const ACLRefusal = struct('ACLRefusal', {
   /** The X-Request-Id of the denied request. */
   ID: str,

@@ -20,6 +20,7 @@ import {
   writeRequest,
 } from './method.ts';
 
+/** RPC that lists the ACL auth methods. */
 export const ACL_ListAuthMethods = method(
   'ACL.ListAuthMethods',
   { ...open, rate: 'list' },
@@ -28,19 +29,23 @@ export const ACL_ListAuthMethods = method(
     reply: struct('ACLAuthMethodListResponse', { AuthMethods: list(ACLAuthMethodStub), ...queryMeta }),
   },
 );
+/** RPC that returns one ACL auth method. */
 export const ACL_GetAuthMethod = method('ACL.GetAuthMethod', readsShared('management'), {
   request: struct('ACLAuthMethodGetRequest', { MethodName: str, ...queryOptions }),
   reply: struct('ACLAuthMethodGetResponse', { AuthMethod: ptr(ACLAuthMethod), ...queryMeta }),
 });
+/** RPC that creates or updates ACL auth methods. */
 export const ACL_UpsertAuthMethods = method('ACL.UpsertAuthMethods', globalManagementWrite, {
   request: struct('ACLAuthMethodUpsertRequest', { AuthMethods: list(ACLAuthMethod), ...writeRequest }),
   reply: struct('ACLAuthMethodUpsertResponse', { AuthMethods: list(ACLAuthMethod), ...writeMeta }),
 });
+/** RPC that deletes ACL auth methods. */
 export const ACL_DeleteAuthMethods = method('ACL.DeleteAuthMethods', globalManagementWrite, {
   request: struct('ACLAuthMethodDeleteRequest', { Names: list(str), ...writeRequest }),
   reply: GenericResponse,
 });
 
+/** RPC that lists the ACL binding rules. */
 export const ACL_ListBindingRules = method('ACL.ListBindingRules', readsShared('management', 'list'), {
   request: GenericRequest,
   reply: struct('ACLBindingRulesListResponse', {
@@ -48,14 +53,17 @@ export const ACL_ListBindingRules = method('ACL.ListBindingRules', readsShared('
     ...queryMeta,
   }),
 });
+/** RPC that returns one ACL binding rule. */
 export const ACL_GetBindingRule = method('ACL.GetBindingRule', readsShared('management', 'list'), {
   request: struct('ACLBindingRuleRequest', { ACLBindingRuleID: str, ...queryOptions }),
   reply: struct('ACLBindingRuleResponse', { ACLBindingRule: ptr(ACLBindingRule), ...queryMeta }),
 });
+/** RPC that creates or updates ACL binding rules. */
 export const ACL_UpsertBindingRules = method('ACL.UpsertBindingRules', globalManagementWrite, {
   request: struct('ACLBindingRulesUpsertRequest', { ACLBindingRules: list(ACLBindingRule), ...writeRequest }),
   reply: struct('ACLBindingRulesUpsertResponse', { ACLBindingRules: list(ACLBindingRule), ...writeMeta }),
 });
+/** RPC that deletes ACL binding rules. */
 export const ACL_DeleteBindingRules = method('ACL.DeleteBindingRules', globalManagementWrite, {
   request: struct('ACLBindingRulesDeleteRequest', { ACLBindingRuleIDs: list(str), ...writeRequest }),
   reply: GenericResponse,

@@ -7,8 +7,8 @@ import { ACLExplanation } from './access.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /**
- * Checks several actions, written as for `ACL.Explain`, and returns one result for each in order. Anonymous callers are
- * not shown rules.
+ * RPC that checks whether the caller's ACL token permits each of several actions, such as `submit-job on namespace
+ * prod`. Returns an allow or deny decision with its reason for each, in order. Anonymous callers are not shown rules.
  */
 export const ACL_May = method('ACL.May', open, {
   request: struct('ACLMayRequest', { Actions: list(str), ...queryOptions }),
@@ -29,7 +29,10 @@ const Holder = struct('ACLWhoToken', {
   /** The policy that allows the action. Empty for a management token. */
   Policy: str,
 });
-/** The tokens, roles and policies that permit an action. */
+/**
+ * The answer to who may perform an action, such as submitting a job in a namespace: the ACL tokens, roles and policies
+ * that permit it.
+ */
 export const ACLWho = struct('ACLWho', {
   Needed: str,
   Tokens: list(Holder),
@@ -41,7 +44,9 @@ export const ACLWho = struct('ACLWho', {
 });
 export interface ACLWho extends Static<typeof ACLWho> {}
 
-/** RPC that lists the tokens, roles and policies that permit an action. */
+/**
+ * RPC that lists the ACL tokens, roles and policies that permit a given action, such as `submit-job on namespace prod`.
+ */
 export const ACL_Who = method('ACL.Who', readsShared('management', 'list'), {
   request: struct('ACLWhoRequest', { Action: str, ...queryOptions }),
   reply: struct('ACLWhoResponse', { Who: ptr(ACLWho), ...queryMeta }),

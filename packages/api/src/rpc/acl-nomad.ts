@@ -37,10 +37,12 @@ export const ACL_GetAuthMethods = method('ACL.GetAuthMethods', readsShared('mana
   request: struct('ACLAuthMethodsGetRequest', { Names: list(str), ...queryOptions }),
   reply: struct('ACLAuthMethodsGetResponse', { AuthMethods: map(ACLAuthMethod), ...queryMeta }),
 });
+/** RPC that returns several ACL binding rules at once. */
 export const ACL_GetBindingRules = method('ACL.GetBindingRules', readsShared('management'), {
   request: struct('ACLBindingRulesRequest', { ACLBindingRuleIDs: list(str), ...queryOptions }),
   reply: struct('ACLBindingRulesResponse', { ACLBindingRules: map(ACLBindingRule), ...queryMeta }),
 });
+/** RPC that returns several namespaces at once. */
 export const Namespace_GetNamespaces = method(
   'Namespace.GetNamespaces',
   { ...reads('any', 'list'), namespace: 'object' },

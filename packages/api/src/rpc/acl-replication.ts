@@ -7,9 +7,9 @@ import { str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 
 /**
- * Blocking query for everything that a region replicates. Acl is JSON with policies, roles, global tokens and their
- * secret hashes, auth methods and their provider secrets, binding rules, namespaces, node pools, quotas and Sentinel
- * policies.
+ * RPC with which a region fetches the objects that it replicates from the authoritative region, as a blocking query.
+ * Acl is JSON with policies, roles, global tokens and their secret hashes, auth methods and their provider secrets,
+ * binding rules, namespaces, node pools, quotas and Sentinel policies.
  */
 export const ACL_Replicate = method('ACL.Replicate', readsShared('management'), {
   request: GenericRequest,

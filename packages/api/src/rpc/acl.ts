@@ -45,10 +45,12 @@ export const ACL_Bootstrap = method(
   },
 );
 
+/** RPC that lists ACL policies. */
 export const ACL_ListPolicies = method('ACL.ListPolicies', readsOwnedObjects, {
   request: GenericRequest,
   reply: struct('ACLPolicyListResponse', { Policies: list(ACLPolicyListStub), ...queryMeta }),
 });
+/** RPC that returns one ACL policy by name. */
 export const ACL_GetPolicy = method('ACL.GetPolicy', readsOwnedObjects, {
   request: struct('ACLPolicySpecificRequest', { Name: str, ...queryOptions }),
   reply: struct('SingleACLPolicyResponse', { Policy: ptr(ACLPolicy), ...queryMeta }),
@@ -65,15 +67,18 @@ export const ACL_UpsertPolicies = method('ACL.UpsertPolicies', globalManagementW
   request: struct('ACLPolicyUpsertRequest', { Policies: list(ACLPolicy), ...writeRequest }),
   reply: struct('GenericResponse', { Warnings: list(str), ...writeMeta }),
 });
+/** RPC that deletes ACL policies. */
 export const ACL_DeletePolicies = method('ACL.DeletePolicies', globalManagementWrite, {
   request: struct('ACLPolicyDeleteRequest', { Names: list(str), ...writeRequest }),
   reply: GenericResponse,
 });
 
+/** RPC that lists ACL tokens. */
 export const ACL_ListTokens = method('ACL.ListTokens', readsShared('management', 'list'), {
   request: struct('ACLTokenListRequest', { GlobalOnly: bool, ...queryOptions }),
   reply: struct('ACLTokenListResponse', { Tokens: list(ACLTokenListStub), ...queryMeta }),
 });
+/** RPC that returns one ACL token by accessor ID. */
 export const ACL_GetToken = method('ACL.GetToken', readsOwnedObjects, {
   request: struct('ACLTokenSpecificRequest', { AccessorID: str, ...queryOptions }),
   reply: struct('SingleACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
@@ -83,6 +88,7 @@ export const ACL_ResolveToken = method('ACL.ResolveToken', open, {
   request: struct('ResolveACLTokenRequest', { SecretID: str, ...queryOptions }),
   reply: struct('ResolveACLTokenResponse', { Token: ptr(ACLToken), ...queryMeta }),
 });
+/** RPC that creates or updates ACL tokens. */
 export const ACL_UpsertTokens = method(
   'ACL.UpsertTokens',
   { ...manages, global: 'by-token' },
@@ -91,6 +97,7 @@ export const ACL_UpsertTokens = method(
     reply: struct('ACLTokenUpsertResponse', { ...Tokens.fields, Warnings: opt(list(str)) }),
   },
 );
+/** RPC that deletes ACL tokens. */
 export const ACL_DeleteTokens = method(
   'ACL.DeleteTokens',
   { ...manages, global: 'by-token' },
@@ -110,15 +117,18 @@ export const ACL_ExchangeOneTimeToken = method('ACL.ExchangeOneTimeToken', openW
   reply: struct('OneTimeTokenExchangeResponse', { Token: ptr(ACLToken), ...writeMeta }),
 });
 
+/** RPC that lists ACL roles. */
 export const ACL_ListRoles = method('ACL.ListRoles', readsOwnedObjects, {
   request: GenericRequest,
   reply: struct('ACLRolesListResponse', { ACLRoles: list(ACLRole), ...queryMeta }),
 });
 const oneRole = struct('ACLRoleResponse', { ACLRole: ptr(ACLRole), ...queryMeta });
+/** RPC that returns one ACL role by ID. */
 export const ACL_GetRoleByID = method('ACL.GetRoleByID', readsOwnedObjects, {
   request: struct('ACLRoleByIDRequest', { RoleID: str, ...queryOptions }),
   reply: oneRole,
 });
+/** RPC that returns one ACL role by name. */
 export const ACL_GetRoleByName = method('ACL.GetRoleByName', readsOwnedObjects, {
   request: struct('ACLRoleByNameRequest', { RoleName: str, ...queryOptions }),
   reply: oneRole,
@@ -128,6 +138,7 @@ export const ACL_GetRolesByID = method('ACL.GetRolesByID', readsOwnedObjects, {
   request: struct('ACLRolesByIDRequest', { ACLRoleIDs: list(str), ...queryOptions }),
   reply: struct('ACLRolesByIDResponse', { ACLRoles: map(ACLRole), ...queryMeta }),
 });
+/** RPC that creates or updates ACL roles. */
 export const ACL_UpsertRoles = method('ACL.UpsertRoles', globalManagementWrite, {
   request: struct('ACLRolesUpsertRequest', { ACLRoles: list(ACLRole), ...writeRequest }),
   reply: struct('ACLRolesUpsertResponse', { ACLRoles: list(ACLRole), ...writeMeta }),

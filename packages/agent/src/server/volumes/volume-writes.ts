@@ -25,7 +25,10 @@ import type { VolumeContext } from './context.ts';
 
 type VolumeCall = Args<typeof HostVolume_Create>;
 
-/** Handles `HostVolume.Create` if `made` is set, and otherwise `HostVolume.Register`, for a path that already exists. */
+/**
+ * Handles the RPC `HostVolume.Create`, which provisions a dynamic host volume, if `made` is set, and otherwise
+ * `HostVolume.Register`, which records a path that already exists.
+ */
 export async function upsertHostVolume(
   context: VolumeContext,
   { args, rpc, made }: { readonly args: VolumeCall; readonly rpc: ServerCall; readonly made: boolean },

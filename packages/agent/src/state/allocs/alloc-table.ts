@@ -26,7 +26,10 @@ interface Family {
   lastSlot: number;
 }
 
-/** Summary of a node's allocations, available without iterating over them. */
+/**
+ * Summary of the allocations on one client node, which the allocations table maintains so that readers need not iterate
+ * over them.
+ */
 export interface NodeAllocSummary {
   /** Their total resource use. */
   readonly use: NodeUsage;
@@ -36,7 +39,10 @@ export interface NodeAllocSummary {
 
 const emptyNode: NodeAllocSummary = { use: noNodeUsage, version: {} };
 
-/** The persistent allocations table. Rows live in numbered slots, and the indexes hold slot numbers. */
+/**
+ * The immutable allocations table of the cluster state. Each row has a slot (row number), and the table's indexes hold
+ * those numbers instead of rows.
+ */
 export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #size: number;
   #slots: SparseArray<Allocation>;

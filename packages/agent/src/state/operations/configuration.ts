@@ -46,7 +46,7 @@ export function setAutopilotConfig(
   return true;
 }
 
-/** Creates or updates node pools. Throws for a built-in pool. */
+/** Creates or updates node pools in the cluster state. Throws for a built-in pool. */
 export function upsertNodePools(tx: Tx, pools: readonly NodePool[]): void {
   for (const pool of pools) {
     if (builtInNodePools.some(({ Name }) => Name === pool.Name)) {

@@ -9,7 +9,10 @@ import type { Tx } from '../tx.ts';
 /** Returns the most recently recorded leader, which may have died since. */
 export const lastLeader = (state: StateReader): LeaderRow | undefined => state.get('leaders', leaderKey);
 
-/** Records a new leader. It always writes, which advances the index and fences the previous leader from committing. */
+/**
+ * Records a newly elected leader server in the cluster state. It always writes, which advances the state's index so
+ * that the previous leader can no longer commit.
+ */
 export function recordLeader(tx: Tx, leader: Pick<LeaderRow, 'ServerID' | 'Name' | 'Address'>): void {
   const before = lastLeader(tx);
   tx.put('leaders', {

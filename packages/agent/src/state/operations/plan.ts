@@ -13,7 +13,10 @@ import { storedVersion } from './job/job-version.ts';
 import { reserveCsiVolumes } from './volumes/csi-volume.ts';
 import { claimVolumes } from './volumes/host-volume.ts';
 
-/** The accepted part of a plan, with its job and evaluations. */
+/**
+ * The arguments of the state write that applies a scheduler plan: the part that the leader accepted, with its job and
+ * evaluations.
+ */
 export interface PlanResultInput {
   readonly result: Pick<
     PlanResult,

@@ -56,7 +56,10 @@ function putUse(tx: Tx, name: string, use: QuotaUsage): void {
   tx.put('quotaUsages', { Name: name, Use: use, CreateIndex, ModifyIndex: tx.index });
 }
 
-/** Collects one operation's changes to quota usage, so that they are written once at the end. */
+/**
+ * Collects how one state write changes the resource usage counted against quotas, so that the usage is written once at
+ * the end.
+ */
 export class QuotaChanges {
   readonly #tx: Tx;
   readonly #changes = new Map<string, QuotaUsage>();

@@ -57,7 +57,9 @@ interface SpoolOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Writes a stream of snapshot data to a temporary file below `directory`. */
+/**
+ * Writes a stream of snapshot data to a temporary file below `directory`, hashing it on the way, and returns the file.
+ */
 export async function spool(
   source: Readable,
   directory: string,
@@ -104,7 +106,10 @@ function sha256(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** Packs a spooled state stream into a snapshot archive. The file is complete when the promise resolves. */
+/**
+ * Packs serialized cluster state from a temporary file into a snapshot archive (a gzip tar). The archive is complete
+ * when the promise resolves.
+ */
 export async function packArchive(
   state: SpooledFile,
   meta: { readonly index: number },

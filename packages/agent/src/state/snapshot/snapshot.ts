@@ -94,7 +94,7 @@ export async function inspectArchive(
   });
 }
 
-/** Services needed to restore a snapshot. */
+/** The server components needed to replace the cluster state with the contents of a snapshot archive. */
 export interface RestoreDependencies {
   readonly engine: Pick<StateEngine, 'open' | 'readSnapshot' | 'restore'>;
   readonly store: StateStore;

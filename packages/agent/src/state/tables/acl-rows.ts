@@ -39,7 +39,7 @@ export interface SessionRow {
   readonly ModifyIndex: number;
 }
 
-/** The single row that records the ACL bootstrap. */
+/** The stored record that the ACL system was bootstrapped, which prevents a second bootstrap until it is reset. */
 export interface AclBootstrap {
   /** The index of the latest bootstrap. Writing it to the reset file allows another. */
   readonly ResetIndex: number;

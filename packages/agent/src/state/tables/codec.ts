@@ -31,7 +31,8 @@ export function encodeJson(value: unknown): Uint8Array {
 }
 
 /**
- * Encodes a row for the engine. @param jobText serializes a job, and may cache it for rows of one write that share it
+ * Serializes a row of a cluster state table for the storage engine. @param jobText serializes a job, and may cache it
+ * for rows of one write that share it
  */
 export function encodeRow<N extends TableName>(
   table: N,
@@ -62,7 +63,10 @@ export function cachingJobSerializer(): (job: Job) => string {
 /** Finds the version row an allocation refers to. */
 type FindJobVersion = (key: string) => JobVersion | undefined;
 
-/** Decodes a stored row. `find` resolves an allocation's job version. */
+/**
+ * Deserializes a row of a cluster state table from the storage engine. `find` looks up the job version that an
+ * allocation refers to.
+ */
 export function decodeRow<N extends TableName>(
   table: N,
   value: Uint8Array,
@@ -93,7 +97,7 @@ export function parseJson(what: string, value: Uint8Array): unknown {
   }
 }
 
-/** Key of the job version a stored allocation refers to. */
+/** Returns the primary key, in the job version table, of the job that a stored allocation refers to. */
 export function allocJobVersionKey(alloc: Allocation): string | undefined {
   if (!alloc.Job) return undefined;
   const { CreateIndex, Version } = alloc.Job;

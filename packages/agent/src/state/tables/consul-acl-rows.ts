@@ -17,7 +17,7 @@ export interface CatalogTokenRow extends Omit<CatalogToken, 'SecretID'> {
   readonly SealedSecret?: string;
 }
 
-/** The catalog's ACL objects other than tokens, by kind. */
+/** The types of the Consul ACL objects other than tokens (such as policies, roles and auth methods), keyed by kind. */
 export interface CatalogGrants {
   readonly policy: CatalogPolicy;
   readonly role: CatalogRole;
@@ -30,10 +30,13 @@ export interface CatalogGrants {
     readonly Authorized?: boolean;
   };
 }
-/** The kind of a stored catalog ACL object, such as `policy` or `role`. */
+/** The kind of a stored Consul ACL object, such as `policy` or `role`. */
 export type CatalogGrantKind = keyof CatalogGrants;
 
-/** The stored row of a catalog ACL policy, role, auth method, binding rule or bootstrap marker. */
+/**
+ * The stored row of a Consul ACL policy, role, auth method or binding rule, or of the record that Consul ACLs were
+ * bootstrapped.
+ */
 export interface CatalogGrantRow<K extends CatalogGrantKind = CatalogGrantKind> {
   readonly Kind: K;
   /** that of the object; of an auth method its name */

@@ -26,14 +26,20 @@ export interface ServiceChecksRow {
   readonly Checks: readonly ServiceCheckState[];
 }
 
-/** The index of the last change to any instance of a service, including its checks and its node. */
+/**
+ * The stored modify index of a Consul catalog service, for blocking queries: that of the last change to any of its
+ * instances, their checks or their nodes.
+ */
 export interface ServiceIndexRow {
   /** in small letters; '' : when the last instance of any service went */
   readonly Name: string;
   readonly ModifyIndex: number;
 }
 
-/** Tombstone of a KV key. It advances the index of prefix listings and enforces the lock delay. */
+/**
+ * The marker that a deleted Consul KV key leaves. It wakes blocking queries on the key's prefixes and enforces the lock
+ * delay.
+ */
 export interface KvTombstoneRow {
   readonly Key: string;
   /** everything below it was deleted */

@@ -324,7 +324,10 @@ const tableDefinitions = {
 /** The name of one of a table's secondary indexes. */
 export type IndexName<N extends TableName> = keyof (typeof tableDefinitions)[N]['indexes'] & string;
 
-/** Returns a table's primary key and index functions. */
+/**
+ * Returns the definition of a cluster state table: the functions that compute a row's primary key and secondary index
+ * values.
+ */
 export function definitionOf<N extends TableName>(table: N): TableDefinition<TableRows[N]> {
   return tableDefinitions[table] as unknown as TableDefinition<TableRows[N]>;
 }
@@ -334,7 +337,10 @@ interface IndexEntry<R> extends IndexDefinition<R> {
   readonly watchGroup: string;
 }
 
-/** Returns the name that groups the blocking queries on one secondary index. */
+/**
+ * Returns `<table>@<index>`, the key under which blocking queries that watch a secondary index of a state table are
+ * registered, so that a commit can find and wake them.
+ */
 export function watchGroupOf(table: string, index: string): string {
   return `${table}@${index}`;
 }
@@ -350,7 +356,10 @@ const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = O
   ]),
 );
 
-/** Returns a table's secondary indexes as a precomputed list, since every write iterates over them. */
+/**
+ * Returns the secondary index definitions of a cluster state table. The list is precomputed, since every write iterates
+ * over it.
+ */
 export function indexesOf<N extends TableName>(table: N): readonly IndexEntry<TableRows[N]>[] {
   return indexLists[table] as unknown as readonly IndexEntry<TableRows[N]>[];
 }

@@ -11,8 +11,8 @@ let lastNumber = -1;
 let lastNumberKey = '';
 
 /**
- * Formats a number as a zero-padded, sortable key. The last result is cached, since the rows of one batch share an
- * index.
+ * Formats a number as a zero-padded string that sorts numerically in the keys of state tables. The last result is
+ * cached, since the rows of one batch share an index.
  */
 export function numberKey(value: number): string {
   if (value !== lastNumber) {
@@ -43,12 +43,15 @@ export function csiClaimKey(claim: { Namespace: string; VolumeID: string; AllocI
   return csiVolumeKey(claim.Namespace, claim.VolumeID) + separator + claim.AllocID;
 }
 
-/** Returns the key of a job dispatch request, based on its idempotency token. */
+/**
+ * Returns the state lookup key (namespace, parent job ID and idempotency token) with which a repeated job dispatch
+ * finds the job that it already created.
+ */
 export function dispatchKey(namespace: string, parentId: string, idempotencyToken: string): string {
   return jobKey(namespace, parentId) + separator + idempotencyToken;
 }
 
-/** Job id prefix inside a namespace, for prefix scans over job keys. */
+/** Returns the primary key prefix for scanning the state for a namespace's jobs whose ID starts with a given prefix. */
 export function jobPrefix(namespace: string, idPrefix: string): string {
   return namespace + separator + idPrefix;
 }
@@ -77,12 +80,15 @@ export function submissionKey(namespace: string, jobId: string, version: number)
   return jobKey(namespace, jobId) + separator + numberKey(version);
 }
 
-/** Returns the key prefix of all submitted sources of a job. */
+/** Returns the primary key prefix for scanning the state for the submitted source text of all versions of a job. */
 export function submissionsPrefix(namespace: string, jobId: string): string {
   return jobKey(namespace, jobId) + separator;
 }
 
-/** Returns the index value shared by all instances of a service. */
+/**
+ * Returns the key (namespace and service name) under which the state's secondary index finds all registrations of a
+ * service.
+ */
 export function serviceKey(namespace: string, name: string): string {
   return namespace + separator + name;
 }
@@ -99,7 +105,10 @@ export const silentNodesKey = 'silent';
 /** Key of the single row that records the last gossip key rotation. */
 export const gossipRotationKey = 'gossip';
 
-/** Returns the primary key of a certificate subject of the built-in CA: `<role>/<name>`. */
+/**
+ * Returns the primary key, `<role>/<name>`, of the state's record of an identity that holds certificates of the
+ * built-in CA.
+ */
 export function certSubjectKey(role: string, holder: string): string {
   return `${role}/${holder}`;
 }
@@ -112,7 +121,7 @@ export function variableKey(namespace: string, path: string): string {
   return namespace + separator + path;
 }
 
-/** Returns the primary key of a catalog ACL object: its kind, then its ID or name. */
+/** Returns the primary key of a stored Consul ACL object, such as a policy or role: its kind, then its ID or name. */
 export function catalogGrantKey(kind: string, id: string): string {
   return kind + separator + id;
 }

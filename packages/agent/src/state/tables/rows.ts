@@ -76,7 +76,10 @@ export interface PeriodicLaunch {
   readonly ModifyIndex: number;
 }
 
-/** The single row that identifies the leader. Each new leader replaces it, which fences the previous one. */
+/**
+ * The cluster state's record of which server is the leader. Each new leader replaces it, which prevents the previous
+ * one from committing.
+ */
 export interface LeaderRow {
   readonly ServerID: string;
   /** `<name>.<region>` */

@@ -9,24 +9,28 @@ import { type TableName, type TableRows, tableNames } from './rows.ts';
 
 type Tables = { readonly [N in TableName]: Table<TableRows[N]> };
 
-/** All state tables at one index. */
+/** The contents of all tables of the cluster state (jobs, nodes, allocations and so on) at one commit index. */
 export type TableSet = Tables & { readonly allocs: AllocTable };
-/** A table set whose tables can be replaced by their next versions. */
+/**
+ * A holder of all tables of the cluster state, in which a write replaces an immutable table with its updated version.
+ */
 export type MutableTableSet = { -readonly [N in keyof TableSet]: TableSet[N] };
 
-/** Creates a table set without rows. */
+/** Creates all tables of the cluster state, without any rows. */
 export function emptyTables(): TableSet {
   const empty = (name: TableName): unknown =>
     name === 'allocs' ? new AllocTable(indexesOf(name)) : new TreeTable(indexesOf(name));
   return Object.fromEntries(tableNames.map((name) => [name, empty(name)])) as TableSet;
 }
 
-/** Returns one table of a table set, typed by its name. */
+/** Returns one table of the cluster state by name, with the row type of that table. */
 export function tableOf<N extends TableName>(tables: Tables, name: N): Table<TableRows[N]> {
   return tables[name];
 }
 
-/** Applies a row change by replacing its table with the next version. */
+/**
+ * Inserts, updates or deletes one row of the cluster state, by replacing its immutable table with an updated version.
+ */
 export function changeRow<N extends TableName>(
   tables: MutableTableSet,
   name: N,

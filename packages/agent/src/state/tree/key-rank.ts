@@ -9,8 +9,8 @@ const base = 19;
 const [below, between, above] = [0, 11, 18];
 const weights = Int32Array.from({ length: rankedChars }, (_, at) => base ** (rankedChars - 1 - at));
 /**
- * The number of ranks (see `keyRank`, which maps a B+tree key to a sortable number) that keys with the same first two
- * characters can have.
+ * The size of the numeric range that B+tree keys with the same first two characters occupy, when keys are converted to
+ * sortable numbers (ranks) for fast comparison.
  */
 export const ranksOfTwoChars = base ** (rankedChars - 2);
 

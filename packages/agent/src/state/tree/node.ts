@@ -180,7 +180,9 @@ export function sortLeaf<T>(node: Leaf<T>): Leaf<T> {
   return node;
 }
 
-/** Copies a range of a B+tree node's keys and ranks. */
+/**
+ * Copies a range of a B+tree node's keys, along with their ranks (numbers derived from the keys for fast comparison).
+ */
 export function keysBetween({ keys, ranks }: NodeKeys, from: number, to: number): NodeKeys {
   return { keys: keys.slice(from, to), ranks: ranks.slice(from, to) };
 }

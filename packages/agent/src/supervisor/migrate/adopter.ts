@@ -14,7 +14,10 @@ import { ExecutorClient } from './executor-client.ts';
 
 const run = promisify(execFile);
 
-/** A migrated task whose parent is a Nomad executor. It is stored as JSON. */
+/**
+ * A task that Nomad started and Serai took over during a migration. Its parent process is still a Nomad executor. It is
+ * stored as JSON.
+ */
 export interface AdoptedTask {
   /** The directory for its supervisor files. */
   readonly stateDir: string;

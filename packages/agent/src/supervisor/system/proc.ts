@@ -76,7 +76,10 @@ export function descendantsOf(pid: number, limit: number): number[] {
   return found.slice(0, limit);
 }
 
-/** Returns the processes of a session. It scans every process on the host, so use it sparingly. */
+/**
+ * Returns the live processes of a Unix session (see setsid(2)). It scans every process on the host, so use it
+ * sparingly.
+ */
 export function processesOfSession(session: number): ProcStat[] {
   return listOrEmpty('/proc')
     .filter((name) => /^\d+$/.test(name))

@@ -4,7 +4,10 @@
 import { createHash } from 'node:crypto';
 import type { Dependency } from '../source/dependency.ts';
 
-/** The task's namespace and region, which apply when a template query names none. */
+/**
+ * The task's namespace and region, which apply when the argument of a template function such as `nomadVar` or
+ * `nomadService` names none.
+ */
 export interface QueryDefaults {
   readonly namespace: string;
   readonly region: string;

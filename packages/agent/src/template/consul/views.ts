@@ -130,7 +130,10 @@ export function pairView({ Path, Key, Value }: ConsulKeyPair): GoStruct {
 
 const portOrFloat = (value: number): Value => (Number.isSafeInteger(value) ? value : new GoFloat(value));
 
-/** Converts catalog data to template values. Objects become structs, so reading an unknown field is an error. */
+/**
+ * Converts Consul catalog data to the results of template functions such as `service` and `nodes`. Objects become
+ * structs, so reading an unknown field is an error.
+ */
 export function catalogView(value: unknown): Value {
   if (Array.isArray(value)) return value.map(catalogView);
   const view = fromJson(value, portOrFloat);

@@ -33,7 +33,10 @@ export interface RenderRequest {
   readonly isEnv: boolean;
 }
 
-/** A rendered template, with the dependencies that it used and those still missing. */
+/**
+ * The result that the process that renders task templates returns: the output, the external data (such as secrets) that
+ * the template read, and the data that is not fetched yet.
+ */
 export interface RenderResult {
   /** Empty while anything is missing. */
   readonly bytes: Uint8Array;

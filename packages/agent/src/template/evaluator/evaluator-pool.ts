@@ -12,7 +12,7 @@ interface Queued extends RenderOwner {
   readonly result: PromiseWithResolvers<RenderResult>;
 }
 
-/** A `TemplateEvaluator` that distributes requests fairly over a bounded pool of child processes. */
+/** Renders task templates in a bounded pool of child processes, which it shares fairly among namespaces and jobs. */
 export class EvaluatorPool implements TemplateEvaluator {
   readonly #options: EvaluatorOptions;
   readonly #clock: Clock;

@@ -13,7 +13,7 @@ import {
   templateRenderTimeoutMs,
 } from './limits.ts';
 
-/** How template evaluator processes are started. */
+/** The settings with which the agent starts the child processes that render task templates. */
 export interface EvaluatorOptions {
   /** Path of the script that calls `serveRenderRequests`. */
   readonly entry: string;

@@ -56,7 +56,7 @@ export type ConsulQuery =
   | 'ca-roots'
   | 'ca-leaf';
 
-/** The systems that templates read data from. */
+/** The name of a system that task templates read data from: Nomad, Vault, Consul or the local host. */
 export type SourceName = 'nomad' | 'local' | 'vault' | 'consul';
 
 /** A Vault response as the template function `secret` returns it, with consul-template's field names. */

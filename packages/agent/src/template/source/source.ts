@@ -25,7 +25,10 @@ export interface SourceReading {
   readonly value: unknown;
 }
 
-/** Streams the current and future values of template dependencies from one system, such as Vault. */
+/**
+ * The interface through which task templates watch external data in one system, such as Vault. It streams the current
+ * and future values of each lookup.
+ */
 export interface TemplateSource {
   watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading>;
 }

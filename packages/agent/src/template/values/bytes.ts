@@ -6,7 +6,10 @@ import { isUtf8 } from 'node:buffer';
 
 const escapeBase = 0xdc00;
 
-/** Decodes UTF-8 without loss: invalid bytes become lone surrogates, which `bytesOfText` restores. */
+/**
+ * Converts bytes to a Go template string without loss: UTF-8 is decoded, and invalid bytes become lone surrogates so
+ * that they can be restored.
+ */
 export function textOfBytes(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (isUtf8(buffer)) return buffer.toString('utf8');

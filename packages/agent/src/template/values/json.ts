@@ -24,7 +24,9 @@ export const asFloat: NumberOf = (value) => new GoFloat(value);
 /** Converts a JSON number to Go's `json.Number`, as in Vault secrets: it prints unchanged and acts as a string. */
 export const asJsonNumber: NumberOf = (value) => new GoNumber(String(value));
 
-/** Converts parsed JSON to a template value, using `numberOf` for numbers. */
+/**
+ * Converts parsed JSON to a Go template value. The callback `numberOf` chooses the Go type that represents each number.
+ */
 export function fromJson(value: unknown, numberOf: NumberOf = asFloat, depth = 0): Value {
   if (depth > maxTemplateDepth) throw new Error(`the data is nested deeper than ${maxTemplateDepth} levels`);
   if (typeof value === 'number') return numberOf(value);

@@ -33,13 +33,19 @@ export const maxTemplateCompared = 1_000;
 /** Maximum field width and precision of a template's `printf`. Higher values are clamped. */
 export const maxPrintWidth = 10_000;
 
-/** Throws if a string of this length would exceed `maxTemplateText`. Call it before building the string. */
+/**
+ * Throws if a template function would create a string longer than the limit (`maxTemplateText`). Call it before
+ * building the string.
+ */
 export function checkStringLength(length: number): void {
   if (length > maxTemplateText)
     throw new Error(`the text would be longer than ${maxTemplateText} characters`);
 }
 
-/** Throws if a list of this length would exceed `maxTemplateList`. Call it before building the list. */
+/**
+ * Throws if a template function would create a list with more items than the limit (`maxTemplateList`). Call it before
+ * building the list.
+ */
 export function checkListLength(length: number): void {
   if (length > maxTemplateList) throw new Error(`the list would be longer than ${maxTemplateList} items`);
 }

@@ -5,7 +5,10 @@
 const token =
   /\\Q[\s\S]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[\s\S]|\[\^?\]?(?:\[:\^?\w+:\]|\\[\s\S]|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
 
-/** Estimates the size of a regular expression with its counted repetitions expanded. Nested ones multiply. */
+/**
+ * Estimates the number of elements in a template's regular expression once counted repetitions such as `a{50}` are
+ * expanded, so that oversized patterns can be rejected before compiling. Nested repetitions multiply.
+ */
 export function expandedSize(pattern: string): number {
   const outer: number[] = [];
   /** Size of the current group so far, and of its last element. */

@@ -5,7 +5,10 @@ import { RE2JS } from 're2js';
 import { checkStringLength, maxTemplateMatched } from './limits.ts';
 import { expandedSize } from './pattern-size.ts';
 
-/** The `weight` of template functions that match a regular expression: their cost relative to copying the input. */
+/**
+ * The factor by which template functions that match a regular expression count more heavily against a template's
+ * evaluation step limit than functions that only copy their input.
+ */
 export const patternWeight = 32;
 
 type Matcher = ReturnType<RE2JS['matcher']>;
@@ -18,7 +21,10 @@ export const maxTemplatePattern = 4_096;
  */
 export const maxExpandedPattern = 20_000;
 
-/** Compiles an RE2 pattern and returns a matcher for `text`. @throws Error if it is invalid or either is too large */
+/**
+ * Compiles a template function's RE2 regular expression and returns a matcher for `text`.
+ * @throws Error if it is invalid or either is too large
+ */
 export function compilePattern(pattern: string, text: string): Matcher {
   if (pattern.length > maxTemplatePattern || expandedSize(pattern) > maxExpandedPattern)
     throw new Error(
@@ -43,7 +49,10 @@ export interface RegexMatch {
   readonly group: (name: string) => string;
 }
 
-/** Yields all matches of a pattern. As in Go, an empty match directly after another match is skipped. */
+/**
+ * Yields all matches of a template function's regular expression in a text. As in Go, an empty match directly after
+ * another match is skipped.
+ */
 export function* matchesOf(pattern: string, text: string): Generator<RegexMatch> {
   const matcher = compilePattern(pattern, text);
   let last = -1;
@@ -65,7 +74,10 @@ export function* matchesOf(pattern: string, text: string): Generator<RegexMatch>
   }
 }
 
-/** Replaces all matches of a pattern. Unless `literal` is set, `$1`, `${name}` and `$$` in `to` are expanded. */
+/**
+ * Replaces all matches of a template function's regular expression in a text. Unless `literal` is set, `$1`, `${name}`
+ * and `$$` in `to` are expanded.
+ */
 export function replaceMatches(pattern: string, text: string, to: string, literal = false): string {
   const parts: string[] = [];
   let [at, length] = [0, 0];

@@ -13,7 +13,10 @@ export function trimCutset(text: string, cutset: string): string {
   return characters.slice(from, to).join('');
 }
 
-/** Splits a string, and fails before it has built more parts than a list may have. */
+/**
+ * Splits a string at a separator for a template function. Throws if there are more parts than a template's list size
+ * limit allows.
+ */
 export function splitText(text: string, by: string): string[] {
   const parts = text.split(by, maxTemplateList + 1);
   checkListLength(parts.length);
@@ -25,7 +28,10 @@ export function trimSuffix(text: string, end: string): string {
   return end !== '' && text.endsWith(end) ? text.slice(0, -end.length) : text;
 }
 
-/** Replaces every occurrence, like Go's `strings.ReplaceAll`, within the string size limit. */
+/**
+ * Replaces every occurrence of a substring for a template function, like Go's `strings.ReplaceAll`. The result must fit
+ * a template's string size limit.
+ */
 export function replaceAll(text: string, from: string, to: string): string {
   if (to.length > from.length) checkStringLength(text.length + (text.split(from).length + 1) * to.length);
   if (from !== '') return text.replaceAll(from, () => to);

@@ -15,7 +15,10 @@ export interface CaSigner {
 /** The requested lifetime of one year. Vault shortens it to the engine's maximum. */
 const askedTtl = '8760h';
 
-/** Returns a signer that uses the Vault PKI engine mounted at `path`. */
+/**
+ * Returns an external CA that signs the region's intermediate CA certificate with the Vault PKI engine mounted at
+ * `path`.
+ */
 export function vaultSigner(path: string, vaults: () => VaultClusters, ttl = askedTtl): CaSigner {
   const mount = path.replace(/^\/+|(?<!\/)\/+$/g, '');
   const signing = [mount, 'root', 'sign-intermediate'].join('/');

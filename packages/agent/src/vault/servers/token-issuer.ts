@@ -186,7 +186,10 @@ export class VaultTokenIssuer {
   }
 }
 
-/** Returns the backoff after failed token renewals, capped to leave time for another attempt before expiry. */
+/**
+ * Returns the delay in milliseconds before a server retries a failed renewal of its Vault token, capped to leave time
+ * for another attempt before expiry.
+ */
 export function renewBackoffMs(failures: number, leftMs: number, random: number): number {
   if (leftMs <= 0) return withJitter(2 * renewBackoff.maxMs, renewBackoff.jitter, random);
   const grown = jitteredBackoffMs(renewBackoff, failures, random);

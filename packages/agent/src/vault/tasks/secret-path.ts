@@ -52,8 +52,8 @@ export function secretApiPath(path: string, mount: VaultMount, part: 'data' | 'm
 }
 
 /**
- * Returns the path with `data/` doubled, where `vault kv put secret/data/x` stores a secret, or undefined if that
- * mistake can't apply.
+ * Returns a Vault KV version 2 path with `data/` doubled, which is where a mistaken `vault kv put secret/data/x` stores
+ * the secret. Returns undefined if that mistake can't apply to the path.
  */
 export function doubledDataPath(path: string, mount: VaultMount): string | undefined {
   const start = `${mount.path}data/`;

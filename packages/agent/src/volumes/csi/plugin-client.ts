@@ -165,7 +165,7 @@ function withoutSecrets(said: string, request: object): string {
     .reduce((text, secret) => text.replaceAll(secret, '[redacted]'), said);
 }
 
-/** Sanitizes a plugin's message: one line of bounded length without control characters. */
+/** Makes a CSI plugin's message safe to display: one line of bounded length without control characters. */
 export function sanitizePluginMessage(said: string): string {
   const line = said.replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ').trim();
   return line.length > maxPluginMessageLength ? `${line.slice(0, maxPluginMessageLength)}…` : line;

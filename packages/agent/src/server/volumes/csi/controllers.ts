@@ -12,7 +12,10 @@ import type { VolumeContext } from '../context.ts';
 /** Maximum number of CSI controllers tried for one call while they are unreachable. After that, the call fails. */
 const maxControllers = 3;
 
-/** A CSI controller RPC, as its server-side and client-side methods. */
+/**
+ * The pair of RPC methods for one CSI controller operation: `from` is called on a server, which forwards it as `to` to
+ * a client that runs the controller plugin.
+ */
 export interface ControllerCall<M extends RpcMethod> {
   readonly from: M;
   readonly to: RpcMethod;

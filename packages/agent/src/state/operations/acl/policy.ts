@@ -14,7 +14,10 @@ const maxAclPolicies = 20_000;
 export const aclPolicy = (state: StateReader, name: string): ACLPolicy | undefined =>
   state.get('aclPolicies', name);
 
-/** Identifies a workload: a task, a group or a job. Parts that do not apply are ''. */
+/**
+ * The namespace, job, group and task by which a workload is matched with the ACL policies attached to it. Parts that do
+ * not apply are ''.
+ */
 export interface Workload {
   readonly namespace: string;
   /** The parent's ID for a dispatched or periodic job. */

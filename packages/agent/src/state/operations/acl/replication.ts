@@ -22,7 +22,10 @@ import type { Tx } from '../../tx.ts';
 import { deleteNamespaces, deleteNodePools, upsertNamespaces, upsertNodePools } from '../configuration.ts';
 import { deleteQuotas, upsertQuotas } from '../quota.ts';
 
-/** All objects that are replicated from the authoritative region to the others. */
+/**
+ * The ACL objects and other global objects, such as namespaces, that the authoritative region replicates to the other
+ * regions.
+ */
 export interface GlobalAcl {
   readonly policies: readonly ACLPolicy[];
   readonly roles: readonly ACLRole[];
@@ -46,7 +49,10 @@ export const globalTables = [
 
 const builtIn: ReadonlySet<string> = new Set(builtInNodePools.map(({ Name }) => Name));
 
-/** Reads all objects that are replicated between regions. */
+/**
+ * Reads from the state the ACL objects and other global objects, such as namespaces, that are replicated between
+ * regions.
+ */
 export function globalAcl(state: StateReader): GlobalAcl {
   return {
     policies: [...state.list('aclPolicies')],

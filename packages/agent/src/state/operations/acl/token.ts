@@ -29,12 +29,12 @@ export function isTokenExpired(token: Pick<AclTokenRow, 'ExpirationTime'>, nowMs
   return token.ExpirationTime !== null && Date.parse(token.ExpirationTime) <= nowMs;
 }
 
-/** Returns a token's roles, skipping those that no longer exist. */
+/** Returns the ACL roles that an ACL token links to, skipping those that no longer exist. */
 export function rolesOf(state: StateReader, token: Pick<AclTokenRow, 'Roles'>): ACLRole[] {
   return (token.Roles ?? []).flatMap(({ ID }) => aclRole(state, ID) ?? []);
 }
 
-/** An ACL token row before it gets its indexes. */
+/** An ACL token to store in the state, before its create and modify indexes are assigned. */
 export type NewAclToken = Omit<AclTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**

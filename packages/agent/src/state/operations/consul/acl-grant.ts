@@ -7,10 +7,10 @@ import type { CatalogGrantKind, CatalogGrantRow, CatalogGrants } from '../../tab
 import { catalogGrantKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 
-/** Maximum total number of catalog ACL policies, roles, auth methods and binding rules. Creating more fails. */
+/** Maximum total number of Consul ACL policies, roles, auth methods and binding rules. Creating more fails. */
 export const maxCatalogGrants = 50_000;
 
-/** Looks up a catalog ACL policy, role, auth method or binding rule (a grant) by ID. */
+/** Looks up a Consul ACL policy, role, auth method or binding rule in the state by ID. */
 export function catalogGrant<K extends CatalogGrantKind>(
   state: StateReader,
   kind: K,
@@ -19,7 +19,7 @@ export function catalogGrant<K extends CatalogGrantKind>(
   return state.get('catalogGrants', catalogGrantKey(kind, id))?.Value as CatalogGrants[K] | undefined;
 }
 
-/** Looks up a catalog ACL policy or role by name. */
+/** Looks up a Consul ACL policy or role in the state by name. */
 export function catalogGrantByName<K extends CatalogGrantKind>(
   state: StateReader,
   kind: K,
@@ -30,13 +30,16 @@ export function catalogGrantByName<K extends CatalogGrantKind>(
     | undefined;
 }
 
-/** Lists all catalog ACL objects of one kind, such as policies or roles. */
+/** Lists all stored Consul ACL objects of one kind, such as policies or roles. */
 export function catalogGrantsOf<K extends CatalogGrantKind>(state: StateReader, kind: K): CatalogGrants[K][] {
   const rows = state.list('catalogGrants', { prefix: catalogGrantKey(kind, '') });
   return [...rows].map(({ Value }) => Value as CatalogGrants[K]);
 }
 
-/** Creates or updates a catalog ACL policy, role, auth method or binding rule, and returns it with its indexes set. */
+/**
+ * Creates or updates a Consul ACL policy, role, auth method or binding rule, and returns it with its create and modify
+ * indexes set.
+ */
 export function putCatalogGrant<K extends Exclude<CatalogGrantKind, 'bootstrap'>>(
   tx: Tx,
   row: CatalogGrantRow<K>,
@@ -53,7 +56,7 @@ export function putCatalogGrant<K extends Exclude<CatalogGrantKind, 'bootstrap'>
   return Value;
 }
 
-/** Deletes a catalog ACL policy, role, auth method or binding rule. */
+/** Deletes a Consul ACL policy, role, auth method or binding rule from the state. */
 export function deleteCatalogGrant(tx: Tx, kind: CatalogGrantKind, id: string): void {
   tx.delete('catalogGrants', catalogGrantKey(kind, id));
 }

@@ -8,18 +8,18 @@ import { catalogGrantKey } from '../../tables/keys.ts';
 import type { Tx } from '../../tx.ts';
 import { catalogGrant, catalogGrantsOf, deleteCatalogGrant } from './acl-grant.ts';
 
-/** Maximum number of catalog ACL tokens, including those from logins. Creating more fails. */
+/** Maximum number of Consul ACL tokens, including those from logins. Creating more fails. */
 export const maxCatalogTokens = 1_000_000;
 /**
  * Maximum number of expired catalog ACL tokens deleted each time a token is written. The rest waits for later writes.
  */
 const maxExpired = 100;
 
-/** Looks up a catalog ACL token by accessor ID. */
+/** Looks up a Consul ACL token in the state by accessor ID. */
 export const catalogToken = (state: StateReader, accessorId: string): CatalogTokenRow | undefined =>
   state.get('catalogTokens', accessorId);
 
-/** Looks up a catalog ACL token by the hash of its secret. */
+/** Looks up a Consul ACL token in the state by the hash of its secret. */
 export const catalogTokenByHash = (state: StateReader, hash: string): CatalogTokenRow | undefined =>
   hash === '' ? undefined : state.byIndex('catalogTokens', 'secret', hash)[0];
 
@@ -29,11 +29,11 @@ export const isCatalogTokenExpired = (
   nowMs: number,
 ): boolean => token.ExpirationTime !== undefined && Date.parse(token.ExpirationTime) <= nowMs;
 
-/** A catalog ACL token to store, before its indexes are assigned. */
+/** A Consul ACL token to store in the state, before its create and modify indexes are assigned. */
 export type NewCatalogToken = Omit<CatalogTokenRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /**
- * Creates or updates a catalog ACL token, and deletes some expired ones.
+ * Creates or updates a Consul ACL token, and deletes some expired ones.
  * @throws AppError if another token has the secret
  */
 export function putCatalogToken(tx: Tx, token: NewCatalogToken, nowMs: number): CatalogTokenRow {
@@ -76,7 +76,7 @@ export function bootstrapCatalogAcl(
   return putCatalogToken(tx, token, at.nowMs);
 }
 
-/** Deletes a catalog auth method, its binding rules and the tokens that it issued. */
+/** Deletes a Consul ACL auth method, its binding rules and the tokens that it issued. */
 export function deleteCatalogAuthMethod(tx: Tx, name: string): void {
   for (const rule of catalogGrantsOf(tx, 'binding-rule'))
     if (rule.AuthMethod === name) deleteCatalogGrant(tx, 'binding-rule', rule.ID);

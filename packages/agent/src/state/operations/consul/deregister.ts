@@ -6,7 +6,7 @@ import type { Tx } from '../../tx.ts';
 import { touchService, touchServicesOf } from './service-index.ts';
 import { endSessionsOf } from './session.ts';
 
-/** Removes a check from the catalog, and invalidates the sessions that depend on it. */
+/** Removes a health check from the Consul catalog, and invalidates the Consul sessions that depend on it. */
 export function removeCheck(
   tx: Tx,
   of: { readonly node: string; readonly check: string },

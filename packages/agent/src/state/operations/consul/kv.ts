@@ -8,12 +8,15 @@ import type { StateReader } from '../../reader.ts';
 import type { KvTombstoneRow } from '../../tables/consul-rows.ts';
 import type { Tx } from '../../tx.ts';
 
-/** The fields of a KV pair that a write sets. */
+/** The fields of a Consul KV pair that the writer supplies, as opposed to those that the store maintains. */
 export type KvInput = Pick<KvPair, 'Key' | 'Value' | 'Flags' | 'LongFlags'>;
 
 /** Maximum number of KV keys that one operation deletes. The rest of a larger tree is deleted by further operations. */
 export const maxKeysDeletedAtOnce = 1_000;
-/** Time in milliseconds for which a KV tombstone is kept. By then, every blocking query has been repeated. */
+/**
+ * Time in milliseconds for which the tombstone (deletion marker) of a Consul KV key is kept. By then, every blocking
+ * query has been repeated.
+ */
 export const kvTombstoneTtlMs = 15 * 60_000;
 
 /**
@@ -157,7 +160,8 @@ export function deleteExpiredTombstones(tx: Tx, nowMs: number): number {
 }
 
 /**
- * Returns the index of the last change below a KV prefix, or of the last change at all if the prefix never had keys.
+ * Returns the index for blocking queries on a Consul KV prefix: that of the last change below it, or of the last change
+ * at all if the prefix never had keys.
  */
 export function treeIndex(state: StateReader, prefix: string, pairs: readonly KvPair[]): number {
   let index = 0;

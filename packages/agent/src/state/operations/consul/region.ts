@@ -16,7 +16,7 @@ import type { Tx } from '../../tx.ts';
 import { removeCheck, removeNode, removeService } from './deregister.ts';
 import { putCheck, putNode, putService } from './register.ts';
 
-/** A server or client of the region, as it is mirrored into the catalog. */
+/** A Serai server or client agent, described for its automatic registration as a node in the Consul catalog. */
 export interface CatalogMember {
   readonly id: string;
   readonly name: string;
@@ -33,7 +33,10 @@ export const serfHealth = 'serfHealth';
 /** The catalog service name under which the servers are registered. */
 export const serverService = 'consul';
 
-/** Whether a name denotes the servers' own service, which no job may register. Service names ignore case. */
+/**
+ * Whether a service name is `consul`, under which the servers register themselves in the Consul catalog and which no
+ * job may register. Case is ignored.
+ */
 export const isReservedService = (name: string): boolean => name.toLowerCase() === serverService;
 
 const noCheck = {
@@ -50,7 +53,7 @@ const noCheck = {
 const entryOf = (tx: Tx, id: string): CatalogNodeRow | undefined =>
   tx.byIndex('catalogNodes', 'id', id.toLowerCase())[0];
 
-/** Whether a client node counts as alive in the catalog. */
+/** Whether a client node counts as alive in the Consul catalog: it is neither down nor disconnected. */
 export const isNodeAlive = ({ Status }: Node): boolean => Status !== 'down' && Status !== 'disconnected';
 
 function isDead(tx: Tx, { ID, Node: name }: CatalogNode): boolean {
@@ -76,8 +79,8 @@ function chooseName(
 }
 
 /**
- * Rejects an agent's registration while its name belongs to another client or to a dead member. Its services would be
- * listed with that node's address and health.
+ * Rejects the registration of a Consul catalog node whose name belongs to a client with a different ID or to a dead
+ * cluster member. Its services would be listed with that node's address and health.
  * @throws AppError `conflict`
  */
 export function checkAgentOwnsName(tx: Tx, { ID, Node: name }: CatalogNode): void {
@@ -163,7 +166,10 @@ function serviceOf(of: {
   };
 }
 
-/** Syncs client nodes to the catalog. The name of one that died or was removed passes to a live node with the same name. */
+/**
+ * Updates the Consul catalog's nodes to match the cluster's client nodes. The name of a client that died or was removed
+ * passes to a live client with the same name.
+ */
 export function followNodes(tx: Tx, ids: readonly string[], nowMs: number): void {
   const released = new Set<string>();
   for (const id of ids) {
@@ -206,13 +212,16 @@ function hostOf(address: string): string {
   return address.replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
 }
 
-/** Identifies a job's service registration that is mirrored into the catalog. */
+/** Identifies a Nomad-style service registration of a job, which is copied automatically into the Consul catalog. */
 export interface OwnService {
   readonly id: string;
   readonly nodeId: string;
 }
 
-/** Syncs a job's service registration to the catalog, or removes it there if it no longer exists. */
+/**
+ * Copies a job's service registration into the Consul catalog, or removes the copy if the registration no longer
+ * exists.
+ */
 export function followService(tx: Tx, { id, nodeId }: OwnService, nowMs: number): void {
   const node = entryOf(tx, nodeId)?.Node.Node;
   if (node === undefined) return;

@@ -11,8 +11,8 @@ import { touchService, touchServicesOf } from './service-index.ts';
 import { endSessionsOf } from './session.ts';
 
 /**
- * The time of a write to the Consul-compatible catalog, and whether it mirrors the region's own nodes or jobs or comes
- * from a user.
+ * Metadata of a write to the Consul catalog: its time, and whether the servers made it automatically for a cluster node
+ * or a job's service, or a user requested it.
  */
 export interface CatalogStamp {
   readonly nowMs: number;
@@ -53,8 +53,8 @@ function attempt(what: string, work: () => void): void {
 const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
 /**
- * Creates the error for an attempt to change a catalog entry that mirrors a job or node. Such a change would be
- * overwritten or would silently diverge.
+ * Creates the error for an attempt to change a Consul catalog entry that the servers generate from a job or cluster
+ * node. Such a change would be overwritten or would silently diverge.
  */
 export const mirroredEntryError = (what: string): AppError =>
   failure(

@@ -11,7 +11,10 @@ import { delayLock, deleteKey } from './kv.ts';
 /** Maximum lock delay in milliseconds, during which a lost lock can't be acquired. A longer one has this effect. */
 const maxLockDelayMs = 60_000;
 
-/** Creates a catalog session. @throws AppError if its node is missing, or one of its checks is missing or critical */
+/**
+ * Creates a Consul session, which can hold KV locks.
+ * @throws AppError if its node is missing, or one of its checks is missing or critical
+ */
 export function createSession(tx: Tx, session: CatalogSession): CatalogSession {
   if (!tx.get('catalogNodes', catalogNodeKey(session.Node))) throw failure('Missing node registration');
   for (const id of checksOf(session)) {
@@ -30,7 +33,7 @@ function checksOf({ NodeChecks, ServiceChecks }: CatalogSession): string[] {
 
 const failure = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** Ends a catalog session. The keys that it locked are released or deleted, according to its behavior. */
+/** Ends a Consul session. The KV keys that it locked are released or deleted, according to its `Behavior`. */
 export function endSession(tx: Tx, id: string, nowMs: number): void {
   const session = tx.get('catalogSessions', id);
   if (!session) return;
@@ -49,8 +52,8 @@ export function endSession(tx: Tx, id: string, nowMs: number): void {
 }
 
 /**
- * Ends the sessions that depend on a check that became critical or was removed. Without `check`, ends all sessions of
- * the node.
+ * Ends the Consul sessions that depend on a health check that became critical or was removed. Without `check`, ends all
+ * sessions of the node.
  */
 export function endSessionsOf(
   tx: Tx,

@@ -19,7 +19,10 @@ import {
 } from './kv.ts';
 import { putCheck, putNode, putService } from './register.ts';
 
-/** Error for a transaction that was rolled back. `errors` has a `TxnError` for each operation that failed. */
+/**
+ * Error for a Consul transaction (`/v1/txn`) that was rolled back. `errors` has an entry for each operation that
+ * failed.
+ */
 export class TxnRolledBackError extends AppError {
   readonly errors: readonly TxnError[];
   constructor(errors: readonly TxnError[]) {

@@ -16,7 +16,10 @@ export function computeJobStatus(tx: Tx, job: Job, options: { collected?: boolea
   });
 }
 
-/** Collects the jobs whose allocations or evaluations changed in one operation, so that their status can be updated. */
+/**
+ * Collects the jobs whose allocations or evaluations changed in one state write, so that their status (pending, running
+ * or dead) can be recomputed.
+ */
 export class TouchedJobs {
   readonly #tx: Tx;
   readonly #keys = new Map<string, { namespace: string; id: string }>();

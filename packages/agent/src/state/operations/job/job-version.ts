@@ -11,7 +11,10 @@ import type { Tx } from '../../tx.ts';
 /** Default number of versions kept per job (`job_tracked_versions`). */
 export const trackedVersions = 6;
 
-/** Returns the stored job version for an allocation to refer to, and writes it first if the job was purged. */
+/**
+ * Returns the copy of a job in the job version table, which allocations share instead of each storing its own. Stores
+ * it first if it is missing, as after a purge.
+ */
 export function storedVersion(tx: Tx, job: Job): Job {
   const existing = tx.get('jobVersions', jobVersionKey(job));
   if (existing) return existing.Job;
@@ -54,7 +57,10 @@ function keptVersions(job: Job | undefined, rows: readonly JobVersion[], tracked
   return kept;
 }
 
-/** Deletes the submitted source of job versions that are no longer listed. */
+/**
+ * Deletes the stored source text (the submitted job file) of job versions that are no longer in the job's version
+ * history.
+ */
 export function pruneSubmissions(tx: Tx, namespace: string, jobId: string): void {
   const job = tx.job(namespace, jobId);
   for (const submission of tx.jobSubmissions(namespace, jobId)) {

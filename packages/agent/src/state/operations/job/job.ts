@@ -15,7 +15,7 @@ import { pruneSubmissions, pruneVersions } from './job-version.ts';
 import { forgetPeriodicLaunch, syncPeriodicLaunch } from './periodic-launch.ts';
 import { deleteScaling, syncScalingPolicies } from './scaling.ts';
 
-/** The job to register in the state, with its source and the options of the write (see `upsertJob`). */
+/** The arguments of the state write that registers a job: the job, its source text and the registration options. */
 export interface UpsertJob {
   /** Canonical and valid. Version, indexes and status are set here. */
   readonly job: Job;
@@ -117,7 +117,7 @@ function putSubmission(tx: Tx, job: Job, submission: JobSubmission): void {
   });
 }
 
-/** The job to stop in the state, with the time and the evaluations to store with it (see `stopJob`). */
+/** The arguments of the state write that stops a job: which job, the time, and the evaluations to store with it. */
 export interface StopJob {
   readonly namespace: string;
   readonly jobId: string;

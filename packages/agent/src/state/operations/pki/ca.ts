@@ -14,7 +14,7 @@ const maxTrustedRoots = 4;
 /** Maximum number of retired CAs that are still listed. Further ones are deleted. */
 const maxRetiredCas = 16;
 
-/** A CA row before it gets its indexes. */
+/** A certificate authority to store in the cluster state, before its create and modify indexes are assigned. */
 export type NewCaRow = Omit<CaRow, 'CreateIndex' | 'ModifyIndex'>;
 
 /** Returns the cluster's ID and creation time, once they exist. */

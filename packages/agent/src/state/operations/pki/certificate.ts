@@ -17,14 +17,21 @@ interface IssuedLeaf {
   readonly ipAddresses: readonly string[];
 }
 
-/** Finds the record of a certificate subject by role and name. */
+/**
+ * Finds the stored record of an identity that holds certificates of the built-in CA, by its role (such as server or
+ * client) and name.
+ */
 export const findCertSubject = (
   state: StateReader,
   role: string,
   holder: string,
 ): CertSubjectRow | undefined => state.get('pkiHolders', certSubjectKey(role, holder));
 
-/** Returns the record of a certificate subject, if there is one. @throws AppError `denied` if it was revoked */
+/**
+ * Returns the stored record of an identity, such as an agent, that holds certificates of the built-in CA, if there is
+ * one.
+ * @throws AppError `denied` if the identity was revoked
+ */
 export function checkCertSubject(
   state: StateReader,
   role: string,
@@ -35,7 +42,7 @@ export function checkCertSubject(
   return known;
 }
 
-/** Creates the error for a request by a revoked certificate subject. */
+/** Creates the error for a request by an identity, such as an agent, that the built-in CA has revoked. */
 export function revokedError(role: string, holder: string): AppError {
   const again =
     role === 'cli'
@@ -75,14 +82,17 @@ export function recordCertificate(tx: Tx, issued: IssuedLeaf): void {
   });
 }
 
-/** Returns the recorded certificates of one subject. */
+/** Returns the stored records of the certificates that the built-in CA issued to one identity, such as an agent. */
 export const certificatesOf = (
   state: StateReader,
   role: string,
   holder: string,
 ): readonly PkiCertificateRow[] => state.byIndex('pkiCertificates', 'holder', certSubjectKey(role, holder));
 
-/** Iterates over the certificate subjects that are not revoked and whose newest certificate has not expired. */
+/**
+ * Iterates over the identities, such as agents, that hold certificates of the built-in CA, are not revoked, and whose
+ * newest certificate has not expired.
+ */
 export function* liveCertSubjects(state: StateReader, nowMs: number): Generator<CertSubjectRow> {
   for (const holder of state.list('pkiHolders')) {
     if (holder.Revoked === zeroTime && Date.parse(holder.NotAfter) > nowMs) yield holder;

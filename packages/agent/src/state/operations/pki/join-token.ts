@@ -8,7 +8,9 @@ import type { Tx } from '../../tx.ts';
 /** Maximum number of join tokens. Creating more fails, since it indicates a runaway script. */
 const maxJoinTokens = 10_000;
 
-/** Stores a new join token and returns its row. */
+/**
+ * Stores a new join token, with which an agent obtains its first certificate from the built-in CA, and returns its row.
+ */
 export function createJoinTokenRow(
   tx: Tx,
   token: Omit<JoinTokenRow, 'CreateIndex' | 'ModifyIndex'>,

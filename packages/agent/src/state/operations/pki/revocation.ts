@@ -44,7 +44,8 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
 }
 
 /**
- * Revokes all of a subject's certificates and denies it new ones. Returns the revoked serials.
+ * Revokes all certificates that the built-in CA issued to one identity, such as an agent, and denies it new ones.
+ * Returns the revoked serial numbers.
  */
 export function revokeCertSubject(tx: Tx, role: string, holder: string, why: Revocation): string[] {
   const open = certificatesOf(tx, role, holder).filter(({ Revoked }) => Revoked === zeroTime);

@@ -13,13 +13,16 @@ import type { Tx } from '../../tx.ts';
  */
 const maxRootKeys = 64;
 
-/** A root key row before it gets its state and indexes. */
+/**
+ * A root encryption key to add to the keyring, before its lifecycle state and its create and modify indexes are
+ * assigned.
+ */
 export type NewRootKey = Pick<
   RootKeyRow,
   'KeyID' | 'Algorithm' | 'CreateTime' | 'PublishTime' | 'Wrapped' | 'PublicKeys'
 >;
 
-/** Lists all root keys, in every state. */
+/** Lists all root keys of the keyring, which encrypt variables and sign workload identities, whether active or not. */
 export const rootKeys = (state: StateReader): readonly RootKeyRow[] => [...state.list('rootKeys')];
 
 /** Returns the root key that currently encrypts and signs. */
@@ -83,7 +86,10 @@ export function endRekeying(tx: Tx, ids: readonly string[]): void {
   }
 }
 
-/** Replaces a root key's wrapped copies after it was wrapped with the current sealing key. */
+/**
+ * Replaces the stored encrypted copies of a keyring root key, after it was re-encrypted with the current key encryption
+ * key (sealing key).
+ */
 export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<string, string>>): void {
   const key = tx.get('rootKeys', id);
   if (key) put(tx, { ...key, Wrapped: wrapped });

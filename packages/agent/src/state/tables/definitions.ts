@@ -338,8 +338,8 @@ interface IndexEntry<R> extends IndexDefinition<R> {
 }
 
 /**
- * Returns `<table>@<index>`, the key under which blocking queries that watch a secondary index of a state table are
- * registered, so that a commit can find and wake them.
+ * Returns `<table>@<index>`, the key under which the blocking queries that watch a secondary index of a state table are
+ * counted, so that a commit can skip indexes that nobody watches.
  */
 export function watchGroupOf(table: string, index: string): string {
   return `${table}@${index}`;

@@ -38,7 +38,7 @@ export const pageFlags: FlagSpecs = {
   },
 };
 
-/** Converts `pageFlags` to request options. */
+/** Converts the CLI's `-filter`, `-per-page` and `-page-token` flags to the options of an API list request. */
 export function pageOptions(flags: Flags): {
   readonly filter?: string;
   readonly perPage?: number;
@@ -51,7 +51,7 @@ export function pageOptions(flags: Flags): {
   };
 }
 
-/** Returns the hint that shows how to fetch the next page. */
+/** Returns the hint below a paginated CLI listing that shows how to fetch the next page. */
 export function nextPageText(command: string, nextToken: string): string {
   return `\nResults have been paginated. To get the next page run:\n\nserai ${command} -page-token=${nextToken}`;
 }

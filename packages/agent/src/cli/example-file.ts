@@ -5,7 +5,10 @@ import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { CommandContext } from './command.ts';
 
-/** Writes an example file into the working directory. @throws if the file already exists */
+/**
+ * Writes an example specification, such as a job file, into the working directory for a CLI `init` command.
+ * @throws if the file already exists
+ */
 export async function writeExample(
   { cwd }: Pick<CommandContext, 'cwd'>,
   {

@@ -15,7 +15,10 @@ export class CommandFailure extends Error {
   }
 }
 
-/** Awaits `work` and wraps its error in a `CommandFailure` with the given prefix. Cancellations pass through. */
+/**
+ * Awaits a step of a CLI command and, if it fails, throws a `CommandFailure` with the given message prefix, such as
+ * "Error submitting job". Cancellations pass through.
+ */
 export async function attempting<T>(attempt: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -30,7 +33,7 @@ interface Failure {
   readonly hint: string;
 }
 
-/** Returns the message to print for an error, and a hint on how to fix it. */
+/** Returns the message that the CLI prints for a failed command's error, and a hint on how to fix it. */
 export function describeFailure(error: unknown): Failure {
   if (error instanceof CommandFailure) {
     const { message, hint } = describeFailure(error.cause);

@@ -58,7 +58,10 @@ function isSet(value: string | undefined): boolean {
   return value !== undefined && value !== '';
 }
 
-/** Runs a command line in the given context and returns its exit code. Tests call it with their own context. */
+/**
+ * Runs the CLI command that the arguments name, with the given output streams, environment and clock, and returns its
+ * exit code. Tests call it with their own.
+ */
 export async function dispatch(argv: readonly string[], context: CommandContext): Promise<number> {
   const { ui } = context;
   const [first] = argv;

@@ -3,9 +3,9 @@
 
 import { installPaths, readBuildInfo } from '#base';
 
-/** Version of Nomad's API, protocols and files that this one implements; agents announce it to each other. */
+/** The Nomad version whose API, protocols and files Serai implements. Agents announce it to each other. */
 export const nomadVersion = '1.6.5';
-/** Version of Consul’s API, configuration and commands that the catalog implements. */
+/** The Consul version whose API, configuration and commands Serai's built-in service catalog implements. */
 export const consulVersion = '1.16.0';
 
 /** Returns the output of `serai version`. Scripts parse its first two lines. */

@@ -31,7 +31,7 @@ export interface AllocsDependencies
   };
 }
 
-/** Manages the runners of all allocations on this node. */
+/** A client's allocation manager: starts, updates and removes the runners of all allocations on its node. */
 export class Allocs implements LocalAllocs {
   readonly #options: AllocsOptions;
   readonly #deps: AllocsDependencies;

@@ -11,8 +11,8 @@ const nsPerMs = 1_000_000;
 const silenceCheckMs = 1_000;
 
 /**
- * Returns how long in milliseconds the client may be disconnected before it stops an allocation, or undefined for no
- * limit.
+ * Returns an allocation's `stop_after_client_disconnect` in milliseconds: how long its client may be disconnected
+ * before stopping it. Returns undefined for no limit.
  */
 export function disconnectLimitMs(alloc: Allocation): number | undefined {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
@@ -20,13 +20,19 @@ export function disconnectLimitMs(alloc: Allocation): number | undefined {
   return limit === null || limit <= 0 ? undefined : limit / nsPerMs;
 }
 
-/** Whether an allocation must stop after the client has been disconnected for `silentMs`. */
+/**
+ * Whether an allocation must stop because its client has been disconnected for `silentMs`, longer than its
+ * `stop_after_client_disconnect`.
+ */
 export function mustStop(alloc: Allocation, silentMs: number): boolean {
   const limitMs = disconnectLimitMs(alloc);
   return limitMs !== undefined && silentMs > limitMs;
 }
 
-/** Stops allocations whose limit has passed since `heardMs`, the time of the last heartbeat. */
+/**
+ * Runs a client's loop that stops each allocation whose `stop_after_client_disconnect` has passed since `heardMs`, the
+ * time of the last heartbeat.
+ */
 export async function watchDisconnect(
   { clock, allocs, heardMs }: { clock: Clock; allocs: Pick<Allocs, 'runners'>; heardMs: () => number },
   signal: AbortSignal,

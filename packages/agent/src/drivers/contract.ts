@@ -82,7 +82,7 @@ export interface Mount {
   readonly propagation: 'private' | 'host-to-task' | 'bidirectional';
 }
 
-/** A network namespace that outlives the agent. */
+/** A task group's Linux network namespace, which persists across agent restarts. */
 export interface NetworkNamespace {
   /** The namespace file to join. */
   readonly path: string;
@@ -92,7 +92,10 @@ export interface NetworkNamespace {
   readonly hostname: string;
 }
 
-/** A task's address and ports in a network that its driver manages. */
+/**
+ * The IP address and ports that a task driver assigned to a task in a network that it manages, such as a Docker
+ * network.
+ */
 export interface DriverNetwork {
   readonly address: string;
   /** Whether services advertise this address by default. */
@@ -192,6 +195,7 @@ export interface ExitResult {
   readonly logError?: string;
 }
 
+/** The rows and columns of the terminal of an exec session in a task. */
 export interface TerminalSize {
   readonly rows: number;
   readonly columns: number;
@@ -286,5 +290,8 @@ export interface TaskDriver {
   sweep?(isKnown: (allocId: string) => boolean, isRecorded?: IsRecorded): Promise<number>;
 }
 
-/** Whether the client holds a handle for this driver task ID, so that the task runs or may still be recovered. */
+/**
+ * A callback with which a task driver asks whether the client still tracks a task ID, so that the task runs or may
+ * still be recovered and must not be cleaned up.
+ */
 export type IsRecorded = (allocId: string, taskId: string) => boolean;

@@ -26,7 +26,10 @@ export interface Batch {
   readonly grownBytes?: number;
 }
 
-/** Whether a storage engine committed a batch or fenced its writer. */
+/**
+ * The result of committing a write batch to a storage engine: `committed` (durable), or `fenced` if another writer
+ * advanced the index and nothing was written.
+ */
 export type CommitOutcome =
   /** Durable: it survives kill -9 and power loss. */
   | 'committed'
@@ -53,7 +56,10 @@ export interface RowsAt {
   readonly rows: AsyncIterable<Row>;
 }
 
-/** The maximum size of a batch for a storage engine. The write loop closes a batch before it exceeds this. */
+/**
+ * The maximum number of row changes and bytes that a storage engine accepts in one atomic write batch. The server's
+ * write loop closes a batch before it exceeds this.
+ */
 export interface BatchLimits {
   readonly maxChanges: number;
   readonly maxBytes: number;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Splits the command line that a shell passes for completion.
 
-/** A partial command line, split into words up to the cursor. */
+/** A partial command line for shell completion, split into words up to the cursor. */
 export interface TypedLine {
   /** The complete words after the executable's name. */
   readonly before: readonly string[];

@@ -13,7 +13,10 @@ export const completionTimeoutMs = 1_500;
  */
 export const maxCandidates = 200;
 
-/** Fetches the IDs or names of one kind of object that start with a prefix. Returns none on an error or timeout. */
+/**
+ * Fetches shell completion candidates from the agent: the IDs or names of one kind of API object, such as jobs, that
+ * start with a prefix. Returns none on an error or timeout.
+ */
 export async function objectNames(
   client: ApiClient,
   of: { readonly kind: ObjectKind; readonly prefix: string },

@@ -21,7 +21,7 @@ export type ObjectKind =
   | 'servers'
   | 'all';
 
-/** What can complete the current word: fixed words, and objects to fetch from the agent. */
+/** The candidates for the current word in shell completion: fixed words, and API objects to fetch from the agent. */
 export interface CompletionPlan {
   /** Matching candidates that are known without a request. */
   readonly words: readonly string[];

@@ -20,7 +20,10 @@ export interface Api {
   readonly namespaceGiven: boolean;
 }
 
-/** Creates the API client from the flags, environment and saved context. The first request opens the connection. */
+/**
+ * Creates the CLI's API client from the flags, the environment and the saved address and credentials. The first request
+ * opens the connection.
+ */
 export function connect(context: CommandContext, flags: Flags): Api {
   const settings = apiSettings(flags, context.env);
   const transport = withRateLimitRetries(context.transport ?? transportOf(settings, context), context);

@@ -9,7 +9,10 @@ const retryWindowMs = 20_000;
 /** Delay between attempts, in milliseconds. */
 const retryDelayMs = 200;
 
-/** Retries `work` for up to 20 seconds while it fails with a TLS error. Other errors are thrown immediately. */
+/**
+ * Retries a CLI request for up to 20 seconds while it fails with a TLS error, as it does briefly after a snapshot
+ * restore changes the cluster's CA. Other errors are thrown immediately.
+ */
 export async function retryDuringCaChange<T>(clock: Clock, work: () => Promise<T>): Promise<T> {
   const deadlineMs = clock.monotonicMs() + retryWindowMs;
   for (;;) {

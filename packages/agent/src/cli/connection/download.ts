@@ -27,7 +27,7 @@ export function isRemoteSource(source: string): boolean {
   );
 }
 
-/** The text of a downloaded file and its display name. */
+/** The text and display name of a file, such as a job file, that the CLI downloaded from a URL. */
 export interface RemoteFile {
   readonly text: string;
   /** The URL without its query, for messages and for detecting the file's format. */

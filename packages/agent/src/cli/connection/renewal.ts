@@ -31,7 +31,8 @@ const maxLabelLength = 100;
 const maxLabels = 50;
 
 /**
- * Renews the saved context's client certificate, or replaces it if it has expired. Throws only in the latter case.
+ * Renews the client certificate in the CLI's saved credentials, or replaces it if it has expired. Throws only in the
+ * latter case.
  */
 export async function renewContext(
   saved: SavedContext,
@@ -76,7 +77,10 @@ async function renewCertificate(saved: SavedContext, clock: Clock): Promise<void
   }
 }
 
-/** Saves a CLI context with a new key and certificate, requested with the certificate of the local server. */
+/**
+ * Saves the CLI's default address and credentials with a new key and client certificate, which it requests by
+ * authenticating with the local server's own certificate.
+ */
 export async function saveContext(
   context: Pick<SavedContext, 'directory' | 'address' | 'region' | 'serverName' | 'dataDir' | 'token'>,
 ): Promise<SavedContext> {

@@ -17,7 +17,8 @@ import type { SavedContext } from '../context/saved-context.ts';
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
 /**
- * Returns a transport that fails over to the other known servers, and refreshes their cached list when it is stale.
+ * Wraps the CLI's HTTP transport so that it fails over to the cluster's other known servers, and refreshes their cached
+ * list when it is stale.
  */
 export function withServerFailover(
   saved: Pick<SavedContext, 'address' | 'directory'>,

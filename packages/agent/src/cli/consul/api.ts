@@ -246,7 +246,10 @@ function addressOf(given: string, secure: boolean): string {
   return /^[a-z]+:\/\//.test(address) ? address : `${secure ? 'https' : 'http'}://${address}`;
 }
 
-/** Resolves an argument that is a literal value, `@file`, or `-` for standard input. */
+/**
+ * Returns the text that an argument of a `consul` command stands for: a literal value, the contents of `@file`, or
+ * standard input for `-`.
+ */
 export async function given(context: CommandContext, value: string): Promise<string> {
   if (value === '-') return await context.readInput('-');
   return value.startsWith('@') ? await context.readInput(value.slice(1)) : value;

@@ -20,9 +20,9 @@ export interface ConsulConnection {
 }
 
 /**
- * Connects with the saved context's certificate and token. Returns undefined if there is no such context, or if its
- * agent is not what responds at the address.
- * @param address the URL that the user set, or undefined for this machine's catalog
+ * Connects a `consul` command with the certificate and token that `serai up` saved for the CLI. Returns undefined if
+ * none were saved, or if a different agent responds at the address.
+ * @param address the URL that the user set, or undefined for this machine's Consul-compatible API
  */
 export async function connectWithContext(
   context: Pick<CommandContext, 'env' | 'clock' | 'ui' | 'signal'>,

@@ -32,7 +32,9 @@ export const formatFlags: FlagSpecs = {
   meta: { kind: 'bool', help: 'Also show the hash and the indexes.' },
 };
 
-/** Prints a value as JSON or with `pretty`, according to the -format flag. */
+/**
+ * Prints the result of a `consul acl` command as JSON or with the formatter `pretty`, according to the -format flag.
+ */
 export function printFormatted<T>(
   { flags, print }: ConsulCall,
   value: T,

@@ -13,7 +13,7 @@ const maxServers = 16;
 /** How long the list stays fresh, in milliseconds. An empty list expires sooner, as more servers may be joining. */
 const freshMs = { some: 300_000, none: 10_000 } as const;
 
-/** The failover servers cached in the CLI context. */
+/** The cluster's servers that the CLI can fail over to, cached with its saved address and credentials. */
 export interface KnownServers {
   /** URLs of their HTTP APIs */
   readonly others: readonly string[];
@@ -26,7 +26,7 @@ const StoredServers = struct('KnownServers', { others: list(str), at: str });
 const noServers: KnownServers = { others: [], atMs: 0 };
 
 /**
- * Reads the cached failover servers. A missing or corrupt file counts as empty.
+ * Reads the CLI's cached list of servers to fail over to. A missing or corrupt file counts as empty.
  * @throws AppError if others can write it
  */
 export function readKnownServers(directory: string): KnownServers {
@@ -42,13 +42,13 @@ export function readKnownServers(directory: string): KnownServers {
   }
 }
 
-/** Caches the failover servers in the context directory. */
+/** Caches the list of servers that the CLI can fail over to, in the directory of its saved credentials. */
 export async function writeKnownServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
   const stored = { others, at: new Date(atMs).toISOString() };
   await writeFileAtomic(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
 }
 
-/** Whether the cached server list is old enough to be fetched again. */
+/** Whether the CLI's cached list of failover servers is old enough to be fetched again. */
 export function isServerListStale({ others, atMs }: KnownServers, nowMs: number): boolean {
   return nowMs - atMs >= (others.length > 0 ? freshMs.some : freshMs.none);
 }

@@ -8,8 +8,9 @@ import { makeDurableDirectory, type Secret, writeFileAtomic } from '#base';
 import { contextFiles } from './saved-context.ts';
 
 /**
- * Copies the context to a sibling directory and returns that, unless the new credentials are equivalent: the same
- * token or, without one, the same CA. Reads the files directly, so that a damaged context is kept too.
+ * Backs up the CLI's saved address and credentials to a sibling directory and returns that, unless the new credentials
+ * are equivalent: the same token or, without one, the same CA. Reads the files directly, so that damaged ones are kept
+ * too.
  */
 export async function backUpContext(
   directory: string,

@@ -53,7 +53,10 @@ interface ContextTexts {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Returns the directory of the CLI context, or undefined if the environment names no home directory. */
+/**
+ * Returns the directory of the CLI's saved address and credentials, or undefined if the environment names no home
+ * directory.
+ */
 export function contextDirectory(env: Environment): string | undefined {
   const own = env['SERAI_CONTEXT'];
   if (own) return resolve(own);
@@ -63,7 +66,10 @@ export function contextDirectory(env: Environment): string | undefined {
   return home ? join(home, '.config', 'serai') : undefined;
 }
 
-/** Reads the saved CLI context, if any. @throws AppError `invalid` if a file is corrupt or writable by others */
+/**
+ * Reads the CLI's saved address and credentials, if any.
+ * @throws AppError `invalid` if a file is corrupt or writable by others
+ */
 export function readContext(env: Environment): SavedContext | undefined {
   const directory = contextDirectory(env);
   if (directory === undefined) return undefined;
@@ -72,7 +78,9 @@ export function readContext(env: Environment): SavedContext | undefined {
   return text === undefined ? undefined : parseContext(text, directory);
 }
 
-/** Reads the saved CLI context, treating an unreadable one as missing. For commands that replace it. */
+/**
+ * Reads the CLI's saved address and credentials, treating unreadable ones as missing. For commands that replace them.
+ */
 export function readContextIfValid(env: Environment): SavedContext | undefined {
   try {
     return readContext(env);
@@ -81,7 +89,10 @@ export function readContextIfValid(env: Environment): SavedContext | undefined {
   }
 }
 
-/** Reads a file of the CLI context. Returns undefined if it is missing. @throws AppError if others can write it */
+/**
+ * Reads one of the files that hold the CLI's saved address and credentials. Returns undefined if it is missing.
+ * @throws AppError if others can write it
+ */
 export function readContextFile(path: string): string | undefined {
   let fd: number;
   try {
@@ -115,7 +126,10 @@ function damaged(path: string, what: string): AppError {
   );
 }
 
-/** Parses context.json, resolving its paths against `directory` and reading the token file that it names. */
+/**
+ * Parses context.json, the CLI's saved address and credentials, resolving its paths against `directory` and reading the
+ * token file that it names.
+ */
 export function parseContext(text: string, directory: string): SavedContext {
   const path = join(directory, contextFile);
   let value: unknown;
@@ -153,7 +167,10 @@ export function parseContext(text: string, directory: string): SavedContext {
   };
 }
 
-/** Saves a CLI context, replacing the existing one. Writes the PEM files first and context.json last. */
+/**
+ * Saves the CLI's default address and credentials, replacing existing ones. Writes the PEM files first and context.json
+ * last.
+ */
 export async function writeContext(
   context: Omit<SavedContext, 'caCert' | 'clientCert' | 'clientKey' | 'tokenFile'>,
   texts: ContextTexts,

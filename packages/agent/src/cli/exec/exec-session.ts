@@ -17,7 +17,7 @@ const maxUnsentBytes = 256 * 1024;
 /** Exit code after Ctrl-C in a session without a TTY, following shell convention. */
 const interruptedCode = 130;
 
-/** Target and terminal options of an exec session. */
+/** The task to run a command in, and the terminal options, for an `alloc exec` session in the CLI. */
 export interface ExecOptions {
   readonly target: SocketTarget;
   readonly tty: boolean;

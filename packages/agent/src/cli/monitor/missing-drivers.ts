@@ -31,7 +31,10 @@ export interface ExplainedFailures {
   readonly advice: readonly string[];
 }
 
-/** Explains placement failures, naming missing drivers if the token can read the job and the nodes. */
+/**
+ * Adds advice on missing task drivers to the placement failures that the CLI prints, if the token can read the job and
+ * the nodes.
+ */
 export async function explainFailures(
   { api, signal }: { readonly api: Api; readonly signal: CommandContext['signal'] },
   of: { readonly failed: FailedGroups; readonly job: () => Promise<JobDrivers> },

@@ -12,7 +12,7 @@ import { formatJson } from './format.ts';
 export const templateFlag: FlagSpecs = {
   t: { kind: 'text', hint: 'template', help: 'Format the output with a Go template.' },
 };
-/** The `-json` and `-t` flags. */
+/** The CLI's `-json` and `-t` flags, which print a command's result as JSON or through a Go template. */
 export const dataFlags: FlagSpecs = { ...jsonFlag, ...templateFlag };
 
 interface Data {
@@ -21,12 +21,15 @@ interface Data {
   readonly schema?: Schema | undefined;
 }
 
-/** Returns the schema of a route's JSON response. */
+/** Returns the schema of an HTTP API route's JSON response, for printing that response in the CLI. */
 export function schemaOf(route: { readonly response: ResponseSpec }): Schema | undefined {
   return route.response.kind === 'json' ? route.response.schema : undefined;
 }
 
-/** Prints the value as requested by `-json` or `-t`. Returns false, printing nothing, if neither is set. */
+/**
+ * Prints a CLI command's result as JSON (`-json`) or through a Go template (`-t`). Returns false, printing nothing, if
+ * neither flag is set.
+ */
 export async function printData(
   { ui }: Pick<CommandContext, 'ui'>,
   flags: Flags,

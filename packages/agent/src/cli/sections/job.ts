@@ -69,7 +69,7 @@ export function placementFailureCell(evaluation: Evaluation): string {
   return hasPlacementFailures(evaluation) ? 'true' : 'false';
 }
 
-/** Formats the "Evaluations" section, or '' if there are none. */
+/** Formats the "Evaluations" section of `job status`, or '' if there are none. */
 export function evaluationsText(evals: readonly Evaluation[], { verbose, ui }: DisplayOptions): string {
   if (evals.length === 0) return '';
   const rows = evals.map((e) => [
@@ -117,13 +117,13 @@ export function reschedulingText(
   return `${heading(ui, 'Future Rescheduling Attempts')}\n${formatList([['Task Group', 'Eval ID', 'Eval Time'], ...rows])}`;
 }
 
-/** Formats the "Allocations" section. */
+/** Formats the "Allocations" section of the CLI's status output. */
 export function allocationsText(allocs: readonly AllocListStub[], display: DisplayOptions): string {
   const text = allocs.length === 0 ? 'No allocations placed' : allocationTable(allocs, display);
   return `${heading(display.ui, 'Allocations')}\n${text}`;
 }
 
-/** The fields of an allocation that `allocationTable` shows. */
+/** The fields of an allocation that the CLI shows in one row of an allocation table. */
 export type AllocRow = Pick<
   AllocListStub,
   | 'ID'

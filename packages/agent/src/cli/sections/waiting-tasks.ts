@@ -5,7 +5,7 @@ import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
 import { type DisplayOptions, heading } from './job.ts';
 
-/** Formats the "Waiting Tasks" section, or '' if no task is blocked on a template. */
+/** Formats the "Waiting Tasks" section of the CLI's status output, or '' if no task is blocked on a template. */
 export function waitingTasksText(
   allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[],
   { ui, verbose }: Pick<DisplayOptions, 'ui' | 'verbose'>,

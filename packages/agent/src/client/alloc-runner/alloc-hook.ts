@@ -11,7 +11,7 @@ import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../task/task-events.ts';
 import type { TaskPhase } from '../task/task-view.ts';
 
-/** A task's lifecycle phase and state, as allocation hooks see it. */
+/** A task's name, lifecycle phase and state, as given to the client's allocation setup and teardown steps (hooks). */
 export interface HookedTask {
   readonly name: string;
   readonly phase: TaskPhase;
@@ -19,7 +19,10 @@ export interface HookedTask {
   readonly state: TaskState;
 }
 
-/** What an allocation's hooks may learn about other allocations, such as its predecessor. */
+/**
+ * A client's view of the other allocations on its node, with which a new allocation waits for those that it replaces or
+ * preempts.
+ */
 export interface LocalAllocs {
   /** Resolves when an allocation's tasks have stopped, or immediately if it is not on this node. */
   untilTerminal(allocId: string, signal: AbortSignal): Promise<void>;
@@ -28,7 +31,7 @@ export interface LocalAllocs {
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
-/** The allocation, services and callbacks that an allocation hook receives. */
+/** The allocation, services and callbacks that a client passes to each allocation setup or teardown step (hook). */
 export interface AllocHookContext {
   readonly alloc: Allocation;
   readonly job: Job;

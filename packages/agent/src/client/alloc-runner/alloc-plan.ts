@@ -8,12 +8,12 @@
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import type { TaskView } from '../task/task-view.ts';
 
-/** A task to start or kill. */
+/** The next action of a client's allocation runner: start or kill one named task. */
 export type AllocStep =
   | { readonly kind: 'start'; readonly task: string }
   | { readonly kind: 'kill'; readonly task: string; readonly event: TaskEventDraft | undefined };
 
-/** The state from which an allocation's next steps are planned. */
+/** An allocation's task states and whether it must stop, from which a client decides which tasks to start or kill. */
 export interface AllocView {
   readonly tasks: readonly TaskView[];
   /** Whether the allocation must stop. */

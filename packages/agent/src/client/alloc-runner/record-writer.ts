@@ -17,7 +17,7 @@ export interface RecordWriterDependencies {
   readonly record: () => AllocRecord;
 }
 
-/** Writes an allocation's record to disk, and retries while that fails. */
+/** Writes an allocation's state to the client's state directory, and retries while that fails. */
 export class RecordWriter {
   readonly #deps: RecordWriterDependencies;
   /** Whether a retry is scheduled. */

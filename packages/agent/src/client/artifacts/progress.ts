@@ -15,7 +15,7 @@ export interface Progress {
   readonly totalBytes: number | null;
 }
 
-/** Periodically reports a download's progress through `report` until `stop` is called. */
+/** Periodically reports an artifact download's progress through `report` until `stop` is called. */
 export function followProgress(
   name: string,
   { clock, report }: { readonly clock: Clock; readonly report: (text: string) => void },

@@ -3,7 +3,10 @@
 
 import type { ArtifactDownloader } from '#artifact';
 
-/** A client's artifact downloader and its inspection setting. */
+/**
+ * The downloader for tasks' `artifact` blocks on a client, and whether downloads are checked for links that point
+ * outside the allocation.
+ */
 export interface TaskDownloads {
   readonly downloader: Pick<ArtifactDownloader, 'get'>;
   /** Whether links that point outside the allocation are rejected. */

@@ -17,7 +17,7 @@ import { probe, type ScriptRunner } from './probe.ts';
 /** Maximum number of health checks that run concurrently on a node. Further ones wait. */
 export const maxChecksAtOnce = 64;
 
-/** A check's contribution to its allocation's health. */
+/** Since when a service health check has been healthy, if it is, for deciding its allocation's deployment health. */
 export interface CheckHealth {
   /** Since when it has been healthy, in Unix milliseconds. Undefined while it is not. */
   readonly healthySinceMs: number | undefined;

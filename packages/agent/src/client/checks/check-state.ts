@@ -68,7 +68,10 @@ function countsAsHealthy(kind: CheckKind, { OnUpdate }: Pick<ServiceCheck, 'OnUp
   return kind === 'passing' || (kind === 'warning' && OnUpdate === 'ignore_warnings');
 }
 
-/** Whether an allocation's health depends on a check. */
+/**
+ * Whether a service health check counts toward its allocation's deployment health, which it does unless its `on_update`
+ * is "ignore".
+ */
 export function isAwaited({ OnUpdate }: Pick<ServiceCheck, 'OnUpdate'>): boolean {
   return OnUpdate !== 'ignore';
 }

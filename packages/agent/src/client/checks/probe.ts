@@ -15,7 +15,7 @@ import {
 } from '#checks';
 import type { PlannedCheck } from './planned-check.ts';
 
-/** Runs a command in a task of the allocation, and kills it when the signal aborts. */
+/** Runs a script health check's command in one of an allocation's tasks, and kills it when the signal aborts. */
 export type ScriptRunner = (
   task: string,
   command: readonly string[],

@@ -10,7 +10,10 @@ import { lstat, opendir, readlink, stat } from 'node:fs/promises';
  */
 const maxOpenFiles = 200_000;
 
-/** Returns what the deleted files of these processes use on the file system with this device number. */
+/**
+ * Returns the bytes and inodes still occupied by deleted files that these processes have open or mapped, on the file
+ * system with this device number.
+ */
 export async function deletedFileUsage(
   pids: readonly number[],
   { device, signal }: { readonly device: number; readonly signal: AbortSignal },

@@ -14,15 +14,18 @@ export const maxThresholdBytes = 1024 * mib;
  * there is no pressure.
  */
 const maxThresholdInodes = 100_000;
-/** `ephemeral_disk` has no inode count, so an allocation may have one inode per block of this size. Bytes. */
+/**
+ * The bytes of `ephemeral_disk` size that entitle an allocation to one inode when a client picks allocations to evict
+ * from a full disk. `ephemeral_disk` has no inode count of its own.
+ */
 export const bytesPerInode = 4096;
 /** Nothing is evicted unless allocations together exceed their sizes by this fraction of the threshold. */
 const minExcessFraction = 0.25;
 
-/** What a filesystem can run out of. */
+/** A resource that a client's file system can run out of, causing evictions: bytes or inodes. */
 export type DiskResource = 'bytes' | 'inodes';
 
-/** A disk resource whose free amount is below its threshold. */
+/** A shortage on a client's disk: free bytes or inodes are below the threshold at which allocations are evicted. */
 export interface Pressure {
   readonly resource: DiskResource;
   readonly free: number;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Clock, Metrics } from '#base';
 
-/** Runs a call and records how long it took under `nomad.client.<name>`, also when it fails. */
+/** Runs a client's RPC handler and records its duration as the metric `nomad.client.<name>`, also when it fails. */
 export type Timed = <T>(name: string, work: () => Promise<T> | T) => Promise<T>;
 
 /** Returns a wrapper that records the duration of client RPCs as metrics. */

@@ -14,7 +14,7 @@ export const maxChunkBytes = 64 * 1024;
 /** Interval in milliseconds at which a followed file is polled, for file systems without change notifications. */
 export const pollMs = 200;
 
-/** The result of reading from a followed file. */
+/** The result of one read from an allocation's file that is being followed like `tail -f`. */
 export type FileChunk =
   /** `offset` is the position after the data. */
   | { readonly kind: 'data'; readonly data: Buffer; readonly offset: number }

@@ -3,7 +3,7 @@
 
 import type { RpcStream } from '#rpc';
 
-/** The contents of one frame of a file or log stream. */
+/** The contents of one frame in which a client streams an allocation's file or log to an API caller. */
 export interface FrameFields {
   readonly data?: Buffer;
   readonly file?: string;

@@ -2,8 +2,9 @@
 // The allow and deny lists of the `options` map, under their present and their old names.
 
 /**
- * Returns a predicate for the allowed names of a kind ("driver", "fingerprint"). Without an allowlist, all that are not
- * on the denylist are allowed.
+ * Returns a predicate for whether a client may use a task driver or fingerprinter (`kind` is "driver" or
+ * "fingerprint"), from the allowlist and denylist in `client.options`. Without an allowlist, all that are not on the
+ * denylist are allowed.
  */
 export function nameFilter(
   options: Readonly<Record<string, string>>,

@@ -9,7 +9,10 @@ import type { RpcCaller } from '#rpc';
 /** Timeout in milliseconds for the call. It is short because the agent is shutting down. */
 const timeoutMs = 5_000;
 
-/** Deregisters a node that has no task drivers when its agent leaves. A failure is only logged. */
+/**
+ * Deregisters a node that has no task drivers, and so only serves Consul-compatible service discovery, when its agent
+ * leaves. A failure is only logged.
+ */
 export async function deregisterCatalogOnlyNode(
   { ID, Drivers, SecretID }: Pick<Node, 'ID' | 'Drivers' | 'SecretID'>,
   { region }: { readonly region: string },

@@ -10,7 +10,7 @@ export const maxDynamicKeys = 256;
 /** Maximum length in characters of a dynamic node metadata key or value. Longer ones are rejected. */
 const maxDynamicLength = 1_024;
 
-/** A node's metadata. */
+/** A client node's metadata: the key-value pairs that jobs read as `${meta.*}`. */
 export type Meta = Readonly<Record<string, string>>;
 /** Changes to a node's metadata. A null value removes a key that the configuration sets. */
 export type MetaChanges = Readonly<Record<string, string | null>>;

@@ -39,7 +39,10 @@ export interface ServedAllocDependencies {
   readonly onCheck: () => void;
 }
 
-/** Builds the view of an allocation that its services and checks use. */
+/**
+ * Adapts a running allocation and its tasks to the interface with which the client registers and health-checks its
+ * services.
+ */
 export function servedAlloc(parts: ServedAllocDependencies): ServedAlloc {
   const { region, node, dir, alloc, tasks, onCheck } = parts;
   return {

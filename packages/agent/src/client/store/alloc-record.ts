@@ -52,7 +52,7 @@ export interface AllocSetup {
   readonly networkStatus: AllocNetworkStatus | null;
 }
 
-/** An allocation's setup before any hook has run. */
+/** The initial, empty value of what a client has set up for an allocation (its network status). */
 export const emptySetup: AllocSetup = { networkStatus: null };
 
 /** The persisted state of an allocation, from which the client restores it after a restart. */
@@ -85,18 +85,22 @@ const StoredTaskSetup = struct('setup', {
   network: ptr(struct('network', { path: str, holder: ptr(str), hostname: str })),
 });
 
-/** Serializes an allocation record with a checksum header. */
+/** Serializes an allocation's state, with a checksum header, for the client's state directory. */
 export function encodeRecord(record: AllocRecord, sequence?: number): string {
   const body = JSON.stringify({ ...record, sequence });
   return `${magic}${digest(body)}\n${body}\n`;
 }
 
-/** Parses a stored allocation record. @throws AppError that describes the damage */
+/** Parses an allocation's state from the client's state directory. @throws AppError that describes the damage */
 export function decodeRecord(text: string): AllocRecord {
   return decodeStoredRecord(text).record;
 }
 
-/** Parses a stored allocation record with its sequence number. @throws AppError that describes the damage */
+/**
+ * Parses an allocation's state from the client's state directory, along with its sequence number among the client's
+ * writes.
+ * @throws AppError that describes the damage
+ */
 export function decodeStoredRecord(text: string): StoredRecord {
   const end = text.indexOf('\n');
   const header = text.slice(0, Math.max(0, end));

@@ -8,7 +8,8 @@ import { AppError, writeFileAtomic } from '#base';
 import type { AllocRecord } from './alloc-record.ts';
 
 /**
- * Records `allocDir` as the directory of allocations. A data directory that was moved or copied as a whole passes.
+ * Checks at client startup that a changed `alloc_dir` leaves no running task without its files, and records the new
+ * one. A data directory that was moved or copied as a whole passes.
  * @throws AppError if an unfinished allocation has its files only in the previous directory.
  */
 export async function checkAllocRoot(

@@ -23,7 +23,7 @@ const callTimeoutMs = 330_000;
 /** Maximum number of allocations that a client fetches in one RPC. The rest is fetched in the next. */
 const maxAllocsPerCall = 64;
 
-/** The changes to this node's allocations since the last query. */
+/** The changes to a client's allocations since it last queried the servers for them. */
 export interface AllocChanges {
   readonly diff: AllocDiff;
   /** The added and updated allocations, in full. */

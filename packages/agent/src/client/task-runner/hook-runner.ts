@@ -8,7 +8,9 @@ import { visiblePaths } from '../task/visible-paths.ts';
 import { resolveTaskUser } from './hooks/task-user.ts';
 import type { TaskContext, TaskHook, TaskRun } from './task-hook.ts';
 
-/** Runs the hooks of one task. */
+/**
+ * Runs one task's setup and teardown steps (hooks) on a client: before each start, while it runs, and after it exits.
+ */
 export class HookRunner {
   readonly #hooks: readonly TaskHook[];
   #ended = new AbortController();

@@ -10,8 +10,8 @@ import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../task/task-events.ts';
 
 /**
- * The task, allocation and node that a task hook works on. Other dependencies are passed when the hook is built
- * (hooks/list.ts).
+ * The task, allocation and node that a client's task setup or teardown step (hook) works on. Other dependencies are
+ * passed when the hook is built (hooks/list.ts).
  */
 export interface TaskContext {
   readonly alloc: Allocation;
@@ -51,7 +51,7 @@ export interface TaskRun {
   };
 }
 
-/** A named step in a task's lifecycle. */
+/** A named setup or teardown step that a client runs around a task's process, such as downloading artifacts. */
 export interface TaskHook {
   readonly name: string;
   /**

@@ -158,7 +158,7 @@ export class TaskProcess {
   }
 }
 
-/** Returns the explanation for a driver that has no task networks. */
+/** Returns the message that explains that a task driver does not provide networks for its tasks. */
 export function noNetworksReason(driver: string): string {
   return `the driver "${driver}" does not provide task networks`;
 }

@@ -52,7 +52,10 @@ function taskDirs(name: string): DirSpec[] {
   ];
 }
 
-/** Whether tasks of the driver may reach their directory by its path on the host, as a user other than the agent's. */
+/**
+ * Whether other users need permission to traverse the allocation directories for this driver's tasks: it has no file
+ * system isolation and runs tasks as a default user other than the agent's.
+ */
 export function needsTraversal({ capabilities, defaultUser }: TaskDriver): boolean {
   return capabilities.fsIsolation === 'none' && defaultUser !== '';
 }

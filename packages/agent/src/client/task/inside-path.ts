@@ -4,7 +4,9 @@
 import { posix } from 'node:path';
 import type { VisiblePaths } from './env-builder.ts';
 
-/** A job's path and the directories that it is resolved against. */
+/**
+ * A file path from a job, and the task and allocation directories that a client resolves it against and confines it to.
+ */
 export interface InsidePathInput {
   /** Already interpolated. */
   readonly path: string;

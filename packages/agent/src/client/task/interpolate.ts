@@ -64,7 +64,10 @@ function deep(value: unknown, change: (text: string) => string): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, deep(item, change)]));
 }
 
-/** Splits `env["a.b"]` into `env` and `a.b`. */
+/**
+ * Splits a `${...}` interpolation reference such as `env["a.b"]` into `env` and `a.b`. Returns undefined for other
+ * forms.
+ */
 export function indexedName(name: string): { base: string; key: string } | undefined {
   const match = /^([A-Za-z0-9_.-]+)\["([^"\]]*)"\]$/.exec(name);
   return match ? { base: match[1] ?? '', key: match[2] ?? '' } : undefined;

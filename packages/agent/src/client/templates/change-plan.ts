@@ -6,7 +6,7 @@ import type { Template } from '@serai/api';
 /** A template's `change_script` block. */
 export type ChangeScript = NonNullable<Template['ChangeScript']>;
 
-/** The actions that notify a task of changed templates. */
+/** The restart, signals or scripts that a task gets, according to `change_mode`, after its templates changed. */
 export interface ChangePlan {
   /** A restart makes signals and scripts unnecessary. */
   readonly restart: boolean;
@@ -20,7 +20,7 @@ const nsPerMs = 1_000_000;
 
 type Changed = Pick<Template, 'ChangeMode' | 'ChangeSignal' | 'ChangeScript' | 'Splay'>;
 
-/** Combines the change modes of the changed templates into one plan. */
+/** Combines the `change_mode` settings of a task's changed templates into the restart, signals or scripts to apply. */
 export function planChange(templates: readonly Changed[]): ChangePlan {
   const notifying = templates.filter(({ ChangeMode }) => ChangeMode !== 'noop');
   const restart = notifying.some(({ ChangeMode }) => ChangeMode === 'restart');

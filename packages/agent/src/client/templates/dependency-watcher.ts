@@ -55,7 +55,9 @@ export interface WatchFailure {
   readonly exhausted: boolean;
 }
 
-/** Keeps the latest value of each dependency of a task's templates. */
+/**
+ * Watches the data that a task's templates read, such as variables, services and secrets, and keeps the latest values.
+ */
 export class DependencyWatcher {
   readonly #deps: DependencyWatcherDependencies;
   readonly #watched = new Map<string, Watched>();

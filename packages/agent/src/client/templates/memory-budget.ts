@@ -16,7 +16,7 @@ const maxNamespaceTemplateBytes = 512 * 1024 * 1024;
 
 const mebibytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
 
-/** Tracks and limits template memory per namespace. */
+/** Tracks and limits the memory that task templates use on a client, per Nomad namespace. */
 export class NamespaceBudgets {
   readonly #used = new Map<string, number>();
   readonly #limit: number;
@@ -38,7 +38,7 @@ export class NamespaceBudgets {
   }
 }
 
-/** Tracks and limits the template memory of one task. */
+/** Tracks and limits the memory that one task's `template` blocks use on a client. */
 export class TaskBudget {
   readonly #namespaces: NamespaceBudgets;
   readonly #namespace: string;
@@ -73,7 +73,7 @@ export class TaskBudget {
   }
 }
 
-/** Runs `work`, and names the template in any error that it throws. */
+/** Runs `work` for a task's `template` block, and adds the template's name to any error that it throws. */
 export function forTemplate(name: string, work: () => void): void {
   try {
     work();

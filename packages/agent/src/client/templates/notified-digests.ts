@@ -13,7 +13,10 @@ const keyBytes = 32;
 
 const StoredDigests = struct('digests', { key: str, told: map(str) });
 
-/** The digests of the template output that a task's process has been notified of. */
+/**
+ * Persists digests of the template output that a task was last notified of, so that `change_mode` applies to changes
+ * across an agent restart.
+ */
 export class NotifiedDigests {
   readonly #path: string;
   readonly #key: Buffer;

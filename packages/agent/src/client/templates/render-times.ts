@@ -11,7 +11,7 @@ interface Pending {
   readonly latestMs: number;
 }
 
-/** Decides when each changed template is due for rendering. */
+/** Decides when each of a task's changed templates is due for rendering, according to its `wait` settings. */
 export class RenderTimes {
   readonly #waits: ReadonlyMap<string, WaitSettings>;
   readonly #pending = new Map<string, Pending>();

@@ -8,7 +8,8 @@ import type { DependencyWatcher, WatchFailure } from './dependency-watcher.ts';
 import { forTemplate, type TaskBudget } from './memory-budget.ts';
 
 /**
- * Maximum number of consecutive renderings of a template that discover new dependencies. Each further one is delayed.
+ * Maximum number of times in a row that a task template is rendered without delay while it keeps requesting new data,
+ * such as variables or services. Each further rendering is delayed.
  */
 export const maxUnpacedRenderings = 32;
 const pacingMs = 1_000;

@@ -6,7 +6,7 @@ import type { TaskSetup } from '#drivers';
 import type { SourceName, TemplateSource } from '#template';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 
-/** Creates a template data source for one task. */
+/** Creates, for one task, a source of the data that its templates read, such as Nomad variables or Vault secrets. */
 export type SourceFactory = (context: TaskContext, setup: TaskSetup) => TemplateSource;
 
 /**

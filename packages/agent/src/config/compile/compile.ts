@@ -61,7 +61,7 @@ export interface CompileDependencies {
   readonly minLeafTtlMs?: number | undefined;
 }
 
-/** The compiled configuration, or the errors that prevented it. */
+/** The result of validating the agent configuration: the effective settings, or the errors that prevented them. */
 export interface CompileResult {
   /** Present when nothing is wrong. */
   readonly config: CompiledConfig | undefined;
@@ -69,7 +69,10 @@ export interface CompileResult {
   readonly warnings: readonly Diagnostic[];
 }
 
-/** Compiles a configuration and returns all errors and warnings, including those from loading, instead of throwing. */
+/**
+ * Validates the loaded agent configuration and applies its defaults. Returns all errors and warnings, including those
+ * from loading, instead of throwing.
+ */
 export function checkConfig(raw: RawConfig, dependencies: CompileDependencies): CompileResult {
   const diagnostics = new Diagnostics();
   diagnostics.addAll(raw.diagnostics.list);
@@ -94,7 +97,10 @@ function inFileOrder(diagnostics: readonly Diagnostic[]): Diagnostic[] {
   );
 }
 
-/** Compiles a configuration and returns it with its warnings. @throws AppError `invalid` that lists all errors */
+/**
+ * Validates the loaded agent configuration and returns its effective settings with any warnings.
+ * @throws AppError `invalid` that lists all errors
+ */
 export function compileConfig(
   raw: RawConfig,
   dependencies: CompileDependencies,

@@ -5,7 +5,7 @@
 import type { AgentSettings } from '../schema/agent.ts';
 import type { ConfigProblems } from './problems.ts';
 
-/** Configuration keys that have no effect, each with advice on what to use instead. */
+/** The agent configuration keys that Serai accepts but ignores, each with advice on what to use instead. */
 export const withoutEffect: Readonly<Record<string, string>> = {
   enable_syslog: 'write the log to a file (log_file), or use the systemd journal',
   'telemetry.statsd_address':

@@ -31,7 +31,7 @@ const variables: Readonly<Record<string, string>> = {
 /** The agent configuration keys that environment variables can set. */
 export const environmentKeys: readonly string[] = Object.values(variables);
 
-/** Converts environment variables into the lowest configuration layer. */
+/** Converts environment variables into agent configuration values, which files and flags override. */
 export function environmentLayer(environment: Environment, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   for (const [name, path] of Object.entries(variables)) {

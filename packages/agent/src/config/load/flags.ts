@@ -100,7 +100,9 @@ const vaultKeys = [
   'token',
 ];
 
-/** Flag name to configuration key. The command line takes its list of flags from here. */
+/**
+ * The agent configuration key that each `serai agent` flag sets. The command line takes its list of flags from here.
+ */
 export const configFlags: Readonly<Record<string, string>> = {
   ...plainFlags,
   ...prefixed('consul', consulKeys),
@@ -111,7 +113,7 @@ function prefixed(block: string, keys: readonly string[]): Record<string, string
   return Object.fromEntries(keys.map((key) => [`${block}-${key}`, `${block}.${key.replaceAll('-', '_')}`]));
 }
 
-/** Converts the agent's flags into a configuration layer. */
+/** Converts the agent's command-line flags into configuration values, for merging with those from files. */
 export function flagLayer(flags: AgentFlags, scope: Scope): ConfigNode {
   const root = new ConfigNode();
   const context = { shape: agentShape, scope };

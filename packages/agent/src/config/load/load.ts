@@ -36,7 +36,8 @@ export interface RawConfig {
 }
 
 /**
- * Loads and merges all configuration layers. Errors in files go to the diagnostics, while an unreadable path throws.
+ * Loads and merges the agent configuration from the environment, files and flags. Errors in files go to the
+ * diagnostics, while an unreadable path throws.
  */
 export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles): RawConfig {
   const diagnostics = new Diagnostics();

@@ -5,7 +5,10 @@ import type { Diagnostics } from '#hcl';
 import type { AnyValueField, Shape } from '../schema/field.ts';
 import { type ConfigEntry, ConfigNode } from './node.ts';
 
-/** Merges two configuration layers into a new tree, in which `after` wins. The arguments are not modified. */
+/**
+ * Merges the agent configuration values from two sources, such as files or flags, into a new tree in which `after`
+ * wins. The arguments are not modified.
+ */
 export function mergeNodes(
   before: ConfigNode,
   after: ConfigNode,

@@ -5,7 +5,7 @@ import { block, choice, duration, flag, type Shape, secret } from './field.ts';
 
 const second = 1000;
 
-/** The schema of the `catalog.acl` configuration block. */
+/** The schema of the agent configuration's `catalog.acl` block: the ACL settings of the Consul-compatible API. */
 export const catalogAcl = {
   /** Defaults to the agent's `acl.enabled`. */
   enabled: flag(false, { explicit: true }),

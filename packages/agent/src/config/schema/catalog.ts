@@ -8,7 +8,10 @@ import { between, block, flag, integer, type Shape, stringList, stringMap, text 
 /** -1: off */
 const port = between(-1, 65_535);
 
-/** The schema of the `catalog` configuration block. */
+/**
+ * The schema of the agent configuration's `catalog` block, which sets up the built-in Consul-compatible service
+ * catalog, its HTTP API and DNS.
+ */
 export const catalog = {
   enabled: flag(false),
   /** Allows script checks, including those registered through the API. */

@@ -7,8 +7,8 @@ import type { Attribute, HclObject } from '#hcl';
 import { readDurationMs } from './duration.ts';
 
 /**
- * Describes a configuration key that holds a value. `T` is its compiled type, and `Suffix` is the unit appended to its
- * compiled name, such as `Ms`.
+ * Declares an agent configuration key that holds a value. `T` is the value's parsed type, and `Suffix` is the unit
+ * appended to its property name, such as `Ms`.
  */
 export interface ValueField<T, Suffix extends string = ''> {
   readonly kind: 'value';
@@ -27,7 +27,7 @@ export interface ValueField<T, Suffix extends string = ''> {
   readonly asBlock: boolean;
 }
 
-/** Describes a nested configuration block. */
+/** The declaration of a nested block in the schema of the agent configuration. */
 export interface BlockField<S extends Shape> {
   readonly kind: 'block';
   readonly shape: S;
@@ -55,10 +55,10 @@ export interface OpaqueField {
 // biome-ignore lint/suspicious/noExplicitAny: the table of a block holds fields of every type
 export type AnyValueField = ValueField<any, string>;
 
-/** The declaration of any configuration key or block. */
+/** The declaration of any key or block in the schema of the agent configuration. */
 export type AnyField = AnyValueField | BlockField<Shape> | NamedField<Shape> | OpaqueField;
 
-/** The schema of a configuration block: its keys' declarations by name. */
+/** The schema of a block of the agent configuration: its keys' declarations by name. */
 export interface Shape {
   readonly [key: string]: AnyField;
 }
@@ -82,12 +82,18 @@ type CompiledValue<F> =
         ? Readonly<Record<string, Compiled<S>>>
         : HclObject;
 
-/** The type of a compiled configuration block: all defaults applied, and names in camel case with units. */
+/**
+ * The type of the effective settings of an agent configuration block: all defaults applied, and names in camel case
+ * with units.
+ */
 export type Compiled<S extends Shape> = {
   readonly [K in keyof S as CompiledKey<K, S[K]>]: CompiledValue<S[K]>;
 };
 
-/** The name of a key in the compiled configuration: `heartbeat_grace` is `heartbeatGraceMs`. */
+/**
+ * Returns the property name of an agent configuration key in the effective settings: `heartbeat_grace` is
+ * `heartbeatGraceMs`.
+ */
 export function compiledName(key: string, field: AnyField): string {
   const camel = key.replace(/_([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
   return field.kind === 'value' ? camel + field.suffix : camel;
@@ -124,7 +130,7 @@ function value<T, Suffix extends string>(
   };
 }
 
-/** Declares a string configuration key. */
+/** Declares an agent configuration key that holds a string. */
 export function text(initial = '', extra: Extra<string> = {}): ValueField<string> {
   return value(
     '',
@@ -134,14 +140,14 @@ export function text(initial = '', extra: Extra<string> = {}): ValueField<string
   );
 }
 
-/** Declares a configuration key whose value must be one of `words`. */
+/** Declares an agent configuration key whose value must be one of `words`. */
 export function choice(words: readonly string[], initial: string): ValueField<string> {
   const check = (each: string): string | undefined =>
     words.includes(each) ? undefined : `must be one of ${words.join(', ')}`;
   return text(initial, { check });
 }
 
-/** Declares a configuration key that holds a secret, which diagnostics redact. */
+/** Declares an agent configuration key that holds a secret, which diagnostics redact. */
 export function secret(): ValueField<Secret | null> {
   const read = (attribute: Attribute): Secret | undefined => {
     // Redact it in every diagnostic that quotes this line.
@@ -152,7 +158,7 @@ export function secret(): ValueField<Secret | null> {
   return value('', null, { read, isZero: (each: Secret | null) => !each || each.reveal() === '' }, {});
 }
 
-/** Declares a boolean configuration key. */
+/** Declares an agent configuration key that holds a boolean. */
 export function flag(initial = false, extra: Extra<boolean> = {}): ValueField<boolean> {
   // Otherwise a flag that defaults to true could never be turned off.
   const explicit = extra.explicit ?? initial;
@@ -160,13 +166,13 @@ export function flag(initial = false, extra: Extra<boolean> = {}): ValueField<bo
   return value('', initial, how, { ...extra, explicit });
 }
 
-/** Declares an integer configuration key. */
+/** Declares an agent configuration key that holds an integer. */
 export function integer(initial: number, extra: Extra<number> = {}): ValueField<number> {
   const how = { read: (attribute: Attribute) => attribute.integer(), isZero: (each: number) => each === 0 };
   return value('', initial, how, extra);
 }
 
-/** Declares a configuration key that holds any number. */
+/** Declares an agent configuration key that holds any number. */
 export function float(initial: number, extra: Extra<number> = {}): ValueField<number> {
   const how = { read: (attribute: Attribute) => attribute.number(), isZero: (each: number) => each === 0 };
   return value('', initial, how, extra);
@@ -240,7 +246,7 @@ export function stringMap(
   return value('', initial, how, extra);
 }
 
-/** Declares a nested configuration block. */
+/** Declares a nested block in the schema of the agent configuration. */
 export function block<S extends Shape>(
   shape: S,
   options: { lenient?: boolean; labelled?: boolean; notice?: string } = {},
@@ -259,7 +265,9 @@ export function named<S extends Shape>(shape: S, options: { hidden?: boolean } =
   return { kind: 'named', shape, hidden: options.hidden ?? false };
 }
 
-/** Declares a configuration block whose content is not validated here. */
+/**
+ * Declares a block of the agent configuration whose content another component validates, such as a plugin's `config`.
+ */
 export function opaque(): OpaqueField {
   return { kind: 'opaque' };
 }

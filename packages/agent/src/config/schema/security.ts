@@ -164,7 +164,7 @@ export const keyring = {
   tls_skip_verify: text(''),
 } satisfies Shape;
 
-/** The schema of the `reporting` configuration block. */
+/** The schema of the agent configuration's `reporting` block, which is Nomad's license reporting. */
 export const reporting = {
   address: text(''),
   export_interval: duration(15 * minute),

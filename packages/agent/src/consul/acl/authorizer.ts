@@ -2,8 +2,8 @@
 // The catalog's authorizer interface, in terms of Consul's policies, with one method per resource.
 
 /**
- * A catalog access level. Each includes those before it. `list` applies only to keys, and allows reading a whole prefix
- * at once.
+ * The access that a Consul ACL rule grants. Each level includes those before it. `list` applies only to keys, and
+ * allows reading a whole prefix at once.
  */
 export type AccessLevel = 'deny' | 'read' | 'list' | 'write';
 
@@ -29,7 +29,7 @@ export interface Authorizer {
 
 const order: readonly AccessLevel[] = ['deny', 'read', 'list', 'write'];
 
-/** Whether a granted access level includes the needed one. */
+/** Whether a granted Consul ACL access level, such as write, includes the needed one, such as read. */
 export function allows(has: AccessLevel, needed: Exclude<AccessLevel, 'deny'>): boolean {
   return order.indexOf(has) >= order.indexOf(needed);
 }

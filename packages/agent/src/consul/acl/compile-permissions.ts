@@ -5,7 +5,9 @@
 import { type AccessLevel, type Authorizer, denyAll } from './authorizer.ts';
 import type { ConsulRuleSet, NamedResource, Resource, Rule } from './rule.ts';
 
-/** The result of a catalog access check: the level, and the rule that decided, or none if the default applied. */
+/**
+ * The result of a Consul ACL check: the access level, and the rule that decided, or none if the default policy applied.
+ */
 export interface Decision {
   readonly level: AccessLevel;
   readonly rule?: Rule & { readonly policy: string };

@@ -15,8 +15,8 @@ const plural: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns a lint warning if an exact-name rule was probably meant as something else, such as a prefix. Otherwise
- * returns undefined.
+ * Returns a lint warning if a Consul ACL rule for an exact name was probably meant as something else, such as a prefix.
+ * Otherwise returns undefined.
  */
 export function lintRule(on: Resource, name: string): string | undefined {
   const written = `${on} ${JSON.stringify(name)}`;

@@ -6,7 +6,7 @@ import type { ConsulRuleSet, Resource } from './rule.ts';
 /** Resources whose reads reveal keys, tokens or the cluster's setup. */
 const sensitive: readonly Resource[] = ['keyring', 'acl', 'operator'];
 
-/** Lists every write and every sensitive read that the rules grant, such as `key:write` and `keyring:read`. */
+/** Lists every write and every sensitive read that Consul ACL rules grant, such as `key:write` and `keyring:read`. */
 export function privilegesOf(ruleSets: readonly ConsulRuleSet[]): string[] {
   const granted = ruleSets
     .flatMap(({ rules }) => rules)

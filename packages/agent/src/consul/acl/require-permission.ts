@@ -7,7 +7,7 @@ import { type AccessLevel, type Authorizer, allows } from './authorizer.ts';
 /** A catalog permission, such as `service:write`. */
 export type ConsulPermission = `${Exclude<keyof Authorizer, 'accessorId'>}:${Exclude<AccessLevel, 'deny'>}`;
 
-/** Accessor ID of the token that applies to requests without one. */
+/** Accessor ID of Consul's anonymous ACL token, which applies to requests without a token. */
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 /** Whether an authorizer grants a catalog permission. `name` is the resource's name, if it has one. */
@@ -16,7 +16,7 @@ export function hasPermission(permissions: Authorizer, right: ConsulPermission, 
   return allows(permissions[on](name), needed);
 }
 
-/** Requires a catalog permission. @throws AppError `denied` */
+/** Checks that a Consul ACL token grants a permission, such as `service:write`. @throws AppError `denied` */
 export function requirePermission(permissions: Authorizer, right: ConsulPermission, name = ''): void {
   if (!hasPermission(permissions, right, name))
     throw new AppError('denied', denialMessage(permissions, right, name));

@@ -15,7 +15,9 @@ import {
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
 
-/** Interval in milliseconds between full catalog syncs. */
+/**
+ * Interval in milliseconds between full syncs of an agent's Consul services and checks to the servers (anti-entropy).
+ */
 export const fullSyncIntervalMs = 60_000;
 const retryMs = 2_000;
 /**

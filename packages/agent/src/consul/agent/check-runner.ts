@@ -44,7 +44,10 @@ export interface RunnerDependencies {
   readonly runProgram?: RunProgram | undefined;
 }
 
-/** Probes until the signal aborts, and reports each result that has reached its threshold. */
+/**
+ * Runs a Consul health check periodically until the signal aborts, and reports each result that has reached its
+ * threshold of consecutive successes or failures.
+ */
 export async function runCheck(
   check: CheckDefinition,
   { clock, random, runProgram }: RunnerDependencies,

@@ -12,7 +12,10 @@ export interface HttpAccessOptions {
   readonly writers: readonly string[];
 }
 
-/** The properties of a request that `http_config` restricts. */
+/**
+ * The path, write flag and client address of a Consul HTTP API request, which are checked against the restrictions in
+ * `http_config`.
+ */
 export interface HttpAccessRequest {
   readonly path: string;
   readonly writes: boolean;

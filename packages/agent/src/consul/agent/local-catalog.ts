@@ -22,7 +22,10 @@ import { LocalStore } from './local-store.ts';
 
 /** Milliseconds that a registration waits to be synced, so that an immediate lookup finds the service. */
 const syncWaitMs = 1_000;
-/** Interval in milliseconds between checks for services that have been critical for too long. */
+/**
+ * Interval in milliseconds at which an agent looks for Consul services to deregister because they have been critical
+ * for longer than `DeregisterCriticalServiceAfter`.
+ */
 export const reapMs = 30_000;
 /** Shortest `DeregisterCriticalServiceAfter`, in milliseconds. */
 export const minReapAfterMs = 60_000;

@@ -7,7 +7,7 @@ import { decode, int, list, opt, str, struct } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 import { CheckDefinition, ServiceDefinition } from '../catalog/input/definitions.ts';
 
-/** A persisted check with its last result. */
+/** A Consul health check with its last result, as an agent persists it across restarts. */
 export interface StoredCheck {
   readonly definition: CheckDefinition;
   readonly status: string;

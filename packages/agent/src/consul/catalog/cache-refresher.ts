@@ -7,7 +7,7 @@ import { AppError, type Clock } from '#base';
 /** Milliseconds after a failed refresh during which callers get the cached result without waiting. */
 const outageMemoryMs = 2_000;
 
-/** Whether an error means that no server responded. */
+/** Whether a Consul catalog request from an agent failed because no server responded. */
 export function isOutage(error: unknown): boolean {
   const { code } = AppError.from(error);
   return code === 'unavailable' || code === 'timeout';

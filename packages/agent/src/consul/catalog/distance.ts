@@ -3,7 +3,10 @@
 
 import type { Coordinate, NodeCoordinate } from '@serai/api';
 
-/** Estimates the round-trip time between two coordinates in seconds. Returns infinity if one is unknown. */
+/**
+ * Estimates the round-trip time in seconds between two nodes' Consul network coordinates. Returns infinity if one is
+ * unknown.
+ */
 export function distance(a: Coordinate | undefined, b: Coordinate | undefined): number {
   if (!a || !b || a.Vec?.length !== b.Vec?.length) return Number.POSITIVE_INFINITY;
   const other = b.Vec ?? [];

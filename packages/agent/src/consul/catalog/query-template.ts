@@ -21,7 +21,10 @@ export function checkTemplate(query: PreparedQuery): void {
   renderQuery(query, query.Name);
 }
 
-/** Renders a prepared query template for a name. Other queries are returned unchanged. */
+/**
+ * Fills in a Consul prepared query template for the name that was looked up. Queries that are not templates are
+ * returned unchanged.
+ */
 export function renderQuery(query: PreparedQuery, name: string): PreparedQuery {
   if (query.Template.Type === '') return query;
   const values = valuesOf(query, name);

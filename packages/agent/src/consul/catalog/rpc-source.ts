@@ -14,7 +14,10 @@ import { AppError } from '#base';
 import type { RpcCaller } from '#rpc';
 import type { CatalogSource, ReadOptions, ReadResult } from './source.ts';
 
-/** Options for reading the service catalog over RPC. */
+/**
+ * The region, datacenter and node name with which an agent reads the Consul-compatible catalog from the servers over
+ * RPC.
+ */
 export interface RpcSourceOptions {
   readonly region: string;
   /** This agent's datacenter, which is treated as an alias of its region. */
@@ -29,7 +32,7 @@ export interface RpcSourceOptions {
  */
 const callTimeoutMs = 10_000;
 
-/** Creates a CatalogSource that reads from the servers over RPC. */
+/** Creates an agent's reader of the Consul-compatible service catalog, which queries the servers over RPC. */
 export function rpcSource(options: RpcSourceOptions, { rpc }: { readonly rpc: RpcCaller }): CatalogSource {
   const ask = async <R extends QueryMeta, T>(
     read: ReadOptions,

@@ -3,7 +3,7 @@
 
 import { expandAddressTemplate, systemNetwork } from '#config';
 
-/** A host and port to listen on. */
+/** A host and port on which the Consul-compatible HTTP API or DNS server listens. */
 export interface Address {
   readonly host: string;
   readonly port: number;

@@ -4,14 +4,17 @@
 
 const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
 
-/** Configuration text with common mistakes corrected. */
+/** The text of a Consul configuration file, with common syntax mistakes corrected. */
 export interface TidiedConfig {
   readonly text: string;
   /** A warning for each kind of mistake that was corrected. */
   readonly warnings: readonly string[];
 }
 
-/** Corrects comments and trailing commas in JSON, and colons in HCL, keeping line numbers. */
+/**
+ * Corrects common syntax mistakes in a Consul configuration file, keeping line numbers: comments and trailing commas in
+ * JSON, and colons in HCL.
+ */
 export function tidyConfig(text: string): TidiedConfig {
   return /^\s*[[{]/.test(text.replace(comment, blank)) ? tidyJson(text) : tidyHcl(text);
 }

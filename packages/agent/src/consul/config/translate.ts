@@ -8,7 +8,7 @@ import { currentKeys } from './old-keys.ts';
 import { isPlainObject, type Plain, type PlainObject } from './read.ts';
 import { tlsMistakes } from './tls-mistakes.ts';
 
-/** The result of translating a Consul configuration. */
+/** The Serai agent configuration that results from translating a Consul agent's. */
 export interface TranslatedConfig {
   /** The equivalent Serai configuration. */
   readonly config: PlainObject;
@@ -125,7 +125,10 @@ const given = (object: { readonly [key: string]: Plain }): PlainObject =>
     ),
   );
 
-/** Translates a Consul agent configuration into that of a catalog-only Serai agent. */
+/**
+ * Translates a Consul agent configuration into that of a Serai agent that provides only the Consul-compatible features
+ * and runs no jobs.
+ */
 export function translateConsul(config: PlainObject): TranslatedConfig {
   const warnings: string[] = [];
   const errors: string[] = [];

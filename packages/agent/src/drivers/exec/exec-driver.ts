@@ -18,7 +18,7 @@ const name = 'exec';
 export const fields = { command: required(stringField()), args: stringListField(), ...isolationTaskFields };
 type ExecConfig = ConfigOf<typeof fields>;
 
-/** The task driver that runs a command in a sandbox. */
+/** The `exec` task driver, which runs a command in an isolated OCI container. */
 export class ExecDriver extends IsolatedDriver {
   readonly name = name;
 

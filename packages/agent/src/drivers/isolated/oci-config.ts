@@ -6,7 +6,10 @@ import type { UserIdentity } from '#supervisor';
 import type { Mount, NetworkNamespace } from '../contract.ts';
 import { runtimeProfile } from './seccomp/call-policy.ts';
 
-/** Path of the supervisor helper inside a task's container. */
+/**
+ * Path, inside the OCI container of an exec, java or qemu task, of Serai's supervisor binary, which launches the task's
+ * process.
+ */
 export const helperPath = '/dev/serai-supervisor';
 /** Bytes of /dev/shm. */
 const sharedMemory = '64m';

@@ -66,7 +66,10 @@ export function hostMounts(chroot: Readonly<Record<string, string>>): HostMounts
   };
 }
 
-/** Returns where the mounts would show the agent's own files and directories, as paths inside the sandbox. */
+/**
+ * Returns the paths to hide in a task's OCI container: those at which its host mounts would expose the agent's own
+ * files and directories.
+ */
 export function maskedPaths(privatePaths: readonly string[], mounts: readonly Mount[]): string[] {
   const real = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
   const hidden = privatePaths.map(real);
@@ -78,15 +81,18 @@ export function maskedPaths(privatePaths: readonly string[], mounts: readonly Mo
   });
 }
 
-/** Maps a path inside the sandbox to the task's or the shared directory on the host. Pure. */
+/**
+ * Maps a path inside a task's OCI container to its host path in the task directory or the shared `alloc` directory.
+ * Pure.
+ */
 export function hostPathOf(path: string, { taskDir, sharedDir }: TaskPaths): string {
   const inside = resolve('/', path);
   return isWithin(inside, '/alloc') ? join(sharedDir, relative('/alloc', inside)) : join(taskDir, inside);
 }
 
 /**
- * Returns read-only mounts for the directories and for each file system mounted below them, since a bind mount covers
- * only one. Pure.
+ * Returns the read-only bind mounts that show host directories in a task's OCI container, plus one for each file system
+ * mounted below them, since a bind mount covers only one. Pure.
  */
 export function withMountsBelow(
   directories: readonly (readonly [string, string])[],

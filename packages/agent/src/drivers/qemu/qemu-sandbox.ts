@@ -36,7 +36,10 @@ export function qemuHostMounts(prefix: string, imagePaths: readonly string[]): H
   return { mounts: [...mounts, ...writable], masked };
 }
 
-/** The limits of the QEMU process for a guest with this much memory. */
+/**
+ * Returns a qemu task's resources with the memory limit raised above the guest's, to leave room for the emulator
+ * itself.
+ */
 export function withQemuOverhead(resources: AllocatedTaskResources, guestMb: number): AllocatedTaskResources {
   const most = Math.max(guestMb, resources.Memory.MemoryMaxMB) + maxQemuOverheadMb;
   return { ...resources, Memory: { ...resources.Memory, MemoryMB: guestMb, MemoryMaxMB: most } };

@@ -19,8 +19,9 @@ export const absolutePathField: ConfigField<string> = {
 };
 
 /**
- * Makes the first of the candidates that exists in the allocation directory executable, because downloaded files are
- * not. It follows no symbolic link and skips a file with other hard links, so it never changes a file of the host.
+ * Makes a task's command executable, because downloaded files are not: the first of the candidate paths that exists in
+ * the allocation directory. It follows no symbolic link and skips a file with other hard links, so it never changes a
+ * file of the host.
  */
 export async function makeExecutable(
   candidates: readonly string[],
@@ -64,7 +65,10 @@ export async function findCommand(
   throw new AppError('invalid', `command ${JSON.stringify(command)} was not found in ${tried}`);
 }
 
-/** Returns the paths at which a relative command may be, in the order that `findCommand` searches them. */
+/**
+ * Returns the paths at which a task's relative command may be, in search order: the `local` directory, the task
+ * directory and, for a bare name, the task's PATH.
+ */
 export function commandCandidates(
   command: string,
   where: { taskDir: string; localDir: string; env: Readonly<Record<string, string>> },

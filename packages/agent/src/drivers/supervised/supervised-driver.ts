@@ -27,7 +27,10 @@ const defaultKillSignal = 'SIGINT';
 const defaultTerm = 'xterm';
 const megabyte = 1024 * 1024;
 
-/** Options shared by the drivers that run tasks under a supervisor process. */
+/**
+ * The plugin settings shared by the task drivers that run host processes, such as raw_exec and exec: whether the driver
+ * is enabled, and whether it avoids cgroups.
+ */
 export interface SupervisedOptions {
   readonly enabled: boolean;
   /** Disables the use of cgroups for tracking the task's processes. */

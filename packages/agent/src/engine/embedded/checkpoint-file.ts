@@ -19,7 +19,10 @@ export interface CheckpointJob {
   readonly path: string;
 }
 
-/** The message that the checkpoint worker sends when it finishes. */
+/**
+ * The message that a worker thread sends when it has finished writing a checkpoint, the embedded storage engine's file
+ * of all rows at one index.
+ */
 export type CheckpointReply =
   | { readonly kind: 'done' }
   | { readonly kind: 'error'; readonly message: string };
@@ -54,8 +57,8 @@ export async function writeCheckpoint(disk: Disk, job: CheckpointJob, signal?: A
 }
 
 /**
- * Writes a checkpoint in a worker thread, since a gigabyte of rows takes seconds of CPU time. The file is durable when
- * the promise resolves.
+ * Writes a checkpoint, the embedded storage engine's file of all rows at one index, in a worker thread, since a
+ * gigabyte of rows takes seconds of CPU time. The file is durable when the promise resolves.
  */
 export function writeCheckpointInThread(job: CheckpointJob, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {

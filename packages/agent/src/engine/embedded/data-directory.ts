@@ -9,10 +9,15 @@
 import { AppError } from '#base';
 import type { Disk } from './disk.ts';
 
-/** Name of the file that marks a directory as the embedded engine's and records its format version. */
+/**
+ * Name of the file that marks a directory as holding a server's embedded storage engine and records its format version.
+ */
 export const formatFile = 'format.json';
 const formatVersion = 1;
-/** The contents of the embedded engine's format file. */
+/**
+ * The contents of the file that marks a directory as holding a server's embedded storage engine and records its format
+ * version.
+ */
 export const formatFileContents = `${JSON.stringify({ format: 'serai-state', version: formatVersion })}\n`;
 
 const indexWidth = 16;

@@ -5,7 +5,7 @@ import { constants } from 'node:fs';
 import { chmod, type FileHandle, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { type AtomicFileSystem, makeDurableDirectory, syncDirectory, writeFileAtomicOn } from '#base';
 
-/** An open file of the embedded engine. */
+/** An open file of the embedded storage engine, which keeps a single server's state on local disk. */
 export interface DiskFile {
   /** Reads into the buffer; returns the bytes read, fewer only at the end of the file. */
   read(into: Buffer, position: number): Promise<number>;
@@ -89,7 +89,7 @@ class NodeFile implements DiskFile {
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = constants;
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL } as const;
 
-/** The real file system, as the embedded engine uses it. */
+/** The Node.js implementation of the embedded storage engine's file operations, on the real file system. */
 export const nodeDisk: Disk = {
   open: async (path, mode, how) =>
     new NodeFile(await open(path, flags[mode] | (how ? O_DSYNC : 0), fileMode), how !== undefined),
@@ -133,7 +133,10 @@ export function replaceFile(disk: Disk, directory: string, name: string, text: s
   return writeFileAtomicOn(atomicFileSystemOf(disk), `${directory}/${name}`, text);
 }
 
-/** Adapts a disk for atomic writes. Temporary names are fixed: the directory has one writer, and simulations must repeat. */
+/**
+ * Adapts the embedded storage engine's file operations to the interface for replacing files atomically. Temporary names
+ * are fixed: the directory has one writer, and simulations must repeat.
+ */
 export function atomicFileSystemOf(disk: Disk): AtomicFileSystem {
   return {
     async createTemporary(target) {

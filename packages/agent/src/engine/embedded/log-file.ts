@@ -28,7 +28,7 @@ interface LogFileOptions {
   readonly size: number;
 }
 
-/** The embedded engine's append-only log of committed batches. */
+/** The embedded storage engine's write-ahead log: an append-only file of committed write batches. */
 export class LogFile {
   readonly path: string;
   /** The log holds the batches after this index. */

@@ -37,7 +37,7 @@ export function variableOutputFormat(
   return out;
 }
 
-/** Prints a variable in the output format `out`. */
+/** Prints a Nomad variable for a `var` command, in the format `out` that the `-out` flag selected. */
 export async function printVariable(
   context: Pick<CommandContext, 'ui'>,
   flags: Flags,

@@ -61,8 +61,8 @@ since. -force skips this check.`,
 };
 
 /**
- * Returns the check-and-set index of a variable write: `-check-index`, or else `known` unless that is 0. `-force`
- * disables the check.
+ * Returns the check-and-set index for a CLI write of a Nomad variable: `-check-index`, or else the variable's `known`
+ * modify index unless that is 0. `-force` disables the check.
  */
 export function variableCasIndex(flags: Flags, known: number): number | undefined {
   const input = flags.text('check-index');

@@ -9,10 +9,13 @@ import { type NetworkHookDependencies, networkHook } from './network.ts';
 import { previousAllocHook } from './previous-alloc.ts';
 import { shutdownDelayHook } from './shutdown-delay.ts';
 
-/** The dependencies of all allocation hooks. Each hook uses a subset. */
+/**
+ * The client services needed to build all allocation setup and teardown steps (hooks), such as those for networks and
+ * CSI volumes. Each hook uses a subset.
+ */
 export interface AllocHookDependencies extends NetworkHookDependencies, CsiHookDependencies {}
 
-/** Returns all allocation hooks in execution order. */
+/** Creates the setup and teardown steps (hooks) that a client runs around an allocation's tasks, in execution order. */
 export const allocHooks = (deps: AllocHookDependencies): readonly AllocHook[] => [
   allocDirHook(deps),
   previousAllocHook,

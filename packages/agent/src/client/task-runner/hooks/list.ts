@@ -26,7 +26,10 @@ import { validateHook } from './validate.ts';
 import { vaultHook } from './vault.ts';
 import { volumeMountsHook } from './volume-mounts.ts';
 
-/** The dependencies of all task hooks. Each hook uses a subset. */
+/**
+ * The client services needed to build all task setup and teardown steps (hooks), such as those for artifacts and
+ * templates. Each hook uses a subset.
+ */
 export interface TaskHookDependencies extends ArtifactHookDependencies, TemplateDependencies {
   readonly random: Random;
   /** The client's `options` map. */

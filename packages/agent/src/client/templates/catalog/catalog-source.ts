@@ -66,7 +66,8 @@ export interface CatalogSourceDependencies {
 }
 
 /**
- * Creates the catalog data source for templates. If an external Consul is configured, the services are there instead.
+ * Creates the data source for the Consul functions of task templates, such as `service` and `key`, which queries
+ * Serai's built-in catalog. If an external Consul is configured, the services are there instead.
  */
 export function catalogSource(
   { region, datacenter, templates }: Pick<ClientOptions, 'region' | 'datacenter' | 'templates'>,

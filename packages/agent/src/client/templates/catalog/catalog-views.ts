@@ -53,7 +53,10 @@ export function readServicesQuery(text: string): Pick<ServiceQuery, 'namespace' 
   return { namespace, datacenter };
 }
 
-/** Splits `path@datacenter` into its parts. The datacenter is '' if there is none. */
+/**
+ * Splits the `path@datacenter` argument of a template's Consul function into its parts. The datacenter is '' if there
+ * is none.
+ */
 export function withDatacenter(text: string): { readonly path: string; readonly datacenter: string } {
   const [, path = text, datacenter = ''] = /^(.*)@([\w.-]+)$/.exec(text) ?? [];
   return { path: path.replace(/^\/+/, ''), datacenter };
@@ -113,7 +116,7 @@ export function servicesView(all: Readonly<Record<string, readonly string[] | nu
     .sort((a, b) => order(a.Name, b.Name));
 }
 
-/** Returns a node as templates see it. */
+/** Converts a Consul catalog node to the object that a task template's Consul functions return. */
 export function nodeView({ ID, Node, Address, Datacenter, TaggedAddresses, Meta }: CatalogNode): object {
   return { ID, Node, Address, Datacenter, TaggedAddresses: TaggedAddresses ?? {}, Meta: Meta ?? {} };
 }

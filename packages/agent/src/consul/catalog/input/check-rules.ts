@@ -53,7 +53,7 @@ function problemOf(check: CheckDefinition): string | undefined {
   return undefined;
 }
 
-/** The agent settings that restrict which checks may be registered. */
+/** The agent settings that restrict which Consul health checks may be registered: whether script checks are allowed. */
 export interface CheckRules {
   /** Whether script checks are allowed. */
   readonly scripts: boolean;

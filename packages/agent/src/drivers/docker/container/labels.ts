@@ -5,18 +5,21 @@ import { AppError, matchesAnyGlob } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import { pauseContainerName } from '../config/permissions.ts';
 
-/** The container label that holds the ID of the task start that created it. */
+/**
+ * The key of the Docker container label that holds the driver's task ID, which is new each time a task is started. The
+ * driver uses it to match containers to the client's tasks.
+ */
 export const taskIdLabel = 'serai.task_id';
 /**
- * The container label that holds the task's private directory. A copy of the directory at another path does not own the
- * container.
+ * The key of the Docker container label that holds the path of the task's private state directory, which tells which
+ * agent owns the container. A copy of the directory at another path does not own it.
  */
 export const stateDirLabel = 'serai.state_dir';
-/** The container label that holds the node's ID. */
+/** The key of the Docker container label that holds the ID of the node that created the container. */
 export const nodeIdLabel = 'serai.node_id';
 /** Nomad's label prefix, which monitoring tools look for. */
 const prefix = 'com.hashicorp.nomad.';
-/** The container label that holds the allocation's ID. */
+/** The key of the Docker container label that holds the ID of the container's allocation. */
 export const allocIdLabel = `${prefix}alloc_id`;
 
 /** The labels that the patterns in `extra_labels` can select. */

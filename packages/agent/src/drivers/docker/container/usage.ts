@@ -17,7 +17,7 @@ export interface CpuSample {
   readonly userNs: number;
 }
 
-/** The CPU sample that precedes a container's first measurement. */
+/** The initial CPU sample against which a Docker container's first CPU usage is computed. */
 export const noSample: CpuSample = { atMs: 0, totalNs: 0, kernelNs: 0, userNs: 0 };
 
 /** The time and previous sample for computing a container's resource usage. */

@@ -8,8 +8,8 @@ import { any, decode, list, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 
 /**
- * The Nomad namespaces that may use a Docker image on this node because they obtained it themselves, or `all` if it was
- * pulled without a job's credentials.
+ * The Nomad namespaces whose jobs may run a Docker image cached on this node, because they pulled or loaded it
+ * themselves. It is `all` if the image was pulled without a job's credentials.
  */
 export type Owners = readonly string[] | 'all';
 

@@ -8,7 +8,10 @@ import { join } from 'node:path';
 import { AppError, installPaths, tarEnd } from '#base';
 import { archiveEnd, tarFile } from '../image/image-archive.ts';
 
-/** Path of the binary in the pause image. */
+/**
+ * Path of the binary in the image of the pause container, the idle Docker container that holds a task group's network
+ * namespace.
+ */
 export const pausePath = '/pause';
 /** Path in the pause container at which the network namespace to join is mounted. */
 export const pauseNetworkPath = '/network';

@@ -49,7 +49,7 @@ export type Kind =
   | 'pointer'
   | 'struct';
 
-/** The TypeScript type that a schema describes. */
+/** The TypeScript type of the values that an API schema (a runtime description of a Go type) describes. */
 export type Static<S> = S extends Schema<infer T> ? T : never;
 
 /** The type of an API object as a user writes it: any field may be missing or null. */
@@ -98,7 +98,9 @@ export function map<S extends Schema>(of: S): Schema<Readonly<Record<string, Sta
 export function ptr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { kind: 'pointer', of: () => of };
 }
-/** Schema of a pointer to an immutable value that thousands of objects share. */
+/**
+ * API schema of a Go pointer to an immutable value, marked so that thousands of objects can share one instance of it.
+ */
 export function sharedPtr<S extends Schema>(of: S): Schema<Static<S> | null> {
   return { ...ptr(of), shared: true };
 }

@@ -6,7 +6,7 @@ import { didYouMean } from '#hcl';
 import { type ResourceType, vocabularies } from './capabilities.ts';
 import type { Action, Coarse } from './contract.ts';
 
-/** Formats an action as the permission that it requires, such as `submit-job on namespace "prod"`. */
+/** Formats an ACL action as the permission that it requires, such as `submit-job on namespace "prod"`. */
 export function describeAction(action: Action): string {
   switch (action.on) {
     case 'namespace':

@@ -12,8 +12,9 @@ import type {
 export type { Coarse, HostVolumeCapability, NamespaceCapability, NodePoolCapability, VariableCapability };
 
 /**
- * An operation to authorize, on the object as it was loaded. `*` as a namespace or variable path means any, which tests
- * whether there is something to list. Listed objects are then authorized one by one.
+ * An operation for the ACL system to authorize: a capability on a resource, named as it was loaded from the state. `*`
+ * as a namespace or variable path means any, which tests whether there is something to list. Listed objects are then
+ * authorized one by one.
  */
 export type Action =
   | { readonly on: 'namespace'; readonly namespace: string; readonly capability: NamespaceCapability }

@@ -6,7 +6,7 @@ import { describeAction } from './action-text.ts';
 import type { Action, Coarse } from './contract.ts';
 import { formatCoarseBlock, formatNamedBlock, namespaceText } from './policy-text.ts';
 
-/** A permission that was used: an action that was requested and allowed. */
+/** An ACL action that a caller requested and was allowed, from which a least-privilege policy can be generated. */
 export type UsedPermission = Action;
 
 const levels = ['list', 'read', 'write'] as const;
@@ -100,8 +100,8 @@ const grantsWord = (words: ReadonlySet<string>, word: string): boolean =>
   words.has(word) || (word === 'list' && words.has('read'));
 
 /**
- * Generates a policy that allows the given actions, regardless of their order, or '' if there are none. Actions that
- * need a management token are noted in a comment.
+ * Generates the text of a least-privilege ACL policy that allows the given actions, regardless of their order, or '' if
+ * there are none. Actions that need a management token are noted in a comment.
  */
 export function generatePolicy(permissions: Iterable<UsedPermission>): string {
   const used = new Used();

@@ -31,7 +31,10 @@ interface AgentInfoSources {
 
 type Stats = Record<string, Record<string, string>>;
 
-/** Creates the backend of the `/v1/agent` routes. */
+/**
+ * Creates the object from which the `/v1/agent` HTTP routes get the agent's configuration, health, statistics and
+ * metrics.
+ */
 export function agentInfo(parts: AgentInfoSources): AgentInfo {
   const { options, metrics } = parts;
   const runtime = new RuntimeMetrics();

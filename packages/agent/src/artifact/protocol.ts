@@ -29,7 +29,7 @@ export interface FetchLimits {
   readonly files: number;
 }
 
-/** A progress or result message from an artifact fetcher to the agent. */
+/** A progress or result message from the child process that downloads an artifact to the agent. */
 export type FetchReport =
   | { readonly kind: 'progress'; readonly bytes: number; readonly totalBytes: number | null }
   | { readonly kind: 'done' }

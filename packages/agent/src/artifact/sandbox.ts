@@ -6,7 +6,7 @@
 import { installPaths } from '#base';
 import type { SessionSpec } from '#supervisor';
 
-/** The paths, user and environment of an artifact fetcher's sandbox. */
+/** The paths, user and environment of the sandbox for the child process that downloads an artifact. */
 export interface FetcherSandboxOptions {
   /** An empty directory on which the new root is mounted, in the fetcher's own mount namespace. */
   readonly mountPoint: string;
@@ -30,7 +30,7 @@ export interface FetcherSandboxOptions {
 const nodeFlags = ['--use-system-ca', '--disable-warning=ExperimentalWarning'];
 const fetcherSearchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Returns the command that runs an artifact fetcher in its sandbox. */
+/** Returns the command that runs the child process that downloads an artifact, inside its sandbox. */
 export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
   const { isRoot, owner, uid } = options;
   const own = isRoot ? { uid: 0, gid: 0 } : undefined;

@@ -4,7 +4,7 @@
 import type { Stats } from 'node:fs';
 import { lstat, opendir } from 'node:fs/promises';
 
-/** A file, directory or link that `walkTree` found. */
+/** A file, directory or link found while recursively walking a downloaded artifact's directory. */
 export interface TreeEntry {
   /** The absolute path. */
   readonly path: Buffer;

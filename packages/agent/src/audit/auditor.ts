@@ -4,7 +4,7 @@
 
 import type { AuditedCall, AuditedOutcome, AuditedSubject } from './call.ts';
 
-/** The handle of one call in the audit log, from `Auditor.begin` until its outcome is recorded. */
+/** The handle through which a request handler records one call in the audit log, from its arrival to its outcome. */
 export interface AuditRecord {
   /** Identifies the call in the log and to the caller. */
   readonly id: string;

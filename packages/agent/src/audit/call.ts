@@ -83,5 +83,5 @@ export const failureTexts: Readonly<Record<ErrorCode, string>> = {
 
 /** The values of an audit event's `stage` field. */
 export const stages = { received: 'OperationReceived', complete: 'OperationComplete' } as const;
-/** The stage of a request that an audit event records. */
+/** The point at which an audit log event records a request: when it was received, or when it completed. */
 export type Stage = (typeof stages)[keyof typeof stages];

@@ -60,7 +60,10 @@ export async function loadHead(directory: string): Promise<ChainHead> {
   return emptyChain;
 }
 
-/** The state of the end of an audit log file. */
+/**
+ * What the end of an existing audit log file shows: where its hash chain continues, and whether the file is empty or
+ * its last line is incomplete.
+ */
 export interface LogTail {
   /** The position of the last line that belongs to a hash chain. */
   readonly head: ChainHead;

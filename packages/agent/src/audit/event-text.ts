@@ -20,13 +20,13 @@ function list(name: string, values: readonly string[] | undefined): string {
 const optional = (name: string, value: string | undefined): string =>
   value === undefined || value === '' ? '' : `,"${name}":${quoted(value)}`;
 
-/** The preformatted JSON that a call's two audit lines share. */
+/** The preformatted JSON that the two audit log lines of one API call (received and completed) share. */
 export interface FormattedCall {
   readonly id: string;
   readonly middle: string;
 }
 
-/** Formats the part of the JSON that both of a call's audit events contain. */
+/** Formats the JSON that the two audit log lines of one API call (received and completed) share. */
 export function formatCall(id: string, call: AuditedCall): FormattedCall {
   const { caller } = call;
   const auth =

@@ -4,7 +4,10 @@
 import { Glob } from '#base';
 import type { AuditedCall, Stage } from './call.ts';
 
-/** An audit filter. A call that matches all three lists is not recorded, and an empty list matches everything. */
+/**
+ * A rule that excludes calls from the audit log. A call that matches all three of its pattern lists is not recorded,
+ * and an empty list matches everything.
+ */
 export interface AuditFilter {
   readonly endpoints: readonly string[];
   readonly stages: readonly string[];

@@ -12,7 +12,7 @@ import { type AuditedCall, type AuditedOutcome, failureTexts } from './call.ts';
 export const maxDenialLogLines = 20;
 const windowMs = 1_000;
 
-/** Dependencies of the monitor for security-relevant events. */
+/** The clock, logger, metrics and next audit recorder of the component that counts and logs denied API calls. */
 export interface SecurityWatchDependencies {
   /** The Auditor to which every call is passed on. */
   readonly auditor: Auditor;

@@ -3,7 +3,7 @@
 
 import type { Logger } from './log.ts';
 
-/** A component that a `Lifecycle` starts and stops. */
+/** A component with `start` and `stop` methods, which its owner starts in order and stops in reverse order. */
 export interface Startable {
   start(): Promise<void>;
   /** Must not throw for work that is already done; called once. */

@@ -36,8 +36,8 @@ export interface Quantile {
   readonly value: number;
 }
 /**
- * A table of gauges with the same names for many label sets, one row each. It is immutable, so derived data can be
- * cached.
+ * A compact form for many gauge metrics that have the same names and differ in their labels, with one row per label
+ * set. It is immutable, so derived data can be cached.
  */
 export interface GaugeTable {
   /** Gauge names, sorted. No other gauge's name sorts between them. */
@@ -72,8 +72,8 @@ export function allGauges({
  */
 export const maxSeries = 20_000;
 /**
- * Number of series out of `maxSeries` that are reserved for the agent's own metrics, which belong to no job or
- * allocation.
+ * Number of metric series, within the overall limit, that are reserved for the agent's own metrics, which belong to no
+ * job or allocation.
  */
 export const reservedAgentSeries = 4_000;
 /** Labels that mark a series as belonging to a workload. */

@@ -137,7 +137,7 @@ function parseWithSecrets(text: string): unknown {
   );
 }
 
-/** Whether the agent was started with the data directory's serai.hcl and no other file. */
+/** Whether an agent's only configuration file is the serai.hcl in its data directory. */
 export function runsOwnFile({ files }: CompiledConfig, { configFile }: DataDirLayout): boolean {
   return files.length === 1 && files[0] === configFile;
 }

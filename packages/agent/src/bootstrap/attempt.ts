@@ -8,7 +8,10 @@ import type { DataDirLayout } from './layout.ts';
 /** The log directory is kept for troubleshooting. */
 const kept = 'log';
 
-/** Records the contents of the data directory, and returns a function that removes everything added later. */
+/**
+ * Records the contents of a data directory before an agent's first start, and returns a function that removes
+ * everything added later, for use if the start fails.
+ */
 export async function prepareFirstStartCleanup({ dataDir }: DataDirLayout): Promise<() => Promise<void>> {
   const before = new Set(await entries(dataDir));
   return async () => {

@@ -3,7 +3,10 @@
 
 import type { Clock } from '#base';
 
-/** The clock, environment and progress output for operations that change a local agent. */
+/**
+ * The clock, abort signal, environment variables and progress output with which CLI commands such as `serai up` set up
+ * or change the agent on this machine.
+ */
 export interface BootstrapDependencies {
   readonly clock: Clock;
   readonly signal: AbortSignal;

@@ -53,7 +53,7 @@ export function dataDirLayout(dataDir: string): DataDirLayout {
   };
 }
 
-/** The role of the agent whose state the directory holds; undefined if it holds none. */
+/** Returns whether a data directory holds the state of a server or a client, or undefined if it holds none. */
 export function storedRole({ dataDir }: DataDirLayout): 'server' | 'client' | undefined {
   const has = (path: string): boolean => existsSync(join(dataDir, path));
   if (['server/node-id', 'server/state', 'server/etcd'].some(has)) return 'server';
@@ -77,8 +77,8 @@ export function dataDirectory(
 }
 
 /**
- * Resolves the data directory for "serai up" and "serai down". Without `-data-dir`, it is that of the saved context if
- * an agent exists there, or else the default.
+ * Resolves the data directory for "serai up" and "serai down". Without `-data-dir`, it is the one in the CLI's saved
+ * connection settings if an agent exists there, or else the default.
  */
 export function currentDataDirectory(
   given: string,

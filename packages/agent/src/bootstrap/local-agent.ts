@@ -42,7 +42,10 @@ export function readLocalAgent(layout: DataDirLayout, environment: Environment):
   };
 }
 
-/** Drops Nomad's warning about a single server, which is what "serai up" creates and what a reload cannot change. */
+/**
+ * Removes Nomad's "Bootstrap mode enabled" warning from a list of configuration warnings. It is about a single server,
+ * which is what "serai up" creates and what a reload cannot change.
+ */
 export function withoutBootstrapWarning(warnings: readonly string[]): string[] {
   return warnings.filter((text) => !text.includes('Bootstrap mode enabled'));
 }

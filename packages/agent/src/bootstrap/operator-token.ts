@@ -19,8 +19,9 @@ interface OperatorToken {
 }
 
 /**
- * Bootstraps the ACLs with the token file's secret, generating it if necessary. If they are already bootstrapped, returns
- * the first token that the cluster accepts among that secret and `others`.
+ * Returns the ACL management token of a cluster created by "serai up". It bootstraps the ACLs with the token file's
+ * secret, generating it if necessary. If they are already bootstrapped, returns the first token that the cluster
+ * accepts among that secret and `others`.
  */
 export async function operatorToken(
   agent: LocalAgent,

@@ -21,7 +21,7 @@ const startMs = 30_000;
 /** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */
 const joinReadyMs = 60_000;
 
-/** A background agent that was started or found running. */
+/** An agent process that the CLI started in the background or found running, and whether it is ready. */
 export interface BackgroundAgent {
   readonly process: IdentifiedProcess;
   readonly readiness: Readiness;

@@ -248,7 +248,10 @@ async function readText(path: string): Promise<string> {
   return text;
 }
 
-/** Derives the TLS rules of this agent's ports from its `tls` block. */
+/**
+ * Converts an agent's `tls` block into what its RPC and HTTP listeners enforce: whether TLS is required, which
+ * certificates are verified, and the allowed versions and ciphers.
+ */
 export function tlsRules(options: TlsOptions): TlsRules {
   return {
     rpc: options.rpc ? (options.rpcUpgradeMode ? 'both' : 'required') : 'off',

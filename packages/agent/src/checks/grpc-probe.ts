@@ -28,7 +28,10 @@ export interface Http2Target {
   readonly tls: CheckTls | undefined;
 }
 
-/** Passes if the server reports `service` (empty: the whole server) as SERVING. `name` is the target in the output. */
+/**
+ * Runs a gRPC health check, which passes if the server reports `service` (empty: the whole server) as SERVING. `name`
+ * is the target in the output.
+ */
 export async function probeGrpc(
   target: Http2Target & { readonly name: string; readonly service: string },
   context: ProbeContext,
@@ -45,7 +48,7 @@ export async function probeGrpc(
   };
 }
 
-/** Passes if the server acknowledges an HTTP/2 ping. Only Consul has this type. */
+/** Runs an HTTP/2 ping health check, which passes if the server acknowledges the ping. Only Consul has this type. */
 export async function probeHttp2Ping(target: Http2Target, context: ProbeContext): Promise<CheckOutcome> {
   await withSession(target, context, (session) => session.ping());
   return { status: 'passing', output: 'HTTP2 ping was successful' };

@@ -15,7 +15,10 @@ export interface HttpCheck extends CheckTls {
   readonly DisableRedirects?: boolean;
 }
 
-/** Requests a URL or an address and maps the response status to an outcome. Reads only the start of the body. */
+/**
+ * Runs an HTTP health check against a URL or an address, and maps the response status to the check's result. Reads only
+ * the start of the body.
+ */
 export async function probeHttp(
   start: string | HttpAddress,
   check: HttpCheck,

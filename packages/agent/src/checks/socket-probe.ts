@@ -41,7 +41,10 @@ export function probeTcp(
   });
 }
 
-/** Sends a datagram and passes unless the host reports the port as closed. Only Consul has this type. */
+/**
+ * Runs a UDP health check, which sends a datagram and passes unless the host reports the port as closed. Only Consul
+ * has this type.
+ */
 export function probeUdp(
   { name, host, port }: SocketTarget,
   { clock, signal }: ProbeContext,

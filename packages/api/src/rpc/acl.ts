@@ -143,6 +143,7 @@ export const ACL_UpsertRoles = method('ACL.UpsertRoles', globalManagementWrite, 
   request: struct('ACLRolesUpsertRequest', { ACLRoles: list(ACLRole), ...writeRequest }),
   reply: struct('ACLRolesUpsertResponse', { ACLRoles: list(ACLRole), ...writeMeta }),
 });
+/** RPC that deletes ACL roles by ID. */
 export const ACL_DeleteRolesByID = method('ACL.DeleteRolesByID', globalManagementWrite, {
   request: struct('ACLRolesDeleteByIDRequest', { ACLRoleIDs: list(str), ...writeRequest }),
   reply: GenericResponse,

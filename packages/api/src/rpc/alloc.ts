@@ -23,6 +23,7 @@ import {
   writeRequest,
 } from './method.ts';
 
+/** The RPC reply that lists allocations in summary form. */
 export const AllocListResponse = struct('AllocListResponse', {
   Allocations: list(AllocListStub),
   ...sortedMeta,
@@ -43,6 +44,7 @@ export const Alloc_List = method('Alloc.List', lists('read-job'), {
 export const AllocSpecificRequest = struct('AllocSpecificRequest', { AllocID: str, ...queryOptions });
 export interface AllocSpecificRequest extends Static<typeof AllocSpecificRequest> {}
 
+/** RPC that returns one allocation by ID. */
 export const Alloc_GetAlloc = method('Alloc.GetAlloc', readsWithClients(readsObject('read-job')), {
   request: AllocSpecificRequest,
   reply: struct('SingleAllocResponse', { Alloc: ptr(Allocation), ...queryMeta }),

@@ -31,24 +31,25 @@ export const CatalogACL_Bootstrap = method('CatalogACL.Bootstrap', openWrites, {
   reply: struct('CatalogACLTokenResponse', { Token: ptr(CatalogToken), ...writeMeta }),
 });
 /**
- * Writes the one catalog ACL object in the request. Op is set, delete (which needs only the ID) or clone. ExpirationTTL
- * is a duration for a new token. Warnings report rules that probably match something unintended.
+ * RPC that writes one Consul ACL token, policy, role, auth method or binding rule. Op is set, delete (which needs only
+ * the ID) or clone. ExpirationTTL is a duration for a new token. Warnings report rules that probably match something
+ * unintended.
  */
 export const CatalogACL_Apply = method('CatalogACL.Apply', openWrites, {
   request: struct('CatalogACLApplyRequest', { Op: str, ...one, ExpirationTTL: str, ...writeRequest }),
   reply: struct('CatalogACLApplyResponse', { ...one, Warnings: list(str), ...writeMeta }),
 });
 /**
- * Reads a catalog ACL object by ID or name, or returns null. Kind is token, policy, role, auth-method or binding-rule.
- * The token `self` is the caller's.
+ * RPC that reads a Consul ACL object by ID or name, or returns null. Kind is token, policy, role, auth-method or
+ * binding-rule. The token `self` is the caller's.
  */
 export const CatalogACL_Read = method('CatalogACL.Read', open, {
   request: struct('CatalogACLReadRequest', { Kind: str, ID: str, Name: str, ...queryOptions }),
   reply: struct('CatalogACLReadResponse', { ...one, ...queryMeta }),
 });
 /**
- * Lists catalog ACL objects of one kind. Tokens can be filtered by policy, role or auth method, and binding rules by
- * auth method.
+ * RPC that lists Consul ACL objects of one kind, such as tokens or policies. Tokens can be filtered by policy, role or
+ * auth method, and binding rules by auth method.
  */
 export const CatalogACL_List = method(
   'CatalogACL.List',

@@ -22,8 +22,8 @@ import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './meth
 const written = struct('CatalogWriteResponse', { ...writeMeta });
 
 /**
- * The task on whose behalf a client reads the catalog. The request's AuthToken is then the agent's default token, which is
- * all that servers before 0.3.0 look at.
+ * The RPC request field that identifies the task on whose behalf a client reads the built-in Consul catalog. The
+ * request's AuthToken is then the agent's default token, which is all that servers before 0.3.0 look at.
  */
 export const CatalogTask = struct('CatalogTask', {
   /** The task's workload identity. It is '' if there is no valid one, and for another region, which could not verify it. */
@@ -56,6 +56,7 @@ export const Catalog_Deregister = method('Catalog.Deregister', openWrites, {
   request: struct('CatalogDeregisterRequest', { Node: str, ServiceID: str, CheckID: str, ...writeRequest }),
   reply: written,
 });
+/** RPC that lists the nodes in the built-in Consul catalog. */
 export const Catalog_ListNodes = method('Catalog.ListNodes', open, {
   request: struct('CatalogNodesRequest', { ...taskQuery }),
   reply: struct('CatalogNodesResponse', { Nodes: list(CatalogNode), ...taskMeta }),

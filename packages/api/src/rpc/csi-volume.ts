@@ -43,10 +43,12 @@ export const CSIVolume_Delete = method('CSIVolume.Delete', writes(toWrite), {
   request: struct('CSIVolumeDeleteRequest', { VolumeIDs: list(str), Secrets: map(str), ...writeRequest }),
   reply: GenericResponse,
 });
+/** RPC that lists CSI volumes, optionally those of one plugin or node. */
 export const CSIVolume_List = method('CSIVolume.List', lists(toList), {
   request: struct('CSIVolumeListRequest', { PluginID: str, NodeID: str, ...queryOptions }),
   reply: struct('CSIVolumeListResponse', { Volumes: list(CSIVolListStub), ...queryMeta }),
 });
+/** RPC that returns one CSI volume by ID. */
 export const CSIVolume_Get = method(
   'CSIVolume.Get',
   reads(allOf(anyOf('csi-read-volume', 'csi-mount-volume', 'read-job'), 'plugin:read')),
@@ -60,14 +62,17 @@ export const CSIVolume_ListExternal = method('CSIVolume.ListExternal', toNode(re
   request: struct('CSIVolumeExternalListRequest', { PluginID: str, ...queryOptions }),
   reply: struct('CSIVolumeExternalListResponse', { Volumes: list(CSIVolumeExternalStub), ...queryMeta }),
 });
+/** RPC that creates snapshots of CSI volumes in the storage provider. */
 export const CSIVolume_CreateSnapshot = method('CSIVolume.CreateSnapshot', writes(toWrite), {
   request: struct('CSISnapshotCreateRequest', { Snapshots: list(CSISnapshot), ...writeRequest }),
   reply: struct('CSISnapshotCreateResponse', { Snapshots: list(CSISnapshot), ...queryMeta }),
 });
+/** RPC that deletes CSI volume snapshots from the storage provider. */
 export const CSIVolume_DeleteSnapshot = method('CSIVolume.DeleteSnapshot', writes(toWrite), {
   request: struct('CSISnapshotDeleteRequest', { Snapshots: list(CSISnapshot), ...writeRequest }),
   reply: GenericResponse,
 });
+/** RPC that lists the volume snapshots known to a CSI plugin's storage provider. */
 export const CSIVolume_ListSnapshots = method('CSIVolume.ListSnapshots', toNode(reads(toList, 'list')), {
   request: struct('CSISnapshotListRequest', { PluginID: str, Secrets: map(str), ...queryOptions }),
   reply: struct('CSISnapshotListResponse', { Snapshots: list(CSISnapshot), ...queryMeta }),
@@ -128,10 +133,12 @@ export const CSIVolume_Unpublish = method(
   },
 );
 
+/** RPC that lists CSI plugins. */
 export const CSIPlugin_List = method('CSIPlugin.List', readsShared('plugin:list', 'list'), {
   request: GenericRequest,
   reply: struct('CSIPluginListResponse', { Plugins: list(CSIPluginListStub), ...queryMeta }),
 });
+/** RPC that returns one CSI plugin by ID. */
 export const CSIPlugin_Get = method('CSIPlugin.Get', readsShared('plugin:read'), {
   request: struct('CSIPluginGetRequest', { ID: str, ...queryOptions }),
   reply: struct('CSIPluginGetResponse', { Plugin: ptr(CSIPlugin), ...queryMeta }),

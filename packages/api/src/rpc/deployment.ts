@@ -11,6 +11,7 @@ const DeploymentSpecificRequest = struct('DeploymentSpecificRequest', {
   DeploymentID: str,
   ...queryOptions,
 });
+/** The RPC reply that lists job deployments. */
 export const DeploymentListResponse = struct('DeploymentListResponse', {
   Deployments: list(Deployment),
   ...queryMeta,
@@ -27,10 +28,12 @@ export const DeploymentUpdateResponse = struct('DeploymentUpdateResponse', {
 });
 export interface DeploymentUpdateResponse extends Static<typeof DeploymentUpdateResponse> {}
 
+/** RPC that lists job deployments. */
 export const Deployment_List = method('Deployment.List', lists('read-job'), {
   request: GenericRequest,
   reply: DeploymentListResponse,
 });
+/** RPC that returns one job deployment by ID. */
 export const Deployment_GetDeployment = method('Deployment.GetDeployment', readsObject('read-job'), {
   request: DeploymentSpecificRequest,
   reply: struct('SingleDeploymentResponse', { Deployment: ptr(Deployment), ...queryMeta }),

@@ -34,6 +34,7 @@ export const HostVolume_Delete = method('HostVolume.Delete', writes(toDelete, 'o
   request: struct('HostVolumeDeleteRequest', { VolumeID: str, Force: bool, ...writeRequest }),
   reply: GenericResponse,
 });
+/** RPC that returns one dynamic host volume by ID. */
 export const HostVolume_Get = method(
   'HostVolume.Get',
   { ...reads(toRead), namespace: 'object' },
@@ -42,6 +43,7 @@ export const HostVolume_Get = method(
     reply: struct('HostVolumeGetResponse', { Volume: ptr(HostVolume), ...queryMeta }),
   },
 );
+/** RPC that lists dynamic host volumes. */
 export const HostVolume_List = method('HostVolume.List', lists(toRead), {
   request: struct('HostVolumeListRequest', { NodeID: str, NodePool: str, PluginID: str, ...queryOptions }),
   reply: struct('HostVolumeListResponse', { Volumes: list(HostVolumeStub), ...queryMeta }),

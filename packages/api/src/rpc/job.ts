@@ -63,6 +63,7 @@ export const Job_Summary = method('Job.Summary', reads('read-job'), {
   request: JobSpecificRequest,
   reply: struct('JobSummaryResponse', { JobSummary: ptr(JobSummary), ...queryMeta }),
 });
+/** RPC that checks a job specification for errors and warnings without registering it. */
 export const Job_Validate = method('Job.Validate', reads('read-job'), {
   request: struct('JobValidateRequest', { Job: ptr(Job), ...writeRequest }),
   reply: struct('JobValidateResponse', {
@@ -129,6 +130,7 @@ export const Job_BatchDeregister = method('Job.BatchDeregister', writesFromServe
   }),
   reply: struct('JobBatchDeregisterResponse', { JobEvals: list(str), ...writeMeta }),
 });
+/** RPC that returns one job by ID. */
 export const Job_GetJob = method('Job.GetJob', reads('read-job'), {
   request: JobSpecificRequest,
   reply: struct('SingleJobResponse', { Job: ptr(Job), ...queryMeta }),
@@ -154,12 +156,14 @@ export const Job_GetJobSubmission = method('Job.GetJobSubmission', reads('read-j
 });
 /** Selects the optional fields of the entries in a job list. */
 export const JobStubFields = struct('JobStubFields', { Meta: bool });
+/** The RPC reply that lists jobs in summary form. */
 export const JobListResponse = struct('JobListResponse', {
   Jobs: list(JobListStub),
   ...sortedMeta,
   ...queryMeta,
 });
 export interface JobListResponse extends Static<typeof JobListResponse> {}
+/** RPC that lists jobs in summary form. */
 export const Job_List = method('Job.List', lists('list-jobs'), {
   request: struct('JobListRequest', { Fields: ptr(JobStubFields), ...sortedRequest, ...queryOptions }),
   reply: JobListResponse,

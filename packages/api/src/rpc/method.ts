@@ -43,23 +43,26 @@ export const queryMeta = { Index: uint, LastContact: duration, KnownLeader: bool
 /** The schema fields common to all write RPC replies (Nomad's WriteMeta). */
 export const writeMeta = { Index: uint } as const;
 
-/** The request field that selects a list's sort order by name. The reply's Total then counts the rows of all pages. */
+/**
+ * The schema field `Sort` of a list RPC request, which selects a sort order by name. The reply's Total then counts the
+ * rows of all pages.
+ */
 export const sortedRequest = { Sort: str } as const;
-/** The response field with the total number of items in a sorted list. */
+/** The schema field `Total` of a sorted list RPC reply: the number of items on all pages. */
 export const sortedMeta = { Total: opt(int) } as const;
 
-/** The fields common to all read requests. */
+/** The fields common to all read RPC requests, such as region, ACL token and blocking query index. */
 export const QueryOptions = struct('QueryOptions', queryOptions);
 export interface QueryOptions extends Static<typeof QueryOptions> {}
-/** The fields common to all read replies. */
+/** The fields common to all read RPC replies, such as the state index and the time since contact with the leader. */
 export const QueryMeta = struct('QueryMeta', queryMeta);
 /** The fields common to all read replies. */
 export interface QueryMeta extends Static<typeof QueryMeta> {}
-/** The fields common to all write requests. */
+/** The fields common to all write RPC requests, such as region and ACL token. */
 export const WriteRequest = struct('WriteRequest', writeRequest);
 /** The fields common to all write requests. */
 export interface WriteRequest extends Static<typeof WriteRequest> {}
-/** The fields common to all write replies. */
+/** The fields common to all write RPC replies: the state index of the write. */
 export const WriteMeta = struct('WriteMeta', writeMeta);
 /** The fields common to all write replies. */
 export interface WriteMeta extends Static<typeof WriteMeta> {}

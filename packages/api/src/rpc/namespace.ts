@@ -43,6 +43,7 @@ export const Namespace_DeleteNamespaces = method('Namespace.DeleteNamespaces', g
   request: struct('NamespaceDeleteRequest', { Namespaces: list(str), ...writeRequest }),
   reply: GenericResponse,
 });
+/** RPC that lists node pools. */
 export const NodePool_List = method('NodePool.List', readsShared('node_pool:read', 'list'), {
   request: GenericRequest,
   reply: struct('NodePoolListResponse', { NodePools: list(NodePool), ...queryMeta }),
@@ -76,6 +77,7 @@ export const NodePool_ListJobs = method('NodePool.ListJobs', lists(allOf('list-j
   request: struct('NodePoolJobsRequest', { Name: str, Fields: ptr(JobStubFields), ...queryOptions }),
   reply: JobListResponse,
 });
+/** RPC that lists the nodes in a node pool. */
 export const NodePool_ListNodes = method(
   'NodePool.ListNodes',
   readsShared(allOf('node:read', 'node_pool:read'), 'list'),

@@ -33,7 +33,10 @@ import { NodeServerInfo } from './status.ts';
  * that share a node's ID and secret because a data directory was copied.
  */
 export const instanceAttribute = 'unique.serai.instance';
-/** The error that a server returns to the second agent that uses a node's identity. */
+/**
+ * The error message with which a server rejects an agent because another running agent already uses the same node ID
+ * and secret, as after a data directory was copied.
+ */
 export const heldByOther = 'another agent runs with the identity of this node';
 
 /**
@@ -160,22 +163,26 @@ export const Node_EmitEvents = method('Node.EmitEvents', clientOnly('write'), {
   reply: GenericResponse,
   actsFor: ({ NodeEvents }) => Object.keys(NodeEvents ?? {}),
 });
+/** RPC that returns one client node by ID. */
 export const Node_GetNode = method('Node.GetNode', readsWithClients(readsShared('node:read')), {
   request: NodeSpecificRequest,
   reply: struct('SingleNodeResponse', { Node: ptr(Node), ...queryMeta }),
 });
 /** Selects the optional fields of the entries in a node list. */
 export const NodeStubFields = struct('NodeStubFields', { Resources: bool, OS: bool, Allocated: opt(bool) });
+/** The RPC reply that lists client nodes in summary form. */
 export const NodeListResponse = struct('NodeListResponse', {
   Nodes: list(NodeListStub),
   ...sortedMeta,
   ...queryMeta,
 });
 export interface NodeListResponse extends Static<typeof NodeListResponse> {}
+/** RPC that lists client nodes in summary form. */
 export const Node_List = method('Node.List', readsShared('node:read', 'list'), {
   request: struct('NodeListRequest', { Fields: ptr(NodeStubFields), ...sortedRequest, ...queryOptions }),
   reply: NodeListResponse,
 });
+/** RPC that lists the allocations on a client node. */
 export const Node_GetAllocs = method('Node.GetAllocs', readsShared('node:read'), {
   request: NodeSpecificRequest,
   reply: struct('NodeAllocsResponse', { Allocs: list(Allocation), ...queryMeta }),
@@ -225,10 +232,12 @@ export const Node_UpdateEligibility = method('Node.UpdateEligibility', writes('n
   }),
   reply: NodeChangeResponse,
 });
+/** RPC that removes a client node from the cluster state. */
 export const Node_Deregister = method('Node.Deregister', writes('node:write', 'none'), {
   request: struct('NodeDeregisterRequest', { NodeID: str, ...writeRequest }),
   reply: NodeUpdateResponse,
 });
+/** RPC that removes several client nodes from the cluster state. */
 export const Node_BatchDeregister = method('Node.BatchDeregister', writes('node:write', 'none'), {
   request: struct('NodeBatchDeregisterRequest', { NodeIDs: list(str), ...writeRequest }),
   reply: NodeUpdateResponse,

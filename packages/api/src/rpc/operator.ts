@@ -143,8 +143,8 @@ export const Operator_SnapshotRestore = streamMethod(
   },
 );
 /**
- * Migrates a Nomad cluster. Lines of `importKinds` are sent as Payload chunks and ended by a frame with Error.Message
- * "EOF". The reply is one frame. Trial is a dry run.
+ * Streaming RPC that imports the state exported from a Nomad cluster. Its lines (see `importKinds`) are sent as Payload
+ * chunks and ended by a frame with Error.Message "EOF". The reply is one frame. Trial is a dry run.
  */
 export const Operator_Import = streamMethod(
   'Operator.Import',

@@ -12,7 +12,8 @@ import { int, list, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
 /**
- * Returns the issues that need attention, limited to what the caller may see. The namespace `*` selects all namespaces.
+ * RPC that lists the cluster's current problems that need an operator's attention, limited to what the caller may see.
+ * The namespace `*` selects all namespaces.
  */
 export const Overview_Attention = method('Overview.Attention', readsShared('by_kind', 'list'), {
   request: struct('AttentionRequest', { ...queryOptions }),
@@ -20,8 +21,8 @@ export const Overview_Attention = method('Overview.Attention', readsShared('by_k
 });
 
 /**
- * Explains the placement of one group, or of all groups if Group is ''. More is the maximum number of additional
- * allocations to test for fit.
+ * RPC that explains whether the scheduler can place one task group of a job, or all if Group is ''. More is the maximum
+ * number of additional allocations to test for fit.
  */
 export const Job_Placement = method('Job.Placement', reads('read-job', 'list'), {
   request: struct('JobPlacementRequest', { JobID: str, Group: str, More: int, ...queryOptions }),
@@ -49,27 +50,37 @@ export const Job_LaunchTimes = method('Job.LaunchTimes', lists('list-jobs'), {
   reply: struct('JobLaunchTimesResponse', { Jobs: list(JobLaunchTimes), ...queryMeta }),
 });
 
-/** Returns the node map. With the index Since, it returns only later changes, if they are known. */
+/**
+ * RPC that returns the state and utilization of every client node, for the web UI's map of nodes. With the index Since,
+ * it returns only later changes, if they are known.
+ */
 export const Overview_NodeMap = method('Overview.NodeMap', readsShared('node:read', 'list'), {
   request: struct('NodeMapRequest', { Since: uint, ...queryOptions }),
   reply: struct('NodeMapResponse', { Map: ptr(NodeMap), ...queryMeta }),
 });
 
-/** Previews the impact of an action: drain, stop or restart. Set one of NodeID, JobID and AllocID. */
+/**
+ * RPC that predicts which allocations and services a node drain, a stop or a restart would affect. Action is drain,
+ * stop or restart. Set one of NodeID, JobID and AllocID.
+ */
 export const Overview_Impact = method('Overview.Impact', readsShared('by_kind', 'list'), {
   request: struct('ImpactRequest', { Action: str, NodeID: str, JobID: str, AllocID: str, ...queryOptions }),
   reply: struct('ImpactResponse', { Impact: ptr(Impact), ...queryMeta }),
 });
 
-/** Lists recent changes to one job, or to everything if JobID is ''. Since is in Unix nanoseconds. */
+/**
+ * RPC that lists the recent change history of one job, or of the whole cluster if JobID is ''. Since is in Unix
+ * nanoseconds.
+ */
 export const Overview_Changes = method('Overview.Changes', readsShared('by_kind', 'list'), {
   request: struct('ChangesRequest', { Since: int, JobID: str, ...queryOptions }),
   reply: struct('ChangesResponse', { Changes: list(Change), ...queryMeta }),
 });
 
 /**
- * Lists recent audited calls. Operation is a pattern such as `job.*`, Outcome is ok, denied or failed, Accessor is an
- * ID or its prefix, and Since is in Unix nanoseconds.
+ * RPC that lists recent API calls from the audit records in the servers' memory. Operation is a pattern such as
+ * `job.*`, Outcome is ok, denied or failed, Accessor is a token accessor ID or its prefix, and Since is in Unix
+ * nanoseconds.
  */
 export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('management', 'list'), {
   request: struct('RecentCallsRequest', {
@@ -82,7 +93,10 @@ export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('
   reply: struct('RecentCallsResponse', { Recent: ptr(RecentCalls), ...queryMeta }),
 });
 
-/** Returns the recent calls that this server recorded, for another server to merge. */
+/**
+ * RPC that returns the recent audited API calls in one server's memory, so that another server can merge them into a
+ * list for the region.
+ */
 export const Overview_ServerCalls = method('Overview.ServerCalls', here(betweenServers), {
   request: GenericRequest,
   reply: struct('ServerCallsResponse', { Calls: list(RecentCall), ...queryMeta }),

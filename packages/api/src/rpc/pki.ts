@@ -39,7 +39,7 @@ export const Pki_Renew = method(
     actsFor: () => [],
   },
 );
-/** Issues a certificate with the role `cli` to a user. */
+/** RPC with which a user gets a TLS client certificate for the CLI from the built-in CA. */
 export const Pki_IssueCli = method('Pki.IssueCli', manages, {
   request: struct('PkiIssueCliRequest', { RequestPEM: str, Label: str, TTL: duration, ...writeRequest }),
   reply: struct('PkiIssueCliResponse', { Issued: ptr(IssuedCertificate), ...writeMeta }),

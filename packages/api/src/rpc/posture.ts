@@ -7,7 +7,10 @@ import { ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 
-/** Returns one agent's security-relevant settings. A server forwards the call to the target client or server. */
+/**
+ * RPC that returns one agent's security-relevant settings, for the cluster's security report. A server forwards the
+ * call to the target client or server.
+ */
 export const Posture_Agent = method('Posture.Agent', toNode(readsShared('agent:read')), {
   request: struct('PostureAgentRequest', { ...NodeSpecificRequest.fields, ServerID: str }),
   reply: struct('PostureAgentResponse', { Facts: ptr(AgentFacts) }),

@@ -31,6 +31,7 @@ export const Job_ScaleStatus = method('Job.ScaleStatus', reads(anyOf('read-job-s
   request: struct('JobScaleStatusRequest', { JobID: str, ...queryOptions }),
   reply: struct('JobScaleStatusResponse', { JobScaleStatus: ptr(JobScaleStatus), ...queryMeta }),
 });
+/** RPC that lists autoscaling policies, optionally by job or type. */
 export const Scaling_ListPolicies = method(
   'Scaling.ListPolicies',
   lists(anyOf('list-scaling-policies', allOf('list-jobs', 'read-job'))),
@@ -39,6 +40,7 @@ export const Scaling_ListPolicies = method(
     reply: struct('ScalingPolicyListResponse', { Policies: list(ScalingPolicyListStub), ...queryMeta }),
   },
 );
+/** RPC that returns one autoscaling policy by ID. */
 export const Scaling_GetPolicy = method(
   'Scaling.GetPolicy',
   readsObject(anyOf('read-scaling-policy', allOf('list-jobs', 'read-job'))),

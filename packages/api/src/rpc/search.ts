@@ -18,6 +18,7 @@ export const Search_PrefixSearch = method('Search.PrefixSearch', readsShared('by
 export const FuzzyMatch = struct('FuzzyMatch', { ID: str, Scope: opt(list(str)) });
 export interface FuzzyMatch extends Static<typeof FuzzyMatch> {}
 
+/** RPC that searches for jobs, nodes, allocations and other cluster objects by a part of their name. */
 export const Search_FuzzySearch = method('Search.FuzzySearch', readsShared('by_kind', 'list'), {
   request: struct('FuzzySearchRequest', { Text: str, Context: str, ...queryOptions }),
   reply: struct('FuzzySearchResponse', {

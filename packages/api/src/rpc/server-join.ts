@@ -6,7 +6,10 @@ import { list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, writeMeta, writeRequest } from './method.ts';
 import { Join_Claim, Join_Rejoin, Pki_Renew } from './pki.ts';
 
-/** Returns the sealing keys, which unlock everything encrypted in the state. Keys is '' if Vault holds them. */
+/**
+ * RPC with which a joining server fetches the key encryption keys (sealing keys) that unlock everything encrypted in
+ * the cluster state. Keys is '' if Vault holds them.
+ */
 export const ServerJoin_SealingKeys = method('ServerJoin.SealingKeys', here(betweenServers), {
   request: GenericRequest,
   reply: struct('SealingKeysResponse', { Keys: str }),
@@ -23,7 +26,10 @@ export const ServerJoin_Welcome = method('ServerJoin.Welcome', here(betweenServe
   reply: struct('WelcomeResponse', { GossipKeys: list(str), Gossip: list(str), State: list(StateMember) }),
 });
 
-/** Adds a server to the etcd cluster, and returns the members that it starts with. */
+/**
+ * RPC that adds a joining server to the etcd cluster that stores the region's state, and returns the etcd members that
+ * it starts with.
+ */
 export const ServerJoin_State = method('ServerJoin.State', writesBetweenServers, {
   request: struct('JoinStateRequest', { Member: StateMember, ...writeRequest }),
   reply: struct('JoinStateResponse', { Members: list(StateMember), ...writeMeta }),

@@ -28,6 +28,7 @@ export const ServiceRegistration_Upsert = method('ServiceRegistration.Upsert', c
   reply: written,
   actsFor: ({ Services }) => (Services ?? []).map(({ NodeID }) => NodeID),
 });
+/** RPC that deletes one service registration of Nomad's native service discovery. */
 export const ServiceRegistration_DeleteByID = method(
   'ServiceRegistration.DeleteByID',
   { ...writes('submit-job', 'object'), callers: ['client', 'user', 'server'] },
@@ -45,6 +46,7 @@ export const ServiceRegistration_DeleteByNodeID = method(
     reply: written,
   },
 );
+/** RPC that lists the services in Nomad's native service discovery. */
 export const ServiceRegistration_List = method(
   'ServiceRegistration.List',
   readsWithTasks(readsWithClients(lists('read-job'))),
@@ -66,6 +68,7 @@ export const ServiceRegistration_GetService = method(
   },
 );
 
+/** RPC that lists an allocation's service registrations. */
 export const Alloc_GetServiceRegistrations = method(
   'Alloc.GetServiceRegistrations',
   readsObject('read-job'),
@@ -74,6 +77,7 @@ export const Alloc_GetServiceRegistrations = method(
     reply: found,
   },
 );
+/** RPC that lists a job's service registrations. */
 export const Job_GetServiceRegistrations = method('Job.GetServiceRegistrations', reads('read-job'), {
   request: struct('JobServiceRegistrationsRequest', { JobID: str, ...queryOptions }),
   reply: found,

@@ -30,7 +30,10 @@ export const Status_HasNodeConn = method('Status.HasNodeConn', itself({ ...open,
   request: struct('NodeSpecificRequest', { NodeID: str, SecretID: str, ...queryOptions }),
   reply: struct('NodeConnQueryResponse', { Connected: bool, Established: time, ...queryMeta }),
 });
-/** A health condition that impairs a server now (`Stops`) or soon will. Nomad's servers don't report it. */
+/**
+ * A problem that a server reports about its own health, which impairs it now (`Stops`) or soon will. Nomad's servers
+ * don't report it.
+ */
 export interface HealthCondition extends Static<typeof HealthCondition> {}
 /** A health condition that a server reports about itself. */
 export const HealthCondition = struct('Trouble', { Stops: bool, Text: str });
@@ -44,7 +47,7 @@ export const Status_RaftStats = method('Status.RaftStats', itself({ ...open, cal
     Troubles: list(HealthCondition),
   }),
 });
-/** Returns the server's build and protocol versions. Only the 1.1 line has this method. */
+/** RPC that returns a server's build and protocol versions. Of Nomad's releases, only 1.1.x has this method. */
 export const Status_Version = method('Status.Version', here(open), {
   request: GenericRequest,
   reply: struct('VersionResponse', { Build: str, Versions: map(int), ...queryMeta }),

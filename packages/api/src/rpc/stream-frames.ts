@@ -16,7 +16,7 @@ export const StreamErrWrapper = struct('StreamErrWrapper', { Error: ptr(RpcError
 /** A frame of a streaming RPC, which carries either a payload or an error. */
 export interface StreamErrWrapper extends Static<typeof StreamErrWrapper> {}
 
-/** First frame of Operator.SnapshotSave (`SnapshotChecksum` reads `sha-256=<base64>`), only frame of SnapshotRestore. */
+/** The first frame of the RPC that streams a state snapshot, with its checksum (`sha-256=<base64>`) or an error. */
 export const SnapshotSaveResponse = struct('SnapshotSaveResponse', {
   SnapshotChecksum: str,
   ErrorCode: opt(int),

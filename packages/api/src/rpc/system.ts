@@ -4,6 +4,7 @@
 import { manages } from '../permissions/access.ts';
 import { GenericRequest, GenericResponse, method } from './method.ts';
 
+/** RPC that forces garbage collection of the cluster state, such as finished jobs, evaluations and allocations. */
 export const System_GarbageCollect = method(
   'System.GarbageCollect',
   { ...manages, callers: ['user', 'server'] },

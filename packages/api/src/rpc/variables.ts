@@ -14,6 +14,7 @@ import {
   writeRequest,
 } from './method.ts';
 
+/** RPC that lists the metadata of Nomad variables. */
 export const Variables_List = method('Variables.List', lists('variables:list'), {
   request: GenericRequest,
   reply: struct('VariablesListResponse', { Data: list(VariableMetadata), ...queryMeta }),

@@ -6,8 +6,8 @@ import { type LiveCache, useLiveCache } from '../live/index.ts';
 import { problemMessage } from './problem.tsx';
 
 /**
- * Runs an API write for the web UI, shows `done` as a toast and refreshes the displayed data. Rethrows failures with a
- * readable message.
+ * Runs an API write for the web UI, shows the message `done` as a toast and refreshes the displayed data. Rethrows
+ * failures with a readable message.
  */
 export async function change<T>(live: LiveCache, run: () => Promise<T>, done: string): Promise<T> {
   try {
@@ -20,7 +20,7 @@ export async function change<T>(live: LiveCache, run: () => Promise<T>, done: st
   }
 }
 
-/** Functions that run a write request on behalf of a button or dialog. */
+/** The functions with which a web UI button or dialog runs an API write, reports its result and refreshes the page. */
 export interface ClusterActions {
   /** Runs the request and throws on failure, so that a dialog can show the error. */
   readonly change: <T>(run: () => Promise<T>, done: string) => Promise<T>;
@@ -28,7 +28,7 @@ export interface ClusterActions {
   readonly act: (run: () => Promise<unknown>, done: string) => Promise<void>;
 }
 
-/** Returns the functions through which a component changes the cluster. */
+/** Web UI hook that returns functions that run an API write, report its result and refresh the page. */
 export function useClusterActions(): ClusterActions {
   const live = useLiveCache();
   return {

@@ -16,7 +16,7 @@ import { type CurrentUser, client, onSessionExpired, signOut } from './session/s
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
 import type { InitialSession } from './session/start.ts';
 
-/** Root component: the sign-in page, or the frame with the current page. */
+/** The web UI's root component: the sign-in page, or the navigation layout with the current page. */
 export function App({
   pages,
   entry,
@@ -140,7 +140,7 @@ function LoadedPage({
 
 const loaded = new Map<string, ComponentType<PageProps>>();
 
-/** Starts loading the current page's chunk, in parallel with the session request. */
+/** Starts loading the JavaScript of the web UI page that the URL names, in parallel with the session request. */
 export function preloadPage(pages: readonly PageEntry[]): void {
   const page = findPage(pages, currentLocation().path)?.page;
   page?.load().then(

@@ -6,7 +6,7 @@ import { useContext, useEffect } from 'preact/hooks';
 import { frameStrings } from '../strings/frame.ts';
 import type { CurrentUser } from './session/session.ts';
 
-/** What the application frame provides to pages: the current user and the sign-in dialog. */
+/** What the web UI's outer layout provides to every page: the current user and a way to open the sign-in dialog. */
 export interface FrameState {
   readonly user: CurrentUser;
   /** Opens the sign-in dialog over the current page. */
@@ -16,7 +16,10 @@ export interface FrameState {
 /** Preact context that carries the current user and the sign-in action. */
 export const FrameContext = createContext<FrameState | undefined>(undefined);
 
-/** Returns the current user and the sign-in action. Throws outside the application frame. */
+/**
+ * Web UI hook that returns the current user and a function that opens the sign-in dialog. Throws outside the UI's outer
+ * layout (`AppFrame`).
+ */
 export function useFrame(): FrameState {
   const frame = useContext(FrameContext);
   if (!frame) throw new Error('useFrame requires a FrameContext provider');

@@ -5,7 +5,10 @@ import type { ComponentProps, JSX } from 'preact';
 import { Button } from '../design/index.ts';
 import { usePermissions } from './permissions.ts';
 
-/** A button that is disabled, with an explanation, when the token lacks `permission` (an action as in `usePermissions`). */
+/**
+ * A web UI button that is disabled, with an explanation, when the user's ACL token lacks `permission`, such as `write
+ * on node`.
+ */
 export function GuardedButton({
   permission,
   disabledReason,

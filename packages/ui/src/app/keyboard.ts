@@ -4,7 +4,10 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { getPreference } from '../design/index.ts';
 
-/** Handlers by key combination: `g j` is a sequence and `ctrl+k` a chord. Cmd counts as Ctrl. */
+/**
+ * The web UI's keyboard shortcut handlers by key combination: `g j` is a sequence and `ctrl+k` a chord. Cmd counts as
+ * Ctrl.
+ */
 export type Shortcuts = Readonly<Record<string, () => void>>;
 
 /** Maximum time between the two keys of a sequence, in milliseconds. */

@@ -12,7 +12,7 @@ export const apiRoot = rootPath.replace(/\/ui\/$/, '');
 /** URL query parameters. Empty and undefined values are omitted. */
 export type UrlQuery = Readonly<Record<string, string | undefined>>;
 
-/** Returns the selected region from the URL, or '' for the agent's own. Every link preserves it. */
+/** Returns the cluster region that the web UI's URL selects, or '' for the agent's own. Every link preserves it. */
 export const region = (): string => new URLSearchParams(globalThis.location?.search).get('region') ?? '';
 
 /** Builds a link to a UI page, such as `to('jobs', { status: 'running' })`. Encode IDs with `encodePathSegment`. */

@@ -5,7 +5,7 @@ import { routes } from '@serai/api';
 import { useLive } from '../live/index.ts';
 import { permissionStrings as strings } from '../strings/frame.ts';
 
-/** The result of checking the current token against a list of ACL actions. */
+/** Tells a web UI page which of the ACL actions it asked about are denied to the user's token, and why. */
 export interface Permissions {
   /** Explains why the action is denied and who can grant it. Undefined if it is allowed or not checked yet. */
   readonly deniedReason: (action: string) => string | undefined;

@@ -7,7 +7,7 @@ import { Button, EmptyState, Notice } from '../design/index.ts';
 import { designStrings } from '../strings/design.ts';
 import { problemStrings as strings } from '../strings/problems.ts';
 
-/** A user-facing description of a failed request. */
+/** The title and hint with which the web UI describes a failed API request. */
 export interface Problem {
   readonly title: string;
   readonly hint: string;

@@ -86,7 +86,7 @@ export function Meter(props: {
   );
 }
 
-/** One sample of a time series. */
+/** One sample of a line chart in the web UI: a time and a value. */
 export interface Point {
   /** Unix milliseconds */
   readonly at: number;

@@ -5,7 +5,10 @@ import { useEffect, useState } from 'preact/hooks';
 
 let aheadMs = 0;
 
-/** Updates the clock offset from a response's Date header. It has whole seconds, so offsets up to 2 seconds are ignored. */
+/**
+ * Updates the web UI's estimate of the offset between the browser's and the server's clock from a response's Date
+ * header. It has whole seconds, so offsets up to 2 seconds are ignored.
+ */
 export function updateServerTime(date: string | null): void {
   const serverMs = Date.parse(date ?? '');
   if (Number.isNaN(serverMs)) return;

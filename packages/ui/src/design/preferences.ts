@@ -19,14 +19,14 @@ const allowed: { readonly [K in keyof Preferences]: readonly Preferences[K][] } 
 const prefix = 'serai.';
 const changed = new EventTarget();
 
-/** Returns a stored preference, or its default. */
+/** Returns a web UI preference stored in this browser, such as the theme, or its default. */
 export function getPreference<K extends keyof Preferences>(name: K): Preferences[K] {
   const values = allowed[name];
   const kept = localStorage.getItem(prefix + name);
   return (values.find((value) => value === kept) ?? values[0]) as Preferences[K];
 }
 
-/** Stores a preference and notifies the components that use it. */
+/** Stores a web UI preference, such as the theme, in this browser and notifies the components that use it. */
 export function setPreference<K extends keyof Preferences>(name: K, value: Preferences[K]): void {
   localStorage.setItem(prefix + name, value);
   applyTheme();

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Keeps table rows from moving while the pointer or the focus is on them.
 
-/** Table rows in their previous order, with the number of deferred changes. */
+/**
+ * The rows of a web UI table whose order is frozen while the user points at it, with the number of additions, removals
+ * and moves not shown yet.
+ */
 export interface StableRows<T> {
   readonly rows: readonly T[];
   /** Number of additions, removals and moves that are not shown yet. */
@@ -9,8 +12,8 @@ export interface StableRows<T> {
 }
 
 /**
- * Updates the rows in `shown` with their content from `newest` without reordering them. Removed rows stay visible and new rows are
- * deferred.
+ * Refreshes the displayed rows of a web UI table (`shown`) from `newest` without reordering them, so that they don't
+ * move under the pointer. Removed rows stay visible and new rows are deferred.
  */
 export function holdOrder<T>(
   shown: readonly T[],

@@ -39,7 +39,10 @@ const byRoute: Readonly<Record<string, readonly string[]>> = {
   'jobs.deployment': ['Deployment'],
 };
 
-/** Returns the event filter for a route, or undefined if it has no events. `about` is the ID of the object that a list is limited to. */
+/**
+ * Returns which event stream events should make the web UI refetch an API route, or undefined if the route has no
+ * events. `about` is the ID of the object that a list is limited to.
+ */
 export function eventFilterFor(
   name: string,
   params: Readonly<Record<string, string>> | undefined,
@@ -50,7 +53,7 @@ export function eventFilterFor(
   return found && { topics: found, id: name === 'nodes.allocations' ? undefined : (params?.['id'] ?? about) };
 }
 
-/** Whether an event matches the filter's topics and object ID. */
+/** Whether an event stream event has the topic and object ID that should make the web UI refetch an API response. */
 export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEvent): boolean {
   if (!wanted.includes(event.topic)) return false;
   return id === undefined || event.key === id || event.keys.includes(id);

@@ -33,7 +33,10 @@ export interface QuerySubscription<T> {
   readonly leave: () => void;
 }
 
-/** Dependencies of the live query cache: the API client, and a key for the current user and region. */
+/**
+ * What the web UI's cache of automatically refreshed API responses needs: the API client, and a key for the current
+ * user and region.
+ */
 export interface LiveCacheDependencies {
   readonly client: () => ApiClient;
   readonly sessionKey: () => string;

@@ -26,7 +26,7 @@ export interface QueryState<T> {
   readonly first: boolean;
 }
 
-/** The fetch function, event filter and timers of one live query. */
+/** The fetch function, event filter and timers with which the web UI keeps one API response current. */
 export interface LiveQueryDependencies<T> {
   readonly read: (signal: AbortSignal) => Promise<ApiReply<T>>;
   readonly filter: EventFilter | undefined;
@@ -40,7 +40,10 @@ export interface LiveQueryDependencies<T> {
   readonly isRetryable: (error: unknown) => boolean;
 }
 
-/** Fetches one query, and refetches it after matching events, with rate limiting and retry backoff. */
+/**
+ * Keeps one API response current in the web UI by refetching it after relevant event stream events, with rate limiting
+ * and retry backoff.
+ */
 export class LiveQuery<T> {
   readonly #parts: LiveQueryDependencies<T>;
   #state: QueryState<T> = { first: true };

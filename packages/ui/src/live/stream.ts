@@ -7,7 +7,10 @@ import { type LiveEvent, parseEvents } from './event.ts';
 /** Connection state of the event stream. `polling` is the fallback when the token may not read events. */
 export type StreamState = 'connecting' | 'open' | 'polling' | 'hidden';
 
-/** Dependencies and callbacks of the shared event stream. */
+/**
+ * The API client, start index and callbacks of the web UI's connection to the agent's event stream, which browser tabs
+ * share.
+ */
 export interface EventFeedDependencies {
   readonly client: () => ApiClient;
   /** Identifies the user and region. Tabs with the same key share a stream. */

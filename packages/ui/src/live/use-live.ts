@@ -8,17 +8,20 @@ import type { LiveCache } from './live-cache.ts';
 import type { QueryState } from './live-query.ts';
 import type { StreamState } from './stream.ts';
 
-/** Preact context that carries the live query cache. */
+/** Preact context that carries the web UI's cache of automatically refreshed API responses. */
 export const LiveContext = createContext<LiveCache | undefined>(undefined);
 
-/** Returns the live query cache. Throws outside its provider. */
+/** Returns the web UI's cache of automatically refreshed API responses. Throws outside its provider. */
 export function useLiveCache(): LiveCache {
   const live = useContext(LiveContext);
   if (!live) throw new Error('live queries require a LiveContext provider');
   return live;
 }
 
-/** What `useLive` returns: the query's state and a function to refetch it. */
+/**
+ * An automatically refreshed API response as a web UI component sees it: the latest value and error, and a function to
+ * refetch it.
+ */
 export interface LiveResult<T> extends QueryState<T> {
   /** True while the previous page or filter of the same list is shown, until the new response arrives. */
   readonly old: boolean;

@@ -9,7 +9,7 @@ import { changeStrings as strings } from '../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };
 
-/** Returns the list key of a change history entry. */
+/** Returns a string that identifies an entry of the cluster's change history, for use as its Preact list key. */
 export const changeKey = ({ Time: at, Operation, Object: name, What }: Change): string =>
   `${at} ${Operation} ${name} ${What}`;
 

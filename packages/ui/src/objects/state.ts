@@ -25,13 +25,16 @@ const jobTones: Readonly<Record<string, Tone>> = {
   scheduled: 'good',
 };
 
-/** Returns the label and tone of a job's overview state. */
+/** Returns the label and severity color with which the web UI shows a job's health state. */
 export const jobState = (state: string): StatusDisplay => ({
   tone: jobTones[state] ?? 'off',
   label: jobStateStrings[state] ?? state,
 });
 
-/** Returns a job's allocation counts by status, or its child job counts if it is periodic or parameterized. */
+/**
+ * Returns the segments of a job's status bar in the web UI: its allocation counts by status, or its child job counts if
+ * it is periodic or parameterized.
+ */
 export function jobSegments(job: JobOverview): readonly BarSegment[] {
   const words = strings.counts;
   if (job.Launches) {
@@ -59,7 +62,10 @@ const allocationTones: Readonly<Record<string, Tone>> = {
   unknown: 'warn',
 };
 
-/** Returns the label and tone of an allocation, including the derived states stopping, crashing and unhealthy. */
+/**
+ * Returns the label and severity color with which the web UI shows an allocation, including the derived states
+ * stopping, crashing and unhealthy.
+ */
 export function allocationState(
   alloc: Pick<AllocListStub, 'ClientStatus' | 'DesiredStatus' | 'TaskStates' | 'DeploymentStatus'>,
 ): StatusDisplay {
@@ -88,7 +94,7 @@ export function lastFailedExit(tasks: AllocListStub['TaskStates']): string {
   return last.Signal !== 0 ? allocationStrings.signal(last.Signal) : allocationStrings.exit(last.ExitCode);
 }
 
-/** Returns the label and tone of a node, from its status, drain and eligibility. */
+/** Returns the label and severity color with which the web UI shows a node, from its status, drain and eligibility. */
 export function nodeState(
   node: Pick<NodeListStub, 'Status' | 'SchedulingEligibility' | 'Drain'>,
 ): StatusDisplay {
@@ -109,7 +115,7 @@ const deploymentTones: Readonly<Record<string, Tone>> = {
   blocked: 'warn',
 };
 
-/** Returns the label and tone of a deployment status. */
+/** Returns the label and severity color with which the web UI shows a deployment status. */
 export const deploymentState = (status: string): StatusDisplay => ({
   tone: deploymentTones[status] ?? 'busy',
   label: strings.deployments[status] ?? status,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // UI strings of the application frame: navigation, sign-in, search and keyboard shortcuts.
 
-/** UI strings of the application frame around every page. */
+/** UI strings of the web UI's outer layout, which surrounds every page with the navigation menu. */
 export const frameStrings = {
   product: 'Serai',
   skip: 'Skip to content',
@@ -82,7 +82,7 @@ export const signInStrings = {
   continueAnonymously: 'Continue without signing in',
 } as const;
 
-/** Explains why a button is disabled for the current token. */
+/** UI strings that explain why a web UI button is disabled for the user's ACL token. */
 export const permissionStrings = {
   denied: (needed: string, rule: string, grantors: readonly string[]): string =>
     [

@@ -109,7 +109,7 @@ export const nodePageStrings = {
   unreachable: 'The node is not responding, so its usage is unknown.',
 } as const;
 
-/** UI strings for the predicted impact of losing nodes. */
+/** UI strings that predict how an action such as a node drain affects allocations and services. */
 export const impactStrings = {
   checking: 'Checking the impact…',
   nothing: 'No allocations are affected.',

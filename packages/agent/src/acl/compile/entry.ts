@@ -63,7 +63,7 @@ function entriesOfPolicy(policy: ParsedPolicy): readonly AclEntry[] {
   return entries;
 }
 
-/** Merges the rules of several policies into one entry per pattern, grouped by subject. */
+/** Merges the rules of several ACL policies into one entry per name or path pattern, grouped by resource type. */
 export function mergeAclEntries(policies: readonly ParsedPolicy[]): Map<ResourceType, AclEntry[]> {
   const groups = new Map<string, AclEntry[]>();
   for (const policy of policies) {

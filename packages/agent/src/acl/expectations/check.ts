@@ -8,14 +8,19 @@ import type { ParsedPolicy } from '../policy.ts';
 import { workloadAcl } from '../workload.ts';
 import type { Expectation, ExpectationFile, PolicyTest } from './parse-expectations.ts';
 
-/** An expectation of a policy test that failed, with the actual decision. */
+/**
+ * A failed assertion in an ACL policy test file: the action expected to be allowed or denied, and the actual decision.
+ */
 export interface FailedExpectation {
   readonly test: string;
   readonly expectation: Expectation;
   readonly decision: Decision;
 }
 
-/** Returns the expectations in a policy test file that fail. `policyOf` loads a policy that a test names. */
+/**
+ * Runs an ACL policy test file and returns its allow or deny assertions that fail. `policyOf` loads a policy that a
+ * test names.
+ */
 export function failedExpectations(
   file: ExpectationFile,
   policyOf: (path: string) => ParsedPolicy,
@@ -34,7 +39,9 @@ function brokenOf(test: PolicyTest, policies: readonly ParsedPolicy[]): FailedEx
     }));
 }
 
-/** Formats a failed expectation: the expected result, the actual result and the rule that decided. */
+/**
+ * Formats a failed assertion of an ACL policy test: the expected result, the actual result and the rule that decided.
+ */
 export function formatFailedExpectation(broken: FailedExpectation, fileName: string): string {
   const { expectation, decision } = broken;
   const word = (allowed: boolean): string => (allowed ? 'allow' : 'deny');

@@ -39,7 +39,7 @@ export interface PolicyTest {
   readonly expectations: readonly Expectation[];
 }
 
-/** An action that a policy test expects to be allowed or denied. */
+/** An assertion in an ACL policy test file that an action is allowed or denied. */
 export interface Expectation {
   readonly allowed: boolean;
   readonly action: Action;

@@ -49,8 +49,9 @@ import { createReloader, type ReloadAgent } from './reload.ts';
 import { startRemoteServers } from './remote-servers.ts';
 
 /**
- * Why an agent must start its parts again. `move`: another server wants to join, and this one's storage can't be
- * shared. `removed`: the other servers removed this one from the etcd cluster.
+ * Why an agent must restart its components within the running process. `move`: another server wants to join, so this
+ * one's state must move to storage that can be shared. `removed`: the other servers removed this one from the etcd
+ * cluster.
  */
 export type RestartReason = 'move' | 'removed';
 

@@ -14,7 +14,7 @@ const connectMeta: Readonly<Record<string, string>> = {
   'connect.sidecar_image': 'docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}',
 };
 
-/** Converts the configuration into the client's options. */
+/** Converts the agent configuration into the options of the client, the part of an agent that runs allocations. */
 export function clientOptions(
   config: CompiledConfig,
   of: { dataDir: string; version: string },

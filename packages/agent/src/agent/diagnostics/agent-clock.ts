@@ -10,7 +10,10 @@ interface Parts {
   readonly server: { transferLeadership(): Promise<void> } | undefined;
 }
 
-/** Creates the agent's clock, which delays accepting clock jumps. `parts` is called only when a jump occurs. */
+/**
+ * Creates the agent's clock, which ignores a large jump of the system time until it persists. `parts` returns the
+ * components that react to a jump, and is called only when one occurs.
+ */
 export function agentClock(parts: () => Parts): Clock {
   return new JumpTolerantClock({ clock: systemClock, onJump: (stepMs) => jumped(stepMs, parts()) });
 }

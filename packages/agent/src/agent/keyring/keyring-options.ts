@@ -10,7 +10,10 @@ import type { KeyringOptions } from '#server';
 
 type KeyringBlock = CompiledConfig['keyring'][string];
 
-/** Returns the root keyring's options: where the sealing key is, and when keys are rotated and removed. */
+/**
+ * Converts the agent configuration into the options of a server's root encryption keyring: where the key that encrypts
+ * it is kept, and when keys are rotated and removed.
+ */
 export function keyringOptions(config: CompiledConfig, dataDir: string): KeyringOptions {
   const { server } = config;
   return {

@@ -11,7 +11,10 @@ export function pendingChanges(running: CompiledConfig, next: CompiledConfig): P
   return { reload: changedKeys(running, reloaded), restart: changedKeys(reloaded, next) };
 }
 
-/** The configuration that an agent runs with after it has reloaded `next`. */
+/**
+ * Returns the configuration that an agent runs with after a reload: the reloadable keys from `next`, and all others
+ * from `running`.
+ */
 export function reloadedConfig(running: CompiledConfig, next: CompiledConfig): CompiledConfig {
   const { catalog, client } = running;
   return {

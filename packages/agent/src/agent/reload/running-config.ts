@@ -14,7 +14,10 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
-/** Where an agent's options come from. An agent without a source cannot reload. */
+/**
+ * An agent's initial configuration and the functions that read its files again on a reload. An agent without one cannot
+ * reload.
+ */
 export interface ConfigSource {
   /** The configuration that the agent was started with. */
   readonly initial: CompiledConfig;

@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import { readEtcdPeerCertificate } from '#pki';
 import type { AgentOptions } from '../options.ts';
 
-/** Whether a server can reach its state without first getting a certificate from another server. */
+/**
+ * Whether a starting server can open the cluster state store without first getting a TLS certificate from another
+ * server.
+ */
 export function canReachStateAlone({ dataDir, state, server }: AgentOptions, nowMs: number): boolean {
   const pki = join(dataDir, 'server', 'pki');
   switch (state.kind) {

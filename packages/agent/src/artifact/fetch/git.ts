@@ -147,7 +147,11 @@ async function watchSize({
   }
 }
 
-/** Returns the bytes of a working tree and its history. @throws AppError `invalid` if it exceeds a limit. */
+/**
+ * Checks a Git repository cloned as an artifact against the download limits, and returns the bytes of its working tree
+ * and history.
+ * @throws AppError `invalid` if it exceeds a limit.
+ */
 export async function checkRepositorySize(
   path: string,
   budget: DownloadBudget,

@@ -9,7 +9,7 @@ import { downloadText, type HttpDownloadRequest } from './http-download.ts';
 
 const defaultRegion = 'us-east-1';
 
-/** Access to the S3 bucket of an artifact source. */
+/** Lists the keys of the S3 bucket that an artifact is downloaded from, and signs requests for its objects. */
 export interface S3Bucket {
   /** Returns the signed request for an object. */
   request(key: string): Promise<HttpDownloadRequest>;
@@ -19,7 +19,10 @@ export interface S3Bucket {
   readonly key: string;
 }
 
-/** Returns access to the S3 bucket of an artifact source. @throws AppError for incomplete credentials */
+/**
+ * Returns a client that lists keys and signs download requests for the S3 bucket of an artifact source.
+ * @throws AppError for incomplete credentials
+ */
 export function openBucket(
   source: Pick<ArtifactSource, 'url' | 'options'>,
   {
@@ -79,8 +82,8 @@ export function openBucket(
 }
 
 /**
- * The job's credentials if it has any, else the node's; never a mixture. The job chooses the host, so the node's go only to
- * Amazon S3 over TLS and to the endpoint that the operator names.
+ * Chooses the S3 credentials for an artifact download: the job's if it has any, else the node's; never a mixture. The
+ * job chooses the host, so the node's go only to Amazon S3 over TLS and to the endpoint that the operator names.
  */
 export function s3CredentialsFor(
   store: URL,

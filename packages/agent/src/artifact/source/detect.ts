@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 
-/** An artifact source split into getter, URL, subdirectory and query. */
+/** An artifact's `source` string split into download protocol (HTTP, Git or S3), URL, subdirectory and query. */
 export interface DetectedSource {
   readonly getter: 'http' | 'git' | 's3';
   /** The URL without its query. */
@@ -29,7 +29,11 @@ export function redactedSource(source: string): string {
   return source.replace(/\/\/[^/@\s]*@/, '//').replace(/[?#].*$/s, '');
 }
 
-/** Splits an artifact source and detects its getter. @throws AppError `unsupported` for an unknown scheme */
+/**
+ * Splits an artifact's `source` string into URL, subdirectory and query, and detects whether to download it with HTTP,
+ * Git or S3.
+ * @throws AppError `unsupported` for an unknown scheme
+ */
 export function detectAddress(source: string): DetectedSource {
   const [, forced, rest = ''] = /^(?:([A-Za-z0-9]+)::)?(.*)$/s.exec(source) ?? [];
   const [whole = '', query = ''] = splitOnce(rest, '?');

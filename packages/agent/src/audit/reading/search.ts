@@ -99,13 +99,16 @@ export function readCall(line: string): LoggedCall | undefined {
   };
 }
 
-/** The object of a call for display. An exec session also shows its job and command. */
+/**
+ * Formats the object that a call in the audit log acted on, for display. An exec session also shows its job and
+ * command.
+ */
 export function objectText({ object, job, program }: LoggedCall): string {
   const details = [job && `job ${job}`, program].filter(Boolean).join(': ');
   return details === '' ? object : `${object} (${details})`;
 }
 
-/** Returns a predicate that tests logged calls against search criteria. */
+/** Returns a predicate that tests whether a call read from the audit log matches the search criteria. */
 export function matcher(criteria: SearchCriteria): (call: LoggedCall) => boolean {
   const operation = criteria.operation === undefined ? undefined : glob(criteria.operation);
   return (call) => {
@@ -120,7 +123,9 @@ export function matcher(criteria: SearchCriteria): (call: LoggedCall) => boolean
   };
 }
 
-/** Classifies a logged call as `ok`, `denied` or `failed`. Returns undefined if it has not completed. */
+/**
+ * Classifies a call read from the audit log as `ok`, `denied` or `failed`. Returns undefined if it has not completed.
+ */
 export function outcomeOf(call: LoggedCall): SearchCriteria['outcome'] {
   if (call.status === 0) return undefined;
   if (call.status === 401 || call.status === 403) return 'denied';

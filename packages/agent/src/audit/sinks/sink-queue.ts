@@ -10,12 +10,15 @@ import type { Sink } from './sink.ts';
  * sink drops lines.
  */
 export const maxPendingLength = 16 * 1024 * 1024;
-/** Milliseconds between attempts to write to a sink that failed. */
+/** Milliseconds between attempts to write to an audit log destination that failed. */
 export const sinkRetryMs = 1_000;
 
 const notRecorded = 'so this call was refused';
 
-/** Whether a call was rejected, possibly on another machine, because it could not be audited. It then had no effect. */
+/**
+ * Whether an error means that an API call was rejected, possibly on another machine, because it could not be written to
+ * the audit log. The call then had no effect.
+ */
 export const wasNotRecorded = (error: unknown): boolean => AppError.from(error).message.includes(notRecorded);
 
 /** Settings of the write queue in front of an audit log sink: whether calls that can't be recorded are rejected. */

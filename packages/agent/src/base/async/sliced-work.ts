@@ -4,12 +4,14 @@
 /** Long-running work as a generator that yields wherever it can be paused and returns its result. */
 export type SlicedWork<T> = Generator<undefined, T, undefined>;
 
-/** Runs sliced work to completion synchronously and returns its result. */
+/** Runs a generator that yields at its pause points to the end without pausing, and returns its result. */
 export function runToCompletion<T>(work: SlicedWork<T>): T {
   for (let slice = work.next(); ; slice = work.next()) if (slice.done) return slice.value;
 }
 
-/** Runs sliced work to completion, yielding to the event loop after each slice. */
+/**
+ * Runs a generator of long-running work to the end and returns its result, letting the event loop run at each `yield`.
+ */
 export async function runCooperatively<T>(work: SlicedWork<T>): Promise<T> {
   for (let slice = work.next(); ; slice = work.next()) {
     if (slice.done) return slice.value;

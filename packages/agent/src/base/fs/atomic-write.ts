@@ -64,7 +64,10 @@ export async function writeFileAtomic(
   }
 }
 
-/** `writeFileAtomic` on another file system. The caller orders concurrent writes. */
+/**
+ * Replaces a file atomically, through a temporary file and a rename, on the given file system, such as a simulated
+ * disk. The caller orders concurrent writes.
+ */
 export async function writeFileAtomicOn(
   system: AtomicFileSystem,
   path: string,

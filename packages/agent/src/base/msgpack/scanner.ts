@@ -4,7 +4,7 @@
 
 import { describeTypeByte, MsgpackError } from './error.ts';
 
-/** Limits on a msgpack object in a stream. */
+/** The maximum size and nesting depth of one msgpack object read from a stream. */
 export interface ScanLimits {
   /** Size of one object in bytes. */
   readonly maxBytes: number;

@@ -4,8 +4,8 @@
 import { AppError } from '../errors.ts';
 
 /**
- * Maximum size in bytes of a path in a confined directory: Linux's PATH_MAX minus space for a prefix. Longer paths are
- * rejected.
+ * Maximum size in bytes of a path in file operations confined to a task-writable directory: Linux's PATH_MAX minus
+ * space for a prefix. Longer paths are rejected.
  */
 export const maxSafePathBytes = 4000;
 /**

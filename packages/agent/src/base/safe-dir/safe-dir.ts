@@ -43,7 +43,10 @@ import {
 
 /** Maximum number of entries in a directory listing. More are an error, since a task can create millions. */
 export const maxListEntries = 100_000;
-/** Default maximum size in bytes of a file that `SafeDir.readFile` reads. */
+/**
+ * Default maximum size in bytes of a file that the agent reads whole from a task-writable directory
+ * (`SafeDir.readFile`).
+ */
 export const defaultReadBytes = 1024 * 1024;
 /**
  * Maximum number of attempts at a file operation whose target keeps appearing or disappearing between steps. After
@@ -51,7 +54,9 @@ export const defaultReadBytes = 1024 * 1024;
  */
 const maxRaces = 16;
 
-/** Metadata of an entry below a `SafeDir`. */
+/**
+ * The name, type, size, mode and owner of a file, as returned by file operations confined to one directory (`SafeDir`).
+ */
 export interface SafeStat {
   readonly name: string;
   readonly kind: EntryKind;

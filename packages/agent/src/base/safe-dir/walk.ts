@@ -220,7 +220,10 @@ export function linkError(path: string): AppError {
   );
 }
 
-/** Converts a system call error into an AppError that names the caller's path, without the internal prefix. */
+/**
+ * Converts a file system error into an AppError whose message names `path` instead of the /proc/self/fd path that the
+ * system call used.
+ */
 export function fsError(error: unknown, path: string): AppError {
   if (error instanceof AppError) return error;
   const quoted = JSON.stringify(path === '' ? '/' : path);

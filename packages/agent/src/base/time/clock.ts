@@ -55,7 +55,7 @@ class SystemClock implements Clock {
   }
 }
 
-/** Implements `Clock.sleep` on top of `after`. Rejects with the signal's reason when it is aborted. */
+/** Waits `delayMs` milliseconds using the given clock's timers. Rejects with the signal's reason when it is aborted. */
 export function sleepOn(clock: Pick<Clock, 'after'>, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) {

@@ -40,7 +40,7 @@ interface CertificateManagerDependencies {
   readonly metrics: Metrics;
 }
 
-/** Controls the wait for an agent's first usable certificate. */
+/** The abort signal and the callback for a starting agent that must wait for its first usable TLS certificate. */
 export interface ObtainCertificateOptions {
   readonly signal: AbortSignal;
   /** Called when it has to wait, because no server responds or the clock is wrong. */

@@ -43,7 +43,10 @@ const responseTimeoutMs = 15_000;
 /** Maximum size in bytes of a join token file. Larger files are rejected. A token has about 120 characters. */
 const maxTokenFileBytes = 4_096;
 
-/** Requests certificates for an agent that has no valid one, trying each server in turn. */
+/**
+ * Requests a TLS certificate from the region's built-in CA for an agent that has no valid one, trying each server in
+ * turn.
+ */
 export class Enrollment {
   readonly #options: EnrollmentOptions;
   readonly #dependencies: EnrollmentDependencies;
@@ -140,7 +143,7 @@ export class Enrollment {
 
 const passing: readonly string[] = ['unavailable', 'timeout', 'limit', 'internal'];
 
-/** Whether an enrollment error is temporary, so that a retry may succeed. */
+/** Whether an agent's request for a TLS certificate failed for a temporary reason, so that a retry may succeed. */
 export function isRetryableEnrollmentError(error: unknown): boolean {
   return connectionFailure(error) !== undefined || passing.includes(AppError.from(error).code);
 }

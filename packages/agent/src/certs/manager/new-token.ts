@@ -6,8 +6,9 @@ import { readFileSync, statSync } from 'node:fs';
 import { type CertificateChainPem, chainsToOtherCa, parseJoinToken } from '#pki';
 
 /**
- * Returns the modification time in milliseconds of a join token for a different CA. Returns undefined if there is none,
- * it is older than the certificate, or it pins the same CA.
+ * Detects that an agent was given a join token for a different CA than its certificate's, and returns the token file's
+ * modification time in Unix milliseconds. Returns undefined if there is no token, it is older than the certificate, or
+ * it pins the same CA.
  */
 export function newJoinTokenTimeMs(
   tokenFile: string,

@@ -4,7 +4,10 @@
 import { expiryLevel, type Lifetime } from '#pki';
 import type { StoredCredentials } from './certificate-files.ts';
 
-/** The state from which the certificate manager decides its next step. Times are Unix milliseconds. */
+/**
+ * The stored credentials, join token status and current time from which an agent decides whether to request or renew
+ * its TLS certificate. Times are Unix milliseconds.
+ */
 export interface CertificateManagerState {
   readonly held: Pick<StoredCredentials, 'key' | 'caPem' | 'rootId' | 'problems'> & {
     readonly certificate:
@@ -26,13 +29,8 @@ export interface CertificateManagerState {
 }
 
 /**
- * The certificate manager's next action.
- *
- * ```
- * nothing ──join──▶ certificate ──renew──▶ certificate …
- *                       │ expired, or damaged
- *                       └──rejoin──▶ certificate
- * ```
+ * What an agent does next to keep a valid TLS certificate: redeem a join token for the first one (`join`), renew a
+ * valid one (`renew`), replace an expired or damaged one by proving that it has the key (`rejoin`), or wait.
  */
 export type CertificateStep =
   /** Redeem the join token. */
@@ -47,7 +45,9 @@ export type CertificateStep =
   /** The operator must intervene. */
   | { readonly kind: 'stuck'; readonly message: string };
 
-/** Decides whether the certificate manager joins, rejoins, renews or waits. */
+/**
+ * Decides whether an agent should request its first TLS certificate, replace an expired one, renew a valid one or wait.
+ */
 export function nextCertificateStep(view: CertificateManagerState): CertificateStep {
   const { held, nowMs, retryAtMs } = view;
   if (retryAtMs > nowMs) return { kind: 'wait', untilMs: retryAtMs };
@@ -86,7 +86,10 @@ function earlyClock(notBeforeMs: number, nowMs: number): string {
   return `this machine's clock says ${iso(nowMs)}, but its certificate is not valid before ${iso(notBeforeMs)}: set the clock, and the agent continues automatically`;
 }
 
-/** Returns the log level for a failed renewal, which rises as the certificate nears expiry. */
+/**
+ * Returns the log level for a failed renewal of an agent's TLS certificate, which rises as the certificate nears
+ * expiry.
+ */
 export function renewalUrgency(lifetime: Lifetime, nowMs: number): 'debug' | 'warn' | 'error' {
   const level = expiryLevel(lifetime, nowMs);
   if (level === undefined || level === 50) return level === 50 ? 'warn' : 'debug';

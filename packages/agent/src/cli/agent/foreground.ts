@@ -15,7 +15,10 @@ import type { CommandContext } from '../command.ts';
 import { runAgent } from './run-agent.ts';
 import { saveAgentContext } from './save-context.ts';
 
-/** Runs the agent in this process with a pid file, saves the CLI context, and returns the exit code. */
+/**
+ * Runs an agent in this process with a pid file, saves the settings with which later CLI commands reach it, and returns
+ * the exit code.
+ */
 export async function runInForeground(
   context: CommandContext,
   layout: DataDirLayout,

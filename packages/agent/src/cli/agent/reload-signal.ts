@@ -11,12 +11,18 @@ function onSignal(): void {
   else state.isPending = true;
 }
 
-/** Holds SIGHUP from now on, for the lifetime of the process. */
+/**
+ * Keeps SIGHUP from ending the agent's process from now on. A signal that arrives is remembered until a configuration
+ * reload handler is registered.
+ */
 export function deferReloadSignal(): void {
   if (!process.listeners('SIGHUP').includes(onSignal)) process.on('SIGHUP', onSignal);
 }
 
-/** Calls `reload` for each SIGHUP, and immediately if one was held. The returned function resumes holding. */
+/**
+ * Calls `reload` for each SIGHUP, and immediately if one arrived earlier. The returned function unregisters it, after
+ * which signals are remembered again.
+ */
 export function onReloadSignal(reload: () => void): () => void {
   deferReloadSignal();
   state.reload = reload;

@@ -68,7 +68,10 @@ async function moveToEtcd({ ui }: CommandContext, config: CompiledConfig): Promi
   }
 }
 
-/** The version, randomness and CPU count that `agentOptions` needs besides the configuration. */
+/**
+ * The Serai and Nomad versions, random source and CPU count that are combined with the configuration to build an
+ * agent's startup options.
+ */
 export const agentBuildContext = {
   version: { serai: readBuildInfo().version, nomad: nomadVersion },
   random: systemRandom,

@@ -73,7 +73,10 @@ export function uiAddressOf(flags: Flags, { bind, ports }: AgentSettings): strin
 
 const consulPorts: readonly number[] = [8500, 8501, 8600];
 
-/** Whether the catalog can be enabled: the agent uses the default HTTP port, and Consul's ports are free. */
+/**
+ * Whether a new agent can enable the built-in Consul-compatible catalog: it uses the default HTTP port, and Consul's
+ * ports are free.
+ */
 export async function canEnableCatalog({ ports }: AgentSettings): Promise<boolean> {
   if (ports.http !== defaultPorts.http) return false;
   for (const each of consulPorts) if (!(await isFree(each))) return false;
@@ -91,7 +94,11 @@ function isFree(each: number): Promise<boolean> {
 /** Highest TCP port that a port flag accepts. Higher values are rejected. */
 const maxPort = 65_535;
 
-/** Validates the setup flags and converts them into configuration settings. @throws UsageError */
+/**
+ * Validates the flags of `serai up` or `serai join` and converts them into settings for the generated agent
+ * configuration.
+ * @throws UsageError
+ */
 export function settingsFromFlags(flags: Flags, network: NetworkInfo): AgentSettings {
   const others = [...privateAddresses(network), ...publicAddresses(network)];
   const bind = flags.text('bind') || (others.length > 0 ? '0.0.0.0' : '127.0.0.1');
@@ -141,7 +148,7 @@ export function explicitSetupFlags(flags: Flags, more: readonly string[] = []): 
   return [...Object.keys(setupFlags), ...more].filter((name) => flags.has(name));
 }
 
-/** The `-new-config` flag of `serai up` and `serai join`. */
+/** The `-new-config` flag of `serai up` and `serai join`, which regenerates an existing agent's missing serai.hcl. */
 export const newConfigFlag: FlagSpecs = {
   'new-config': {
     kind: 'bool',

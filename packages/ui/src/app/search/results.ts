@@ -44,7 +44,7 @@ export const looksLikeId = (text: string): boolean => /^[0-9a-f]{4,8}(-[0-9a-f-]
 export const looksLikeIpAddress = (text: string): boolean =>
   /^\d{1,3}(\.\d{1,3}){1,3}(:\d+)?$/.test(text) || /^[0-9a-f]*:[0-9a-f:]+$/i.test(text);
 
-/** Returns the menu pages whose title contains the text, as search results. */
+/** Returns the pages in the web UI's navigation menu whose title contains the text, as results of the global search. */
 export function findPages(pages: readonly PageEntry[], text: string): SearchResult[] {
   const wanted = text.toLowerCase();
   return pages
@@ -52,7 +52,10 @@ export function findPages(pages: readonly PageEntry[], text: string): SearchResu
     .map(({ title, path }) => ({ kind: 'pages', title, scope: '', target: { kind: 'page', path } }));
 }
 
-/** Converts a fuzzy search match. Nomad's scope lists the namespace, job, group and task; for a node it is the ID. */
+/**
+ * Converts a match of Nomad's fuzzy search API into a result of the web UI's global search. Nomad's scope lists the
+ * namespace, job, group and task; for a node it is the ID.
+ */
 export function fromFuzzyMatch(kind: string, { ID, Scope }: FuzzyMatch): SearchResult {
   const [first = '', second = '', ...rest] = Scope ?? [];
   const scope = (Scope ?? []).join(' / ');
@@ -80,7 +83,7 @@ export function fromFuzzyMatch(kind: string, { ID, Scope }: FuzzyMatch): SearchR
   }
 }
 
-/** Converts an ID from the prefix search into a search result. */
+/** Converts an ID from Nomad's prefix search API into a result of the web UI's global search. */
 export function fromPrefixMatch(kind: string, id: string): SearchResult {
   const places: Readonly<Record<string, SearchTarget>> = {
     allocs: { kind: 'alloc', id },

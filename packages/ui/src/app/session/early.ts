@@ -14,7 +14,10 @@ const header: typeof uiHeader = 'x-serai-ui';
 const answers = new Map<string, Promise<Response>>();
 let hasPrefetched = false;
 
-/** Starts the requests that the first render needs. Only the first call has an effect. `root` is the UI's base URL. */
+/**
+ * Starts fetching the browser session and the overview page's data while the web UI's other scripts load. Only the
+ * first call has an effect. `root` is the UI's base URL.
+ */
 export function prefetch(root: URL, { pathname, search }: Location): void {
   if (hasPrefetched) return;
   hasPrefetched = true;

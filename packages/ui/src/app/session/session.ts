@@ -25,7 +25,10 @@ const transport = fetchTransport(apiRoot, (status) => {
   if (status === 401 || status === 403) denials.dispatchEvent(new Event('refused'));
 });
 
-/** Returns an API client for the selected region that authenticates with the session cookie. */
+/**
+ * Returns the web UI's HTTP API client, which targets the region selected in the URL and authenticates with the session
+ * cookie.
+ */
 export function client(): ApiClient {
   const inRegion = region();
   const headers = { [uiHeader]: '1' };

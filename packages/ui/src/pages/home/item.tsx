@@ -21,7 +21,9 @@ import { actionStrings } from '../../strings/objects.ts';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy' };
 
-/** Shows an issue that needs attention: what is wrong, why, for how long, and a button for the next step. */
+/**
+ * One row of the web UI's list of cluster problems: what is wrong, why, for how long, and a button for the next step.
+ */
 export function AttentionRow({ item }: { readonly item: AttentionItem }): JSX.Element {
   const href = detailsLink(item);
   const since = parseTimestamp(item.Since);

@@ -66,5 +66,5 @@ const colors = StateField.define<DecorationSet>({
   provide: (field) => EditorView.decorations.from(field),
 });
 
-/** CodeMirror extension that highlights HCL syntax and lines with diagnostics. */
+/** CodeMirror extension that highlights HCL syntax and the lines that have errors or warnings. */
 export const marks: Extension = [colors, markedLines];

@@ -19,7 +19,7 @@ import { listStrings as strings } from '../../strings/lists.ts';
 
 const rowsPerPage = 50;
 
-/** The filter, sort order and page of a list, with the matching API request options. */
+/** The filter, sort order and page that the user chose on a web UI list page, with the matching API request options. */
 export interface ListQuery {
   readonly job: string;
   readonly state: string;

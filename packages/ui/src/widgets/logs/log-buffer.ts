@@ -3,7 +3,7 @@
 
 import { plainText } from './ansi.ts';
 
-/** Maximum number of buffered log lines. Beyond it, the oldest tenth is dropped. */
+/** Maximum number of task log lines that the web UI's log viewer buffers. Beyond it, the oldest tenth is dropped. */
 export const maxLines = 1_000_000;
 /** Maximum characters kept of one log line. The rest is replaced by a count. */
 export const maxLineLength = 10_000;

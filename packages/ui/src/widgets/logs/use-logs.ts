@@ -9,7 +9,7 @@ import { LogFeed, type LogRequest } from './log-feed.ts';
 /** Minimum time between renders of a growing log, in milliseconds. */
 const drawMs = 100;
 
-/** What `useLogs` returns: the buffered lines and the connection's state. */
+/** The task log lines that the web UI has received so far, and the state of the connection that streams them. */
 export interface LogsState {
   readonly buffer: LogBuffer;
   readonly feed: LogFeed | undefined;
@@ -21,7 +21,7 @@ export interface LogsState {
   readonly redraw: () => void;
 }
 
-/** Streams logs into a buffer for as long as the component is mounted. */
+/** Web UI hook that streams task logs into a buffer for as long as the component is mounted. */
 export function useLogs(request: LogRequest): LogsState {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const [attempt, setAttempt] = useState(0);

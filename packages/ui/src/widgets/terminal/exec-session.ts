@@ -4,7 +4,7 @@
 /** Heartbeat interval in milliseconds, which keeps proxies from closing an idle connection. */
 const heartbeatMs = 10_000;
 
-/** How an exec session ended. */
+/** How a command run in a task from the web UI's terminal ended: its exit code, or why the connection closed. */
 export interface ExecResult {
   /** Undefined if the connection closed before an exit code arrived. */
   readonly exitCode: number | undefined;
@@ -12,7 +12,7 @@ export interface ExecResult {
   readonly reason: string;
 }
 
-/** The WebSocket URL and callbacks of an exec session. */
+/** The WebSocket URL and callbacks with which the web UI's terminal runs a command in a task. */
 export interface ExecSessionOptions {
   readonly address: string;
   readonly onOpen: () => void;

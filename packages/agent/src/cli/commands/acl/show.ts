@@ -13,7 +13,7 @@ import { formatTime } from '../../output/format.ts';
 import { formatKeyValue, formatList, type Ui } from '../../output/ui.ts';
 import { heading } from '../../sections/job.ts';
 
-/** Returns the "Create Index" and "Modify Index" rows of an object. */
+/** Returns the "Create Index" and "Modify Index" rows for the CLI's key-value display of an ACL object. */
 export const indexRows = (object: {
   readonly CreateIndex: number;
   readonly ModifyIndex: number;

@@ -54,7 +54,10 @@ interface SessionRequest {
   readonly namespace: string;
 }
 
-/** Opens an exec session as configured by `execSessionFlags`. Returns the remote process's exit code. */
+/**
+ * Runs a command in a task for `alloc exec` or `job action`, connected to the local terminal as the flags specify.
+ * Returns the remote process's exit code.
+ */
 export async function openExecSession(
   context: CommandContext,
   flags: Flags,

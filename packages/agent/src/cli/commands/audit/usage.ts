@@ -14,7 +14,10 @@ import { findAuditLogFiles } from './log-files.ts';
 /** Maximum number of ACL policies examined for a usage report, with one request each. Further ones are skipped. */
 const maxPolicies = 500;
 
-/** Reports permissions that the audit log shows as unused. `skipped` is the reason if the check could not run. */
+/**
+ * Returns security report findings for the ACL permissions that this machine's audit log shows as unused. `skipped` is
+ * the reason if the check could not run.
+ */
 export async function usageFindings(
   context: CommandContext,
   flags: Flags,

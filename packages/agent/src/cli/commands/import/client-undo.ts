@@ -17,7 +17,10 @@ interface UndoOptions {
   readonly restart: boolean;
 }
 
-/** Rolls back a client migration, prints what happens to each task, and returns the exit code. */
+/**
+ * Implements `import client -undo`: hands migrated tasks back to the Nomad client, prints what happens to each, and
+ * returns the exit code.
+ */
 export async function undoClientImport(context: CommandContext, options: UndoOptions): Promise<number> {
   const { config, stateDir, checkOnly, restart } = options;
   const { ui } = context;

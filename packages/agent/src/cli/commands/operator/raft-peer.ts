@@ -14,7 +14,10 @@ export const peerFlags: FlagSpecs = {
   'peer-address': { kind: 'text', hint: 'ip:port', help: 'Address of the server.' },
 };
 
-/** Converts `-peer-id` or `-peer-address` to query parameters. Exactly one must be set. */
+/**
+ * Converts the `-peer-id` or `-peer-address` flag of an `operator raft` command to HTTP query parameters. Exactly one
+ * must be set.
+ */
 export function peerQuery(flags: Flags): { readonly id?: string; readonly address?: string } {
   const id = flags.text('peer-id');
   const address = flags.text('peer-address');

@@ -44,7 +44,7 @@ interface ExplanationProps {
   readonly onAction: (action: string) => void;
 }
 
-/** Lists what each rule of a policy grants, with a field to test an action. */
+/** Panel of the web UI's ACL policy editor that lists what each rule grants, with a field to test an action. */
 export function Explanation({ check, action, onAction }: ExplanationProps): JSX.Element {
   const rules = check?.Rules ?? [];
   const answer = action.trim() === '' ? undefined : check?.Answers?.[0];

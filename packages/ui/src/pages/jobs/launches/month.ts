@@ -62,7 +62,10 @@ export function weeksOf({ year, month }: Month, zone: Zone): readonly (readonly 
   );
 }
 
-/** Adds each day's launches to the calendar. Skips jobs that launch too often to list. */
+/**
+ * Adds the scheduled launches of periodic jobs to each day of the web UI's monthly calendar. Skips jobs that launch too
+ * often to list.
+ */
 export function withLaunches(
   weeks: ReturnType<typeof weeksOf>,
   jobs: readonly JobLaunchTimes[],

@@ -5,7 +5,10 @@ import type { AllocMetric, JobPlanResult } from '@serai/api';
 import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import type { Diagnostic } from '../../../widgets/editor/index.ts';
 
-/** Errors in a submitted job, grouped by the editor that shows them. */
+/**
+ * The errors in a job submitted in the web UI, split into those in the job file, those in its variables and one without
+ * a position.
+ */
 export interface JobErrors {
   readonly source: readonly Diagnostic[];
   readonly variables: readonly Diagnostic[];

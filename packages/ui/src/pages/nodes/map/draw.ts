@@ -5,7 +5,7 @@ import type { Tone } from '../../../design/index.ts';
 import type { MapCell, MapLayout } from './layout.ts';
 import type { MapNode, MapResource, MapState } from './node-set.ts';
 
-/** The theme's colors and font, resolved for drawing the node map. */
+/** The theme's colors and font, resolved for the canvas on which the web UI draws all client nodes as a grid. */
 export interface MapColors {
   readonly text: string;
   readonly muted: string;
@@ -36,7 +36,7 @@ export function resolveMapColors(element: HTMLElement): MapColors {
   return colors;
 }
 
-/** The tone of each node state on the map. */
+/** The severity color of each node state, such as ready or down, in the web UI's grid of client nodes. */
 export const nodeStateTones: Readonly<Record<MapState, Tone>> = {
   ready: 'good',
   ineligible: 'off',
@@ -51,7 +51,7 @@ function fullness(share: number): Tone {
   return share >= 0.95 ? 'bad' : share >= 0.8 ? 'warn' : 'busy';
 }
 
-/** Everything needed to draw the node map. */
+/** Everything that the web UI needs to draw its grid of client nodes (the node map) on a canvas. */
 export interface MapScene {
   readonly layout: MapLayout;
   readonly colors: MapColors;

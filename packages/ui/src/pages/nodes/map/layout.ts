@@ -3,21 +3,21 @@
 
 import type { MapNode, NodeGroup } from './node-set.ts';
 
-/** A node and its position on the map, in CSS pixels. */
+/** A client node and its position in the web UI's grid of nodes, in CSS pixels. */
 export interface MapCell {
   readonly node: MapNode;
   readonly x: number;
   readonly y: number;
 }
 
-/** A group's heading on the node map. */
+/** The heading above one group of client nodes, such as a datacenter, in the web UI's grid of nodes. */
 export interface MapHeading {
   readonly text: string;
   readonly count: number;
   readonly y: number;
 }
 
-/** Positions and sizes of everything on the node map, in CSS pixels. */
+/** Positions and sizes of the cells and headings in the web UI's grid of client nodes, in CSS pixels. */
 export interface MapLayout {
   readonly cells: readonly MapCell[];
   readonly headings: readonly MapHeading[];
@@ -73,7 +73,10 @@ export function layOutNodeMap(groups: readonly NodeGroup[], availableWidth: numb
   return { cells, headings, width, height: size.height, total: Math.max(0, y - gapBelow), named };
 }
 
-/** Whether two layouts have the same positions and headings, regardless of which node is in each cell. */
+/**
+ * Whether two layouts of the web UI's grid of client nodes have the same positions and headings, regardless of which
+ * node is in each cell.
+ */
 export function isSameShape(a: MapLayout, b: MapLayout): boolean {
   return (
     a.cells.length === b.cells.length &&
@@ -86,7 +89,7 @@ export function isSameShape(a: MapLayout, b: MapLayout): boolean {
   );
 }
 
-/** Returns the index of the cell at a point, or -1. Uses binary search. */
+/** Returns the index of the cell at a point in the web UI's grid of client nodes, or -1. Uses binary search. */
 export function cellAt({ cells, width, height }: MapLayout, x: number, y: number): number {
   let [low, high] = [0, cells.length - 1];
   while (low <= high) {
@@ -100,7 +103,7 @@ export function cellAt({ cells, width, height }: MapLayout, x: number, y: number
   return -1;
 }
 
-/** Returns the index of the adjacent cell in the direction of an arrow key. */
+/** Returns the index of the cell that an arrow key moves to in the web UI's grid of client nodes. */
 export function adjacentCell({ cells }: MapLayout, from: number, key: string): number {
   const here = cells[from];
   if (!here) return cells.length > 0 ? 0 : -1;

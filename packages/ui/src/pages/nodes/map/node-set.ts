@@ -3,14 +3,14 @@
 
 import { type NodeMap, nodeMapStates } from '@serai/api';
 
-/** A node's state on the map, such as ready, draining or down. */
+/** A client node's state in the web UI's grid of nodes, such as ready, draining or down. */
 export type MapState = (typeof nodeMapStates)[number];
-/** The resource whose utilization the node map shows. */
+/** The resource, such as memory or CPU, whose utilization the web UI's grid of client nodes shows. */
 export type MapResource = 'memory' | 'cpu' | 'disk';
-/** The attribute by which the node map groups nodes. */
+/** The attribute, such as the datacenter, by which the web UI's grid of client nodes is grouped. */
 export type MapGrouping = 'datacenter' | 'pool' | 'class' | 'state';
 
-/** One node as the map shows it. */
+/** The data that the web UI's grid of client nodes shows for one node, such as its name, state and utilization. */
 export interface MapNode {
   readonly id: string;
   readonly name: string;
@@ -26,7 +26,7 @@ export interface MapNode {
   readonly allocations: number;
 }
 
-/** All nodes of the map by ID, sorted by name. */
+/** All client nodes that the web UI's grid of nodes shows, by ID and sorted by name. */
 export type NodeSet = ReadonlyMap<string, MapNode>;
 
 const order = new Intl.Collator('en', { numeric: true });
@@ -69,7 +69,7 @@ function nodeAt(map: NodeMap, at: number, id: string): MapNode {
   };
 }
 
-/** The nodes under one heading of the map. */
+/** The client nodes under one heading, such as a datacenter, in the web UI's grid of nodes. */
 export interface NodeGroup {
   readonly name: string;
   readonly nodes: readonly MapNode[];

@@ -9,14 +9,17 @@ import { applyNodeChanges, type NodeSet } from './node-set.ts';
 /** Polling interval in milliseconds. */
 const everyMs = 1_000;
 
-/** What `useNodeSet` returns: the nodes and the latest error. */
+/** The client nodes that the web UI has polled for its grid of nodes, and the latest polling error. */
 export interface NodeSetState {
   /** Undefined while loading. */
   readonly nodes: NodeSet | undefined;
   readonly error: unknown;
 }
 
-/** Returns all nodes for the map, polling for deltas every second while the tab is visible. */
+/**
+ * Hook that returns all client nodes for the web UI's grid of nodes, polling for deltas every second while the tab is
+ * visible.
+ */
 export function useNodeSet(): NodeSetState {
   const [found, set] = useState<NodeSetState>({ nodes: undefined, error: undefined });
   useEffect(() => {

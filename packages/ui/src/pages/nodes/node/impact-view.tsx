@@ -11,7 +11,7 @@ import { impactStrings as strings } from '../../../strings/nodes.ts';
 /** Maximum number of unplaceable allocations that are listed. */
 const maxNamed = 8;
 
-/** Shows which allocations and services an action would affect, as computed by the server. */
+/** Shows which allocations and services an action such as a node drain would affect, as computed by the server. */
 export function ImpactView({
   query,
 }: {

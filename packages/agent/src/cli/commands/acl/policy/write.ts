@@ -17,7 +17,10 @@ export const policyFlags: FlagSpecs = {
   task: { kind: 'text', help: 'Attach the policy to this task of the group only.' },
 };
 
-/** Returns the workload that `-job`, `-group` and `-task` attach a policy to, or null if `attach` is false. */
+/**
+ * Returns the job, group and task that the `-job`, `-group` and `-task` flags attach an ACL policy to, or null if
+ * `attach` is false.
+ */
 export function policyWorkload(
   context: Pick<CommandContext, 'ui' | 'env'>,
   flags: Flags,

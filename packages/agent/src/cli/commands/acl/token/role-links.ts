@@ -3,7 +3,7 @@
 import type { ACLTokenRoleLink } from '@serai/api';
 import type { Flags } from '../../../flags.ts';
 
-/** Returns the role references from `-role-id` and `-role-name`. */
+/** Returns the ACL roles that the `-role-id` and `-role-name` flags link a token to. */
 export const roleLinks = (flags: Flags): readonly ACLTokenRoleLink[] => [
   ...flags.list('role-id').map((ID) => ({ ID, Name: '' })),
   ...flags.list('role-name').map((Name) => ({ ID: '', Name })),

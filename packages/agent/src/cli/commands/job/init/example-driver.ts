@@ -18,8 +18,8 @@ interface ExampleChoice {
 }
 
 /**
- * Chooses the example job's driver from the cluster's nodes. Without a cluster, returns the default isolating
- * driver.
+ * Chooses the task driver for the example job of `job init` from those on the cluster's nodes. Without a cluster,
+ * returns the default isolating driver.
  */
 export async function chooseDriver(context: CommandContext, flags: Flags): Promise<ExampleChoice> {
   const late = new AbortController();
@@ -37,7 +37,10 @@ export async function chooseDriver(context: CommandContext, flags: Flags): Promi
 
 type SeenNode = Pick<NodeListStub, 'Name' | 'Drivers' | 'Status'>;
 
-/** Picks the example driver that most ready nodes have. `raw_exec` is the last resort, as it has no isolation. */
+/**
+ * Picks the task driver for the example job of `job init`: the one that most ready nodes have. `raw_exec` is the last
+ * resort, as it has no isolation.
+ */
 export function pickExampleDriver(nodes: readonly SeenNode[]): ExampleChoice {
   const ready = nodes.filter(({ Status }) => Status === 'ready');
   const counts = exampleDrivers.map((driver) => ({

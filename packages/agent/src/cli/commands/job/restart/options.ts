@@ -126,7 +126,7 @@ function batchWait(text: string): number | 'ask' {
   return ms;
 }
 
-/** Splits items into batches. A percentage is rounded up. */
+/** Splits items into the batches of `job restart`, sized by a count or by a percentage, which is rounded up. */
 export function splitIntoBatches<T>(
   items: readonly T[],
   { count, percent }: BatchSize,

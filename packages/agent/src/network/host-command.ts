@@ -12,7 +12,10 @@ const commandTimeoutMs = 60_000;
  */
 const maxCommandOutputBytes = 32 * 1024 * 1024;
 
-/** A host command with its arguments, environment and input. */
+/**
+ * A networking command to run on a client's host, such as `ip` or `iptables`, with its arguments, environment and
+ * input.
+ */
 export interface HostCommand {
   /** A path, or a name to look up in PATH. */
   readonly file: string;
@@ -23,7 +26,7 @@ export interface HostCommand {
   readonly input?: string;
 }
 
-/** The exit code and output of a host command. */
+/** The exit code and output of a networking command that ran on a client's host. */
 export interface HostCommandResult {
   /** -1 if it was killed. */
   readonly exitCode: number;

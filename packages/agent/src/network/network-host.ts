@@ -22,7 +22,10 @@ export interface NetworkHost {
   readonly isRoot: boolean;
 }
 
-/** The real host, for allocation networking. */
+/**
+ * The default access to the host's commands and kernel files for setting up allocation networks, as opposed to a test
+ * double.
+ */
 export const networkHost: NetworkHost = {
   run: runHostCommand,
   read: (path) => readFile(path, 'utf8').catch(() => undefined),

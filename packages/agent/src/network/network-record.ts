@@ -32,7 +32,10 @@ const StoredNetwork = struct('network', {
   ready: bool,
 });
 
-/** The stored state of an allocation's network. */
+/**
+ * What a client stores on disk about an allocation's network, so that it can tear the network down after a crash or
+ * reboot.
+ */
 export interface NetworkRecord {
   readonly allocId: string;
   /** The group's network mode: host, none, bridge or cni/<name>. */
@@ -51,7 +54,10 @@ export interface NetworkRecord {
   readonly ready: boolean;
 }
 
-/** Returns a stand-in for an unreadable network record. The allocation ID is enough to release a bridge address. */
+/**
+ * Returns a minimal replacement for an allocation's stored network state when that is unreadable. The allocation ID is
+ * enough to release its bridge address.
+ */
 export function placeholderRecord(allocId: string, network: CniNetwork): NetworkRecord {
   return {
     allocId,

@@ -20,7 +20,10 @@ export interface TaskNetworkFiles {
   readonly lostServers: readonly string[];
 }
 
-/** Leaves tasks with the host's own /etc/hosts and /etc/resolv.conf. */
+/**
+ * The value that mounts no generated /etc/hosts or /etc/resolv.conf into an allocation's tasks, so that they use the
+ * host's files.
+ */
 export const noNetworkFiles: TaskNetworkFiles = { hosts: null, resolvConf: null, lostServers: [] };
 
 /**

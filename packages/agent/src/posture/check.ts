@@ -76,7 +76,7 @@ export interface RawExecExposure {
   readonly nodes: readonly string[];
 }
 
-/** The severity of a security finding. */
+/** The severity of a finding in the cluster security audit. */
 export type Severity = 'high' | 'medium' | 'low';
 
 /** One finding of a security check: where it is, what is wrong, and how to fix it. */

@@ -10,7 +10,7 @@ import { sandboxChecks } from './checks/sandbox.ts';
 import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
 
-/** All security checks. */
+/** All checks that the cluster security audit runs. */
 export const postureChecks: readonly SecurityCheck[] = [
   ...transportChecks,
   ...accessChecks,

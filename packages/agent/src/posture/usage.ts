@@ -5,7 +5,7 @@ import type { PostureFinding } from '@serai/api';
 import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedPermission } from '#acl';
 import { dayMs } from './check.ts';
 
-/** The days of audit log needed before a permission counts as unused. */
+/** Number of days of audit log that the security audit needs before it reports an ACL permission as unused. */
 export const usageDays = 30;
 
 /** The permissions that each token used, according to the audit log. */

@@ -4,7 +4,7 @@
 import { AppError, type Clock } from '#base';
 import type { CallOptions } from './caller.ts';
 
-/** An abort signal that fires on a call's timeout or cancellation. `done` must be called to release it. */
+/** An abort signal that fires when an RPC times out or is canceled. `done` must be called to release it. */
 export interface Deadline {
   readonly signal: AbortSignal;
   /** Rejects with the AppError when the signal fires first. */
@@ -15,7 +15,9 @@ export interface Deadline {
   done(options?: { abort: boolean }): void;
 }
 
-/** Creates a Deadline from a call's signal and timeout. `what` names the call in errors. */
+/**
+ * Creates an abort signal that fires when an RPC times out or its caller cancels it. `what` names the call in errors.
+ */
 export function deadline(clock: Clock, options: CallOptions | undefined, what: string): Deadline {
   const own = new AbortController();
   const outer = options?.signal;
@@ -63,7 +65,7 @@ export function deadline(clock: Clock, options: CallOptions | undefined, what: s
   };
 }
 
-/** Creates the error for a call that its caller canceled. */
+/** Creates the error for an RPC that its caller canceled. */
 export function canceled(what: string, cause: unknown): AppError {
   return new AppError('canceled', `${what}: canceled by the caller`, { cause });
 }

@@ -57,7 +57,10 @@ function asError(message: string, code: number | null): AppError {
   return new AppError(codeForStatus(status), known.message, { status, context: known.context });
 }
 
-/** Yields the payloads of a stream of StreamErrWrapper frames, and throws the AppError of an error frame. */
+/**
+ * Yields the data of each frame of a streaming RPC (Nomad's `StreamErrWrapper`), and throws an AppError if a frame
+ * carries an error.
+ */
 export async function* payloads(stream: RpcStream): AsyncGenerator<Uint8Array> {
   for await (const frame of stream.frames()) {
     const error = frameError(frame);

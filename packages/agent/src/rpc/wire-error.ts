@@ -49,10 +49,13 @@ const reasonTexts = {
   'csi-plugin-failed': /^CSI plugin/,
 } as const;
 
-/** A kind of RPC failure that `hasReason` can recognize. */
+/** A well-known cause of an RPC failure, which is recognized by the text of the error message. */
 export type ErrorReason = keyof typeof reasonTexts;
 
-/** Whether the error has one of the reasons. Works alike for errors from a peer and from a server in this process. */
+/**
+ * Whether an RPC error's message matches one of the given well-known causes. Works alike for errors from a peer and
+ * from a server in this process.
+ */
 export function hasReason(error: unknown, ...reasons: readonly ErrorReason[]): boolean {
   const { message } = AppError.from(error);
   return reasons.some((reason) => reasonTexts[reason].test(message));
@@ -70,7 +73,7 @@ const codeOfText: readonly (readonly [RegExp, ErrorCode])[] = [
   [/(Permission denied|ACL token not found|ACL token expired)$/, 'denied'],
 ];
 
-/** Maps an HTTP status to the corresponding error code. */
+/** Maps the HTTP status in an RPC error to the corresponding AppError code. */
 export function codeForStatus(status: number): ErrorCode {
   return codeOfStatus[status] ?? 'internal';
 }
@@ -84,7 +87,7 @@ export function withRequestId(error: AppError): string {
   return typeof id === 'string' ? `request ${id}: ${error.message}` : error.message;
 }
 
-/** Splits the request ID prefix that `withRequestId` added from an error message. */
+/** Splits the message of an RPC error from another agent into its request ID prefix, if any, and the remaining text. */
 export function withoutRequestId(text: string): {
   readonly message: string;
   readonly context: { requestId?: string };
@@ -100,8 +103,8 @@ export function toWireText(error: AppError): string {
 }
 
 /**
- * Decodes an RPC error string from a peer. With `hop`, it came through a connection pool, so a plain string gets the
- * pool's prefix.
+ * Converts an RPC error string from a peer to an AppError. With `hop`, it came through a connection pool, so a string
+ * without a status gets the pool's error prefix.
  */
 export function fromWireText(text: string, options: { hop?: boolean } = {}): AppError {
   const coded = /^RPC Error:: (\d{3}),/.exec(text);
@@ -115,7 +118,7 @@ export function fromWireText(text: string, options: { hop?: boolean } = {}): App
   return new AppError(known?.[1] ?? 'internal', message);
 }
 
-/** Creates the error for a connection that failed before a call was sent (`dial`) or during it (`lost`). */
+/** Creates the error for an RPC connection that failed before a call was sent (`dial`) or during it (`lost`). */
 export function connectionError(
   kind: 'dial' | 'lost',
   text: string,

@@ -64,7 +64,7 @@ function usedMs(): number {
   return (user + system) / 1_000;
 }
 
-/** Runs a full collection through the inspector protocol, in process: no port is opened. */
+/** Runs a full V8 garbage collection of this process's heap through the inspector protocol. No port is opened. */
 export async function collectGarbage(): Promise<void> {
   const { Session } = process.getBuiltinModule('node:inspector/promises');
   const session = new Session();

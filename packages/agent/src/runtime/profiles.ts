@@ -5,7 +5,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { Session } from 'node:inspector/promises';
 import { AppError, type Clock } from '#base';
 
-/** Maximum duration in seconds of a profile, whose samples are held in memory. Longer requests are rejected. */
+/**
+ * Maximum duration in seconds of a performance profile of the agent, whose samples are held in memory. Longer requests
+ * are rejected.
+ */
 export const maxProfileSeconds = 60;
 /** Average number of bytes between heap samples. Smaller values give more detail and cost more. */
 const heapSampleBytes = 64 * 1024;
@@ -20,7 +23,7 @@ const traceCategories = [
   'node.net.native',
 ] as const;
 
-/** A captured profile and its content type. */
+/** A captured performance profile of the agent process (`/v1/agent/pprof`) and its content type. */
 export interface Profile {
   readonly contentType: 'application/json' | 'text/plain; charset=utf-8';
   readonly text: string;

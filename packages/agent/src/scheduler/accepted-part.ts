@@ -9,12 +9,15 @@ import type { Plan } from '#model';
 type ByNode = Plan['nodeUpdate'];
 type NodeChanges = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
 
-/** The changes of a plan that can be committed, and the nodes that were rejected. */
+/** The changes of a scheduler plan that can be committed, and the nodes whose changes were rejected. */
 export interface AcceptedPart extends NodeChanges {
   readonly rejectedNodes: readonly string[];
 }
 
-/** Returns the part of a plan that can be committed. `fits` reports whether the changes are still valid on a node. */
+/**
+ * Returns the part of a scheduler plan that can be committed. `fits` reports whether the changes are still valid on a
+ * node.
+ */
 export function acceptedPart(
   plan: NodeChanges,
   fits: (changes: NodeChanges, nodeId: string) => boolean,

@@ -12,15 +12,18 @@ export interface AttemptInput {
   readonly deps: SchedulerDeps;
 }
 
-/** Number of placements between two yields to the event loop, about 5 ms of work. */
+/** Number of allocations that the scheduler places between two yields to the event loop, about 5 ms of work. */
 export const placementsPerYield = 200;
 
-/** The cost of a placement that needs preemption, measured in ordinary placements. Every full node is examined. */
+/**
+ * How many ordinary placements one placement with preemption counts as when the scheduler decides whether to yield to
+ * the event loop. It examines every full node.
+ */
 export const preemptionCost = 50;
 
 /**
- * The cost of a group's first placement, measured in ordinary placements. Its requirements are checked against every
- * node class.
+ * How many ordinary placements a task group's first placement counts as when the scheduler decides whether to yield to
+ * the event loop. It checks the group against every node class.
  */
 export const newGroupCost = 40;
 
@@ -49,7 +52,7 @@ export interface Attempt {
   readonly staggerNs: number | undefined;
 }
 
-/** Ids of the allocations that the plan creates. */
+/** Returns the IDs of the allocations that a scheduler plan creates. */
 export function newAllocIds(plan: Pick<Plan, 'nodeAllocation'>): ReadonlySet<string> {
   const ids = new Set<string>();
   for (const allocs of plan.nodeAllocation.values()) {

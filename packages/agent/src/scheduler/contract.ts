@@ -18,7 +18,10 @@ import type { Random } from '#base';
 import type { CsiClaimRow, CsiVolumeRow, NodeUsage, Plan, PlanResult, QuotaUsage } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
 
-/** Read-only view of the state at one index. Rows are immutable: an unchanged row is the same object. */
+/**
+ * The scheduler's read-only snapshot of the cluster state at one index. Rows are immutable: an unchanged row is the
+ * same object.
+ */
 export interface StateView {
   readonly index: number;
   nodes(): Iterable<Node>;
@@ -70,7 +73,10 @@ export interface SchedulerDeps {
   readonly fleet?: Fleet;
 }
 
-/** The caller's response to a yielded plan: its result and the state to continue from. */
+/**
+ * What the scheduler receives after it submits a plan: the result of applying the plan, and the state snapshot to
+ * continue from.
+ */
 export interface PlanResponse {
   readonly result: PlanResult;
   /** A newer snapshot when `result.refreshIndex` is not 0 (at least that index), else any snapshot. */

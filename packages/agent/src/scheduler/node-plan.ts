@@ -16,7 +16,7 @@ import type { StateView } from './contract.ts';
 import { isReadyNode } from './fleet/fleet.ts';
 import { forEachPort, hostAddresses, portUseOf } from './fleet/port-use.ts';
 
-/** Whether a plan fits on a node, and if not, why. */
+/** Whether a scheduler plan's changes to one node fit on that node, and if not, why. */
 export type NodePlanVerdict =
   | { readonly fits: true; readonly reason: '' }
   | { readonly fits: false; readonly reason: string };

@@ -34,7 +34,7 @@ export interface PlacerOptions {
   readonly preempts?: false;
 }
 
-/** An allocation that the placer should find a node for. */
+/** A request to the scheduler to find a node for one new allocation. */
 export interface PlaceRequest {
   readonly job: Job;
   readonly group: TaskGroup;

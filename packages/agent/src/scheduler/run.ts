@@ -56,7 +56,10 @@ export async function processEval(evaluation: Evaluation, options: AsyncOptions)
   return step.value;
 }
 
-/** Returns the result of accepting a whole plan without committing it, for `job plan`. */
+/**
+ * Returns the result that a scheduler plan would have if it were accepted in full, without committing it, for `job
+ * plan`.
+ */
 export function acceptPlan(plan: Plan): PlanResult {
   return {
     nodeUpdate: plan.nodeUpdate,

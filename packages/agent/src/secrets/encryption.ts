@@ -27,7 +27,8 @@ export function sealBytes(
 }
 
 /**
- * Decrypts the output of `sealBytes`. Returns undefined if it was modified, or encrypted with another key or purpose.
+ * Decrypts and authenticates base64url AES-256-GCM ciphertext. Returns undefined if it was modified, or encrypted with
+ * another key or `purpose` (associated data).
  */
 export function openBytes(
   sealed: string,

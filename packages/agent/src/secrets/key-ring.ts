@@ -24,7 +24,10 @@ export function rootKeyIdOf(sealed: string): string | undefined {
   return kind === prefix && id && body ? id : undefined;
 }
 
-/** An immutable set of root keys. It encrypts and signs with the active key, and decrypts with any. */
+/**
+ * An immutable set of the root keys that encrypt stored secrets and sign workload identities. It encrypts and signs
+ * with the active key, and decrypts with any.
+ */
 export class KeyRing implements Sealer {
   readonly active: RootKey;
   readonly #keys: ReadonlyMap<string, RootKey>;

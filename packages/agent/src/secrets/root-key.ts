@@ -18,7 +18,10 @@ export interface SigningKey {
   readonly key: KeyObject;
 }
 
-/** A root key: one data encryption key and the signing keys that are rotated with it. */
+/**
+ * A root key of the servers' keyring: one key that encrypts stored secrets, and the workload identity signing keys that
+ * are rotated with it.
+ */
 export interface RootKey {
   /** UUID */
   readonly id: string;
@@ -95,7 +98,10 @@ export function packRootKey(key: RootKey): Uint8Array {
   );
 }
 
-/** Parses the bytes that `packRootKey` produced. @throws AppError `internal` if they are not a root key */
+/**
+ * Parses a serialized keyring root key into its encryption key and signing keys.
+ * @throws AppError `internal` if the bytes are not a root key
+ */
 export function unpackRootKey(id: string, bytes: Uint8Array): RootKey {
   try {
     const packed = decode(PackedRootKey, JSON.parse(Buffer.from(bytes).toString()));

@@ -20,7 +20,7 @@ export class PolicyError extends Error {
   }
 }
 
-/** Converts an offset in a policy's source to a line and column. */
+/** Converts an offset in a Sentinel policy's source to a line and column. */
 export function positionAt(text: string, offset: number): Position {
   const before = text.slice(0, offset);
   const start = before.lastIndexOf('\n') + 1;

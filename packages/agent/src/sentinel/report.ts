@@ -13,7 +13,10 @@ const maxSource = 100;
 /** Maximum number of lines in one Sentinel report. Further ones are only counted. */
 const maxLines = 60;
 
-/** Formats a policy trace: one line per evaluated rule, `main` first, then the subexpressions that decided it. */
+/**
+ * Formats the trace of a Sentinel policy run: one line per evaluated rule, `main` first, then the subexpressions that
+ * decided it.
+ */
 export function formatTrace(
   { name, text }: { readonly name: string; readonly text: string },
   rules: readonly TracedRule[],

@@ -25,7 +25,7 @@ import type { VariableContext } from './variables/context.ts';
 import type { VaultContext } from './vault/context.ts';
 import type { VolumeContext } from './volumes/context.ts';
 
-/** All services of a server: the union of every feature's context. */
+/** All services and settings that a server provides to its RPC endpoints and background work. */
 export interface ServerContext
   extends AclContext,
     AllocContext,

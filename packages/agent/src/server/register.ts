@@ -201,8 +201,8 @@ function guardedStream(stream: RpcStream, guard: AccessGuard, running?: () => vo
 }
 
 /**
- * Registers the RPC endpoints with which a joining machine gets its certificate. They are the only ones available on
- * the join channel.
+ * Registers the RPC endpoints with which a machine that joins the cluster gets its certificate. They are the only ones
+ * available on its connection, which has no client certificate.
  */
 export function registerJoin(router: Router, context: ServerContext): void {
   for (const { method, handler } of joinEndpoints(context)) {

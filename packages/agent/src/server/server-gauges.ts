@@ -9,7 +9,10 @@ import type { ServerContext } from './context.ts';
 import { ReplyCache } from './core/query.ts';
 
 type Gauge = Series & { readonly value: number };
-/** A server's gauges, with the job summary gauges as a compact table. */
+/**
+ * A server's gauge metrics for jobs, queues and blocked evaluations, with the per-job summary gauges as a compact
+ * table.
+ */
 export type ServerGauges = Pick<MetricsSnapshot, 'gauges' | 'table'>;
 
 /** Maximum number of task groups that get job summary gauges. */

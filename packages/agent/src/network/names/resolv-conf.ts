@@ -15,7 +15,7 @@ export interface ResolverInput {
   readonly isIsolated: boolean;
 }
 
-/** A generated resolv.conf for a task. */
+/** The generated /etc/resolv.conf (DNS resolver configuration) for an allocation's tasks. */
 export interface Resolver {
   readonly text: string;
   /** The host's loopback resolvers, if they were dropped and no other remains. Names can't be resolved then. */

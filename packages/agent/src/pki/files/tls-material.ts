@@ -26,7 +26,10 @@ export interface TlsFileContents {
   readonly key: NamedFileContents;
 }
 
-/** The time and role against which an agent's TLS files are validated. */
+/**
+ * The current time and the expected role (such as server or client) against which an agent's TLS certificate files are
+ * validated.
+ */
 export interface MaterialChecks {
   readonly nowMs: number;
   /** The role names of which the certificate must have one; undefined for any. */

@@ -13,7 +13,10 @@ import { handshakeFailure } from '../tls/tls-acceptor.ts';
 import { nameMismatch } from '../tls/tls-connect.ts';
 import { pinnedRoot } from './pinned-chain.ts';
 
-/** How a joining machine verifies the server: by the token's pin on the first join, and by its stored CA afterwards. */
+/**
+ * How a machine that joins the cluster verifies the server: by the CA key hash in its join token the first time, and by
+ * its stored CA afterward.
+ */
 export type JoinTrust = { readonly pin: string } | { readonly caPem: string };
 
 /** How a joining machine verifies the server. */
@@ -32,7 +35,8 @@ interface JoinConnected {
 const maxChain = 16;
 
 /**
- * Performs the join channel's TLS handshake on an open socket and verifies the server.
+ * Performs the TLS handshake with which a machine joins the cluster, without a client certificate, and verifies the
+ * server.
  * @throws AppError `denied` with the reason, after closing the socket
  */
 export async function joinConnect(

@@ -7,7 +7,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { AppError, type Random, Secret } from '#base';
 import { base32 } from '../ca/ca.ts';
 
-/** The role that a join token grants. */
+/** The cluster role in the certificate that a new machine gets in exchange for a join token. */
 export type JoinRole = 'server' | 'client';
 
 /** A parsed join token, which a machine exchanges for its first certificate. */

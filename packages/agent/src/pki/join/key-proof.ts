@@ -18,12 +18,18 @@ function message(binding: Uint8Array, holder: string): Buffer {
   return Buffer.concat([Buffer.from(`serai machine proof 1\0${holder}\0`), binding]);
 }
 
-/** Signs a node or server ID and a channel binding to prove possession of the key. Returns the signature in base64. */
+/**
+ * Proves that a machine whose certificate expired still has its private key, by signing its node or server ID and a
+ * value unique to the TLS connection. Returns the signature in base64.
+ */
 export function signKeyProof(key: KeyObject, holder: string, binding: Uint8Array): string {
   return sign('sha256', message(binding, holder), key).toString('base64');
 }
 
-/** Verifies a proof from `signKeyProof` against the public key that was certified. */
+/**
+ * Verifies that a machine still has the private key of its expired certificate, by checking its signature over its ID
+ * and a value unique to the TLS connection.
+ */
 export function verifyKeyProof(
   publicKey: KeyObject,
   claim: { readonly holder: string; readonly binding: Uint8Array; readonly proof: string },

@@ -13,7 +13,8 @@ import type { JoinToken } from './join-token.ts';
 const maxPresented = 16;
 
 /**
- * Returns the pinned root CA to which `leaf` chains, checking signatures and validity periods.
+ * Returns the root CA that matches a join token's public key hash and to which `leaf` chains, checking signatures and
+ * validity periods.
  * @throws AppError `denied` that says what is missing
  */
 export function pinnedRoot(

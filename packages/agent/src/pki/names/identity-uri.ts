@@ -4,7 +4,7 @@
 
 import type { Role } from './role-name.ts';
 
-/** The identity that Serai's CA writes into a certificate's URI SAN. */
+/** The cluster, region, role and holder that Serai's CA writes into a certificate's URI SAN to identify its owner. */
 export interface CertifiedIdentity {
   readonly clusterId: string;
   readonly region: string;

@@ -24,7 +24,10 @@ export interface PeerIdentity {
   readonly forStateOnly?: true;
 }
 
-/** Extracts a peer's identity from its verified certificate. `alias` is the local agent's role alias. */
+/**
+ * Extracts a TLS peer's names and cluster roles from its verified certificate. `alias` maps names in a custom domain,
+ * such as `server.<domain>`, to roles.
+ */
 export function peerIdentity(certificate: X509Certificate, alias?: RoleAlias): PeerIdentity {
   const uris = altNames(certificate, 'URI');
   const forStateOnly = uris.some(isEtcdPeerUri);

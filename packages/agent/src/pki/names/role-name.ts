@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The names by which agents know each other: `<role>.<region>.nomad`.
 
-/** The role that a certificate grants in a cluster. */
+/** The role, such as server or client, that a TLS certificate grants its holder in a cluster. */
 export type Role = 'server' | 'client' | 'cli';
 
 /** The role and region in a certificate name `<role>.<region>.nomad`. */
@@ -53,7 +53,10 @@ export function parseAliasName(name: string): { readonly role: Role; readonly do
   return { role: role as Role, domain: labels.join('.') };
 }
 
-/** Returns the role and region that a certificate name stands for, taking the cluster's alias into account. */
+/**
+ * Returns the cluster role and region that a certificate's DNS name grants. The name is `<role>.<region>.nomad` or in
+ * the cluster's custom domain.
+ */
 export function roleOf(name: string, alias: RoleAlias | undefined): RoleName | undefined {
   const exact = parseRoleName(name);
   if (exact || !alias) return exact;

@@ -4,7 +4,10 @@
 import type { TrustBundle } from '@serai/api';
 import type { RevocationCheck } from './tls-store.ts';
 
-/** Returns a check for the serials and identities that a trust bundle revokes. */
+/**
+ * Returns a function that checks a TLS peer against the revoked certificate serials and identities that the cluster's
+ * CA publishes.
+ */
 export function revocationCheck(
   bundle: Pick<TrustBundle, 'RevokedSerials' | 'RevokedHolders'>,
 ): RevocationCheck {

@@ -23,13 +23,16 @@ export interface TlsRules {
   readonly policy: Pick<TlsPolicyOptions, 'minVersion' | 'cipherSuites'>;
 }
 
-/** An agent's certificates together with its TLS rules. */
+/** An agent's CAs, certificate and key, together with the settings for which ports use TLS and what they verify. */
 export interface TlsSetup {
   readonly material: TlsMaterial;
   readonly rules: TlsRules;
 }
 
-/** One version of the agent's TLS configuration, which OpenSSL has accepted. */
+/**
+ * A numbered version of an agent's certificates and TLS settings that OpenSSL has accepted. Each replacement creates a
+ * new one.
+ */
 export interface TlsGeneration extends TlsSetup {
   /** counts replacements, from 1 */
   readonly number: number;

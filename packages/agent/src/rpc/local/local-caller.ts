@@ -28,7 +28,7 @@ export interface LocalCallerDependencies {
   readonly nodes?: NodeConnections;
 }
 
-/** An RpcCaller that invokes a router's handlers in this process. */
+/** An RPC client that invokes this agent's own RPC handlers directly, without a network connection. */
 export class LocalCaller implements RpcCaller {
   readonly #reverse: RpcCaller | undefined;
   readonly #dependencies: LocalCallerDependencies;

@@ -7,7 +7,7 @@ import { AppError, type Clock } from '#base';
 import { defaultRpcPort } from '../limits.ts';
 import { connectionError } from '../wire-error.ts';
 
-/** A function that opens a connection to `host:port`. It rejects with a connection error of kind `dial`. */
+/** A function that opens an RPC connection to `host:port`. It rejects with a connection error of kind `dial`. */
 export type Dial = (address: string, signal: AbortSignal) => Promise<Duplex>;
 
 /** Timeout in milliseconds for establishing a TCP connection for RPC. After it, the next server is tried. */

@@ -11,7 +11,7 @@ import { MuxConnection, SequenceNumbers } from '../wire/mux-connection.ts';
 import { YamuxSession } from '../yamux/session.ts';
 import { dialTimeoutMs, tcpDial } from './dial.ts';
 
-/** The server to join, and how to verify its identity. */
+/** The server that a new machine contacts to join the cluster, and how to verify that server's identity. */
 export interface JoinDialOptions {
   /** `host:port` */
   readonly address: string;
@@ -27,7 +27,10 @@ export interface JoinDialDependencies {
   readonly signal: AbortSignal;
 }
 
-/** An RPC connection for joining, to a server whose identity was verified. It stays open until `close`. */
+/**
+ * An RPC connection to a verified server, over which a machine without a certificate joins the cluster. It stays open
+ * until `close`.
+ */
 export interface JoinChannel extends RpcCaller {
   readonly server: PeerIdentity;
   /** The TLS channel binding, which is unique to this connection. */
@@ -42,8 +45,8 @@ export interface JoinChannel extends RpcCaller {
 const maxResponseBytes = 1024 * 1024;
 
 /**
- * Opens a join channel to a server.
- * @throws AppError a connection error if it is unreachable, or `denied` if it is not the expected server
+ * Opens the RPC connection over which a machine without a certificate joins the cluster.
+ * @throws AppError a connection error if the server is unreachable, or `denied` if it is not the expected server
  */
 export async function joinDial(
   options: JoinDialOptions,

@@ -71,7 +71,10 @@ interface QueryFields {
   readonly MaxQueryTime?: number;
 }
 
-/** A client's RpcCaller: sends calls to one of the known servers, with retries, failover and periodic rebalancing. */
+/**
+ * A client agent's RPC client: sends calls to one of the known servers, with retries, failover and periodic
+ * rebalancing.
+ */
 export class ServersCaller implements RpcCaller {
   readonly servers: ServerList;
   readonly #region: string;

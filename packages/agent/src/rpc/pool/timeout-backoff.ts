@@ -13,7 +13,7 @@ export const maxTimeoutFactor = 16;
 /** The timeout is a multiple of its base value, so the backoff yields a factor rather than milliseconds. */
 const factors: Backoff = { minMs: 1, maxMs: maxTimeoutFactor };
 
-/** Tracks the factor by which a client extends its timeouts while all servers are unresponsive. */
+/** Tracks the factor by which a client agent extends its RPC timeouts while all servers are unresponsive. */
 export class TimeoutBackoff {
   #unresponsiveRounds = 0;
   readonly #silent = new Set<string>();

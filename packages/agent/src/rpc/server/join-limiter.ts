@@ -5,8 +5,8 @@
 import type { Clock } from '#base';
 
 /**
- * Maximum number of failed join attempts per IP address per minute. Beyond it, the address is denied. Successful
- * attempts don't count.
+ * Maximum number of failed attempts to join the cluster per IP address per minute. Beyond it, the address is denied.
+ * Successful attempts don't count.
  */
 export const maxJoinFailures = 10;
 /**
@@ -25,7 +25,10 @@ interface Window {
   attempts: number;
 }
 
-/** Rate limits join connections and failed join attempts per IP address. */
+/**
+ * Rate limits, per IP address, the connections and failed attempts of machines that request a certificate to join the
+ * cluster.
+ */
 export class JoinLimiter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #windows = new Map<string, Window>();

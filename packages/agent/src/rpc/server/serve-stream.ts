@@ -10,7 +10,7 @@ import { ObjectReader } from '../wire/object-reader.ts';
 import { type ServeDependencies, serveCalls } from './serve-calls.ts';
 import { serveStreaming } from './serve-streaming.ts';
 
-/** Where an incoming RPC stream comes from. It becomes the handlers' RpcContext. */
+/** The source of an incoming RPC stream, which is passed to RPC handlers as information about their caller. */
 export interface StreamOrigin {
   readonly origin: RpcContext['origin'];
   readonly remoteAddress: string;
@@ -20,7 +20,7 @@ export interface StreamOrigin {
   readonly boundNode?: () => string | undefined;
 }
 
-/** An accepted stream that is about to be served, with its protocol, origin and limits. */
+/** An accepted RPC stream that is about to be served, with its protocol, origin and limits. */
 export interface IncomingStream {
   readonly stream: Duplex;
   /** `first-byte`: read it from the stream. */
@@ -31,8 +31,8 @@ export interface IncomingStream {
 }
 
 /**
- * Serves one multiplexed stream according to its first byte, until it ends. Returns `unknown` if that byte is not
- * recognized. Never throws.
+ * Serves one stream of a multiplexed RPC connection until it ends, using the protocol that its first byte selects.
+ * Returns `unknown` if that byte is not recognized. Never throws.
  */
 export async function serveStream(
   incoming: IncomingStream,

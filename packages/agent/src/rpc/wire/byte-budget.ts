@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A byte limit that several readers share.
 
-/** A limit on buffered bytes that the readers of one connection share. */
+/** A limit on buffered bytes that the message readers of one RPC connection share. */
 export class ByteBudget {
   #left: number;
 

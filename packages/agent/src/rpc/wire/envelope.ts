@@ -13,7 +13,7 @@ export interface ResponseHeader extends Static<typeof ResponseHeader> {}
 
 /** The first message of a streaming RPC, which names the method. */
 export const StreamingRequest = struct('StreamingRpcHeader', { Method: str });
-/** The reply to a StreamingRequest. `Error` is "" if the method was accepted. */
+/** The reply to the opening message of a streaming RPC. `Error` is "" if the requested method was accepted. */
 export const StreamingAck = struct('StreamingRpcAck', { Error: str });
 
 /** The body of an RPC error response: an empty msgpack map. */

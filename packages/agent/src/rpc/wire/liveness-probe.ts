@@ -37,12 +37,12 @@ export function probeIntervalFactor({
 
 const silenceText = 'the server gives no sign of life';
 
-/** Whether a `LivenessProbe` ended the call because the server was unresponsive. */
+/** Whether an error means that an RPC was abandoned because the server stopped answering liveness probes. */
 export function isUnresponsiveError(error: AppError): boolean {
   return error.message.endsWith(silenceText);
 }
 
-/** Probes a server while calls are waiting on it, and fails those calls if it is unresponsive. */
+/** Probes a server while RPCs are waiting on it, and fails those RPCs if it is unresponsive. */
 export class LivenessProbe {
   readonly #session: Pick<YamuxSession, 'probe'>;
   readonly #clock: Clock;

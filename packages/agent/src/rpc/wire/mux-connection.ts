@@ -25,7 +25,9 @@ export interface MuxConnectionOptions {
   readonly hop: boolean;
 }
 
-/** Call options with the failover settings that a connection pool applies. */
+/**
+ * Options of one RPC made through a connection pool, including whether it may end early to fail over to another server.
+ */
 export interface PooledCallOptions extends CallOptions {
   /** Whether the call can fail over. It then ends early if the server can't be reached or is unresponsive. */
   readonly canFailOver?: boolean;
@@ -41,7 +43,7 @@ export class SequenceNumbers {
   }
 }
 
-/** An RpcCaller over one yamux session, which reuses idle streams. */
+/** An RPC client over one multiplexed (yamux) connection, which reuses idle streams. */
 export class MuxConnection implements RpcCaller {
   readonly session: YamuxSession;
   readonly #options: MuxConnectionOptions;

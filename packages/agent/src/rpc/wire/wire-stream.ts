@@ -9,7 +9,7 @@ import { streamClosed } from '../local/frame-queue.ts';
 import type { ObjectReader } from './object-reader.ts';
 import { finish, send } from './send.ts';
 
-/** An RpcStream over a socket or yamux stream, which encodes frames as msgpack. */
+/** One side of a streaming RPC over a socket or yamux stream, which encodes frames as msgpack. */
 export class WireStream implements RpcStream {
   readonly #stream: Duplex;
   readonly #reader: ObjectReader;

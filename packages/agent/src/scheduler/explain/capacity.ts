@@ -12,7 +12,7 @@ import { type Obstacle, ObstacleFinder, type PlacementTarget, type ResourceAmoun
 /** Simulated placements between two yields to the event loop. */
 const perSlice = 50;
 
-/** The group whose remaining capacity is to be explained. */
+/** The task group and cluster state for which the scheduler simulates how many more allocations fit. */
 export interface CapacityRequest {
   readonly state: StateView;
   readonly deps: SchedulerDeps;
@@ -38,7 +38,7 @@ export interface Shortage {
   readonly node: Node;
 }
 
-/** A single change that would let an allocation fit on some nodes. */
+/** A single suggested change that would let an allocation that can't be placed fit on some nodes. */
 export interface PlacementRemedy extends Obstacle {
   readonly nodes: number;
   /** the one that is nearest to it */
@@ -62,7 +62,10 @@ export interface CapacityReport {
   readonly ways: readonly PlacementRemedy[];
 }
 
-/** Computes how many more allocations of a group fit by simulating placements, in slices. */
+/**
+ * Computes how many more allocations of a task group fit in the cluster, and what blocks the next one, by simulating
+ * placements in batches.
+ */
 export function* explainCapacity(request: CapacityRequest): SlicedWork<CapacityReport> {
   const { state, deps, job, group, most } = request;
   const jobAllocs = state.allocsByJob(job.Namespace, job.ID);

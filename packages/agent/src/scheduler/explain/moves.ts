@@ -9,7 +9,10 @@ import { newFleet } from '../fleet/fleet.ts';
 import { Placer } from '../placer.ts';
 import { type CapacityReport, explainNextPlacement } from './capacity.ts';
 
-/** The allocations and nodes of a simulated drain. */
+/**
+ * The input of a node drain simulation: the allocations to move, the nodes that accept no new ones, and the cluster
+ * state.
+ */
 export interface MoveRequest {
   readonly state: StateView;
   readonly deps: Pick<SchedulerDeps, 'random' | 'nowNs'>;

@@ -41,7 +41,7 @@ export interface ResourceAmount {
   readonly free: number;
 }
 
-/** Identifies an allocation to be placed: its job, group and name. */
+/** The job, task group and name of an allocation for which the scheduler explains why nodes can't take it. */
 export interface PlacementTarget {
   readonly job: Job;
   readonly group: TaskGroup;

@@ -19,7 +19,7 @@ export interface DeviceAsk {
   readonly device: RequestedDevice;
 }
 
-/** The devices assigned to a group, by task name. */
+/** The devices, such as GPUs, that the scheduler assigned to one allocation, by task name. */
 export type AssignedDevices = ReadonlyMap<string, readonly AllocatedDeviceResource[]>;
 
 /** Returns the device requests of all tasks in a group. */
@@ -30,8 +30,8 @@ export function deviceAsks(group: TaskGroup): readonly DeviceAsk[] {
 }
 
 /**
- * Assigns a node's free devices to a group's requests, or returns undefined if too few are free. `held` has the keys
- * from `heldDevices`.
+ * Assigns a node's free devices, such as GPUs, to a task group's requests, or returns undefined if too few are free.
+ * `held` identifies the devices already in use.
  */
 export function assignDevices(
   node: Node,

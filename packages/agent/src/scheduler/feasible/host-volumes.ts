@@ -9,7 +9,7 @@ import { hasHostVolume, missingVolumes } from './group-checks.ts';
 
 const singleWriter = 'single-node-single-writer';
 
-/** The allocation whose volume requests are checked: its job, group and name. */
+/** The job, task group and name of an allocation whose host volume requests the scheduler checks against a node. */
 export interface VolumeUser {
   readonly job: Job;
   readonly group: TaskGroup;
@@ -17,7 +17,9 @@ export interface VolumeUser {
   readonly name: string;
 }
 
-/** The part of the state that host volume checks read. */
+/**
+ * The part of the cluster state that the scheduler reads to check whether an allocation can use a node's host volumes.
+ */
 export type VolumeState = Pick<StateView, 'hostVolume' | 'hostVolumesNamed' | 'volumeClaims' | 'alloc'>;
 
 /**

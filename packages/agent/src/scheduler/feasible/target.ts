@@ -6,7 +6,10 @@ import type { Node } from '@serai/api';
 /** Resolves a constraint target such as `${attr.kernel.name}` on a node. Returns undefined if the node lacks it. */
 export type TargetReader = (node: Node) => string | undefined;
 
-/** The values that constraint targets need beyond the node itself. */
+/**
+ * The job's region, which the scheduler needs to resolve `${…}` in a constraint, affinity or spread because nodes don't
+ * store it.
+ */
 export interface TargetContext {
   /** region of the job: nodes do not store it */
   readonly region: string;

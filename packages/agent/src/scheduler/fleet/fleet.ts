@@ -87,7 +87,10 @@ export class LabelIndex {
   }
 }
 
-/** A columnar cache of every node's capacity, usage and eligibility, which the scheduler keeps between evaluations. */
+/**
+ * The scheduler's cache of every node's capacity, usage and eligibility, stored as one array per field and kept between
+ * evaluations.
+ */
 export class Fleet {
   readonly rows: (FleetRow | undefined)[] = [];
   /** by row, as the operator named it */
@@ -247,7 +250,7 @@ export class Fleet {
   }
 }
 
-/** Creates an empty node cache for one scheduler worker. */
+/** Creates an empty cache of node capacity, usage and eligibility for one scheduler worker. */
 export function newFleet(): Fleet {
   return new Fleet();
 }

@@ -9,7 +9,7 @@ export const defaultMinDynamicPort = 20_000;
 /** Highest dynamic port for a node that does not configure its own range. */
 export const defaultMaxDynamicPort = 32_000;
 
-/** Alias of the address that a port uses when it names no host network. */
+/** Name of the host network that a job's port uses when it sets no `host_network`. */
 export const defaultHostNetwork = 'default';
 
 /** The first address of each of a node's host networks, by alias. */

@@ -5,7 +5,7 @@ import type { HostVolume, Node } from '@serai/api';
 import type { Random } from '#base';
 import { constraintChecks, type NodeCheck } from '../feasible/constraint.ts';
 
-/** A dynamic host volume that needs a node. */
+/** The request for a new dynamic host volume, for which the scheduler must choose a node. */
 export interface VolumePlacementRequest {
   readonly volume: HostVolume;
   readonly region: string;
@@ -14,8 +14,8 @@ export interface VolumePlacementRequest {
 }
 
 /**
- * Chooses the feasible node with the fewest volumes, or returns why none is feasible. A node that the volume names must
- * pass the same checks.
+ * Chooses the node for a new dynamic host volume: the feasible one with the fewest volumes. Otherwise returns why none
+ * is feasible. A node that the volume names must pass the same checks.
  */
 export function chooseVolumeNode(
   nodes: Iterable<Node>,

@@ -2,7 +2,8 @@
 // Chooses which allocations to preempt on one node: lowest priority first, then those closest in size to what is missing.
 
 /**
- * An allocation that may be preempted. `gives` has the same dimensions, in the same order, as the missing resources.
+ * An allocation that the scheduler may preempt, with its priority. `gives` has the amount that it would free of each
+ * resource that the node lacks, in the same order.
  */
 export interface Evictable {
   readonly id: string;
@@ -12,7 +13,10 @@ export interface Evictable {
   readonly penalty: number;
 }
 
-/** The resources that are missing on a node, and the allocations that could be preempted to free them. */
+/**
+ * The input for choosing allocations to preempt: the resources that a node lacks, and the allocations that could be
+ * evicted to free them.
+ */
 export interface EvictionRequest<E extends Evictable> {
   /** amounts that are missing; 0 or less: enough */
   readonly missing: readonly number[];

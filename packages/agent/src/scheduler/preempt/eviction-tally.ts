@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 
-/** Counts how many allocations of each task group the plan preempts so far. */
+/** Counts how many allocations of each task group the scheduler's plan under construction preempts. */
 export class EvictionTally {
   readonly #counts = new Map<string, number>();
 

@@ -14,7 +14,10 @@ export interface ScoreParts {
 
 type Scores = Readonly<Record<string, number>>;
 
-/** Builds score maps under Nomad's names, reusing the last object when the scores are equal, to save memory. */
+/**
+ * Builds the per-node placement scores in an allocation's metrics, with Nomad's score names. It reuses the last object
+ * when the scores are equal, to save memory.
+ */
 export class SharedScores {
   #last: Scores = {};
 

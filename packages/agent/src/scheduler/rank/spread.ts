@@ -7,7 +7,10 @@ import { type TargetContext, type TargetReader, targetReader } from '../feasible
 /** Lets a target stand for "all other values" when the named percentages leave something over. */
 const otherValues = '*';
 
-/** One spread block of a group, with the allocations of the group counted per value. */
+/**
+ * A task group's `spread` block, with the number of the group's allocations for each value of the node attribute that
+ * it spreads over.
+ */
 export class SpreadCounter {
   readonly read: TargetReader;
   readonly #weight: number;

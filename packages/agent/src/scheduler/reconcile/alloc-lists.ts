@@ -4,7 +4,10 @@
 import type { Allocation } from '@serai/api';
 import { allocIndex } from '#model';
 
-/** An allocation to reconsider at `atNs`, in Unix nanoseconds. */
+/**
+ * An allocation that the scheduler must reconsider later, such as after a reschedule delay. `atNs` is that time in Unix
+ * nanoseconds.
+ */
 export interface DelayedAlloc {
   readonly alloc: Allocation;
   readonly atNs: number;

@@ -7,7 +7,10 @@ import type { ReconcileCollector } from './reconciler.ts';
 import { type DesiredCounts, lostStop, stopReason } from './result.ts';
 import { sortByTaint, type TaintedNodes } from './taint.ts';
 
-/** Stops canaries that nobody promoted: of an older deployment, or of this one when it failed. Returns the others. */
+/**
+ * Stops the unpromoted canary allocations of an older deployment, or of the current one if it failed. Returns the
+ * allocations that are not stopped.
+ */
 export function stopOldCanaries(
   allocs: readonly Allocation[],
   collected: ReconcileCollector,
@@ -69,8 +72,8 @@ export function failedCanaries(
 }
 
 /**
- * Returns the canaries that were promoted in an older version's deployment. They also replace the allocations with the
- * same names.
+ * Returns the allocations that were promoted as canaries in an older job version's deployment. They also replace the
+ * allocations with the same names.
  */
 export function promotedBefore(
   allocs: readonly Allocation[],

@@ -83,7 +83,8 @@ export function stopsOnClientAtNs(alloc: Allocation, nowNs: number): number | un
 }
 
 /**
- * Returns the lost allocations that an earlier evaluation left running on their clients and whose time has not expired.
+ * Returns the lost allocations that may still be running on their disconnected clients, because their group's
+ * `stop_on_client_after` time has not passed.
  */
 export function stillOnClient(allocs: readonly Allocation[], nowNs: number): Allocation[] {
   return allocs.filter(

@@ -26,7 +26,10 @@ import { stopExcess } from './stops.ts';
 import { sortByTaint } from './taint.ts';
 import { updateLimit } from './update-limit.ts';
 
-/** A task group to reconcile, with its allocations and the collector for the results. */
+/**
+ * What the scheduler needs to reconcile one task group with its allocations, and the object that collects the resulting
+ * placements and stops.
+ */
 export interface GroupInput {
   readonly input: ReconcileInput;
   readonly job: Job;
@@ -35,7 +38,10 @@ export interface GroupInput {
   readonly collected: ReconcileCollector;
 }
 
-/** Reconciles one task group. Returns true if nothing is left to do and its deployment is healthy. */
+/**
+ * Computes the placements, stops and updates that bring one task group to its desired state. Returns true if nothing is
+ * left to do and its deployment is healthy.
+ */
 export function reconcileGroup(from: GroupInput): boolean {
   return new GroupReconciler(from).run();
 }

@@ -21,7 +21,10 @@ export type UpdateVerdict =
   | { readonly kind: 'destructive' }
   | { readonly kind: 'inplace'; readonly alloc: Allocation };
 
-/** The job, allocations, nodes and deployment that the reconciler compares. */
+/**
+ * The job, allocations, nodes and deployment from which the scheduler computes what to place, stop and update for a
+ * service or batch job.
+ */
 export interface ReconcileInput {
   readonly evaluation: Evaluation;
   /** Undefined if the job was purged. */
@@ -66,7 +69,7 @@ function allocsByGroup(input: ReconcileInput): Map<string, Allocation[]> {
   return groups;
 }
 
-/** Accumulates the reconciliation results of all of a job's groups. */
+/** Accumulates the placements, stops and updates that the scheduler computes for all of a job's task groups. */
 export class ReconcileCollector {
   readonly progress: DeploymentProgress;
   readonly #input: ReconcileInput;

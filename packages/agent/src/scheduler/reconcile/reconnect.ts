@@ -15,8 +15,9 @@ export interface ReconnectOutcome {
 }
 
 /**
- * Decides which allocations to keep and stop after a reconnect. It goes oldest first, so only one survives if several
- * return at once. `all` has the alternatives, excluding those being lost at the same moment.
+ * Decides whether original allocations or their replacements are kept when a disconnected client reconnects. It goes
+ * oldest first, so only one survives if several return at once. `all` has the alternatives, excluding those being lost
+ * at the same moment.
  */
 export function reconnect(options: {
   readonly returning: readonly Allocation[];

@@ -12,7 +12,7 @@ import type {
 } from '@serai/api';
 import { clientStatus } from '#model';
 
-/** One allocation to be placed. */
+/** An allocation that the scheduler has decided to create, before a node is chosen for it. */
 export interface Placement {
   readonly name: string;
   readonly group: TaskGroup;
@@ -27,7 +27,7 @@ export interface Placement {
   readonly job?: Job;
 }
 
-/** An allocation to stop, regardless of whether any placement succeeds. */
+/** An allocation that the scheduler has decided to stop, regardless of whether any placement succeeds. */
 export interface Stop {
   readonly alloc: Allocation;
   readonly description: string;
@@ -36,7 +36,10 @@ export interface Stop {
   readonly followupEvalId?: string;
 }
 
-/** The placements, stops, updates and deployment changes that reconciliation requires. */
+/**
+ * The placements, stops, updates and deployment changes that the scheduler needs to bring a service or batch job to its
+ * desired state.
+ */
 export interface ReconcileResult {
   readonly place: readonly Placement[];
   readonly stop: readonly Stop[];
@@ -65,7 +68,7 @@ export const stopReason = {
   unknown: 'alloc is unknown since its node is disconnected',
 } as const;
 
-/** Creates the stop for an allocation that was lost with its node. */
+/** Creates the scheduler's decision to stop an allocation that was lost with its node. */
 export function lostStop(alloc: Allocation): Stop {
   return { alloc, description: stopReason.lost, clientStatus: clientStatus.lost };
 }

@@ -5,12 +5,12 @@ import type { Allocation } from '@serai/api';
 import { clientStatus, isClientTerminal, isServerTerminal } from '#model';
 
 /**
- * Whether an allocation counts toward its group. `kept`: it counts. `failed`: it counts unless it can be rescheduled.
- * `gone`: it has ended and no longer counts.
+ * Whether the scheduler counts an allocation toward its task group's `count`. `kept`: it counts. `failed`: it counts
+ * unless it can be rescheduled. `gone`: it has ended and no longer counts.
  */
 export type Standing = 'kept' | 'failed' | 'gone';
 
-/** Determines whether an allocation still counts toward its group. */
+/** Determines whether the scheduler still counts an allocation toward its task group's `count`. */
 export function standingOf(alloc: Allocation, isBatch: boolean): Standing {
   return isBatch ? batchStanding(alloc) : serviceStanding(alloc);
 }

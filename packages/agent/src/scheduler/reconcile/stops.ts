@@ -18,8 +18,9 @@ export interface ExcessInput {
 }
 
 /**
- * Chooses the allocations to stop. Those replaced by a promoted canary always stop. Any excess is then taken from
- * permanently failed ones, migrating ones, duplicates of a name, and the highest indexes, in that order.
+ * Chooses the allocations to stop when a task group has more than it needs. Those replaced by a promoted canary always
+ * stop. Any excess is then taken from permanently failed ones, migrating ones, duplicates of a name, and the highest
+ * indexes, in that order.
  */
 export function stopExcess(input: ExcessInput): Allocation[] {
   let excess = input.untainted.length + input.migrate.length - input.count;

@@ -42,10 +42,16 @@ export interface TaintSets {
   readonly ignore: Allocation[];
 }
 
-/** The class of an allocation according to the state of its node. */
+/**
+ * How the scheduler treats an allocation because of its node's status: as unaffected, migrating, lost, disconnecting,
+ * reconnecting or ignored.
+ */
 export type TaintKind = keyof TaintSets;
 
-/** Groups allocations by the state of their node. */
+/**
+ * Groups allocations for the scheduler by their node's status: unaffected, migrating, lost, disconnecting, reconnecting
+ * or ignored.
+ */
 export function sortByTaint(allocs: Iterable<Allocation>, tainted: TaintedNodes, nowNs: number): TaintSets {
   const sets: TaintSets = {
     untainted: [],
@@ -59,7 +65,10 @@ export function sortByTaint(allocs: Iterable<Allocation>, tainted: TaintedNodes,
   return sets;
 }
 
-/** Classifies an allocation by the state of its node. */
+/**
+ * Classifies an allocation for the scheduler by its node's status: unaffected, migrating, lost, disconnecting,
+ * reconnecting or ignored.
+ */
 export function taintKind(alloc: Allocation, tainted: TaintedNodes, nowNs: number): TaintKind {
   const node = tainted.get(alloc.NodeID);
   const mayReturn = disconnectRulesOf(alloc).lostAfterNs !== undefined;

@@ -14,7 +14,7 @@ import type { Eviction, Preemptor } from '../preempt/preemptor.ts';
 import { JobCounts } from '../rank/job-counts.ts';
 import { MetricCounts } from '../rank/metric-counts.ts';
 
-/** The result of trying to place an allocation on one node. */
+/** The result of trying to place a system job's allocation on one specific node. */
 export type NodeOutcome =
   | { readonly kind: 'placed'; readonly alloc: Allocation; readonly evicted: readonly Allocation[] }
   /** the node is not for this group */
@@ -41,7 +41,7 @@ export interface NodePlacerOptions {
   readonly jobAllocs: readonly Allocation[];
 }
 
-/** Places allocations on given nodes, preempting others if that is allowed. */
+/** Places a system job's allocations on specific nodes, preempting others if that is allowed. */
 export class NodePlacer {
   readonly #options: NodePlacerOptions;
   readonly #stacks = new Map<string, GroupStack>();

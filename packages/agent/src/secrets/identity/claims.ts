@@ -32,7 +32,7 @@ export const defaultIdentityName = 'default';
 /** The audience of the default workload identity. */
 export const defaultAudience = 'nomadproject.io';
 
-/** The task and `identity` block to build claims for. */
+/** The allocation, task and `identity` block from which the claims of a workload identity JWT are built. */
 export interface IdentityRequest {
   readonly alloc: Allocation;
   readonly taskName: string;
@@ -78,16 +78,19 @@ export function workloadClaimsOf(request: IdentityRequest, stamp: ClaimStamp): W
 }
 
 /**
- * Identifies a job across namespaces: `prod web`. Vault compares alias names without regard to case, so everything but
- * lowercase letters, digits and `._-` is percent-encoded. The separator is a space because no job ID contains one: the value
- * can't equal an alias that a role keyed on the job ID has created.
+ * Returns the workload identity claim that identifies a job across namespaces: `prod web`. Vault compares alias names
+ * without regard to case, so everything but lowercase letters, digits and `._-` is percent-encoded. The separator is a
+ * space because no job ID contains one: the value can't equal an alias that a role keyed on the job ID has created.
  */
 export function jobClaim(namespace: string, jobId: string): string {
   const escaped = (character: string): string => Buffer.from(character).toString('hex').replace(/../g, '%$&');
   return [namespace, jobId].map((part) => part.replace(/[^a-z0-9._-]/gu, escaped)).join(' ');
 }
 
-/** Claims that verifiers trust to come from the servers. `extra_claims` can't set them, even where an identity lacks them. */
+/**
+ * The workload identity JWT claims that verifiers trust to come from the servers. `extra_claims` can't set them, even
+ * where an identity lacks them.
+ */
 export const reservedClaims: ReadonlySet<string> = new Set([
   ...['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'serai_job'],
   ...['nomad_namespace', 'nomad_job_id', 'nomad_allocation_id', 'nomad_task', 'nomad_service'],

@@ -89,7 +89,10 @@ export function sealingKeyFile(path: string, random: Pick<Random, 'bytes'>): Sea
   return { open: async ({ mayMake }) => wrappingOf(await read(mayMake), random) };
 }
 
-/** Stores the sealing keys that another server exported, before a joining server's first start. */
+/**
+ * Stores the sealing keys (which encrypt the keyring's root keys) that another server exported, before a joining
+ * server's first start.
+ */
 export async function installSealingKeys(path: string, text: string): Promise<void> {
   const keys = readSealingKeys(text, "the other server's response");
   await makePrivateDirectory(dirname(path));

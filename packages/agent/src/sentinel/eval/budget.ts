@@ -6,7 +6,7 @@ import { PolicyError } from '../policy-error.ts';
 import { formatPrintArguments } from '../value/format.ts';
 import type { Value } from '../value/value.ts';
 
-/** Tracks the steps, nesting depth, call depth and printed output of one policy run against their limits. */
+/** Tracks the steps, nesting depth, call depth and printed output of one Sentinel policy run against their limits. */
 export class RunBudget {
   #steps = maxPolicySteps;
   #depth = 0;

@@ -41,7 +41,10 @@ export function scopesOf(
   return Array.from(pairsOf(over), ([key, value]) => iterationScope(parent, names, { key, value, isMap }));
 }
 
-/** Returns a hint to append to the error for iterating over null or undefined, or '' for other values. */
+/**
+ * Returns a hint to append to the error for a Sentinel policy that iterates over null or undefined, or '' for other
+ * values.
+ */
 export function iterationHint(value: Value): string {
   return value === null || value instanceof Undefined ? ': write "… else []" where it may be missing' : '';
 }

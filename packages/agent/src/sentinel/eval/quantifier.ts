@@ -9,7 +9,7 @@ import type { Evaluator } from './evaluator.ts';
 import { iterationHint, iterationScope, pairsOf, scopesOf } from './iteration.ts';
 import type { Scope } from './scope.ts';
 
-/** Evaluates an `all`, `any`, `filter` or `map` expression. */
+/** Evaluates a Sentinel `all`, `any`, `filter` or `map` expression. */
 export function evaluateQuantifier(expression: QuantifierExpression, scope: Scope, on: Evaluator): Value {
   const { form, over: source, names, body } = expression;
   const over = on.evaluate(source, scope);

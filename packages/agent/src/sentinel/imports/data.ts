@@ -9,13 +9,13 @@ import { nativeObject, type PolicyImport, stringFunction } from './define.ts';
 /** The Sentinel version whose specification this implementation follows. */
 const languageVersion = '0.40.0';
 
-/** Sentinel's `types` import. */
+/** The `types` module that Sentinel policies can import, which reports the type of a value. */
 export const types: PolicyImport = () =>
   nativeObject('types', {
     type_of: new NativeFunction('types.type_of', [1, 1], ([value = null]) => typeOf(value)),
   });
 
-/** Sentinel's `json` import. */
+/** The `json` module that Sentinel policies can import, which encodes and decodes JSON. */
 export const json: PolicyImport = () =>
   nativeObject('json', {
     unmarshal: stringFunction('json.unmarshal', [1, 1], (caller, text = '') => {
@@ -58,7 +58,7 @@ const base64Fields = Object.fromEntries([
   coded('urlencode', 'base64url', true),
   coded('urldecode', 'base64url', false),
 ]);
-/** Sentinel's `base64` import. */
+/** The `base64` module that Sentinel policies can import, which encodes and decodes base64. */
 export const base64: PolicyImport = () => nativeObject('base64', base64Fields);
 
 const unitFields = Object.fromEntries(

@@ -12,7 +12,7 @@ import { strings } from './strings.ts';
 import { time } from './time.ts';
 import { version } from './version.ts';
 
-/** The imports available to every policy, by path. None of them performs I/O. */
+/** The modules that every Sentinel policy can import, by import path. None of them performs I/O. */
 export const standardImports: ReadonlyMap<string, PolicyImport> = new Map([
   ['base64', base64],
   ['collection', collection],

@@ -48,7 +48,7 @@ const fields = {
   join: valueFunction('strings.join', [2, 2], join),
 };
 
-/** Sentinel's `strings` import. */
+/** The `strings` module that Sentinel policies can import, which has string manipulation functions. */
 export const strings: PolicyImport = () => nativeObject('strings', fields);
 
 /** `set` is characters, not a word. */

@@ -18,7 +18,9 @@ export interface JobSubmissionInput {
 /** Job fields that hold secrets, which policies must not see. */
 const hiddenOfJob: ReadonlySet<string> = new Set(['VaultToken', 'ConsulToken']);
 
-/** Returns the global variables (`job`, `namespace` and so on) that a `submit-job` policy sees. */
+/**
+ * Returns the global variables (`job`, `namespace` and so on) that a Sentinel policy with the `submit-job` scope sees.
+ */
 export function submissionGlobals({
   job,
   existing,

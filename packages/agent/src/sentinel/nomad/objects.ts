@@ -6,7 +6,10 @@ import type { Schema } from '@serai/api';
 import { fromJson } from '../value/json.ts';
 import { ListValue, type MapKey, MapValue, type Value } from '../value/value.ts';
 
-/** Converts an API field name to snake_case. A run of capitals is one word: `MemoryMB` becomes `memory_mb`. */
+/**
+ * Converts an API field name to the snake_case name that Sentinel policies see. A run of capitals is one word:
+ * `MemoryMB` becomes `memory_mb`.
+ */
 export function fieldName(name: string): string {
   return name
     .replace(/([a-z0-9])([A-Z])/g, '$1_$2')

@@ -14,7 +14,7 @@ const offByDefault = [
   'advertise_ipv6_address',
 ];
 
-/** The warning for a policy that imports "nomad", with a portable alternative. */
+/** The warning for a Sentinel policy that imports Serai's own "nomad" module, with a portable alternative. */
 export const nomadImportWarning = `import "nomad" works in Serai, but Nomad has no such import. This form works in both:
   main = rule {
     all job.task_groups as group {
@@ -22,7 +22,10 @@ export const nomadImportWarning = `import "nomad" works in Serai, but Nomad has 
     }
   }`;
 
-/** The `nomad` import. `nomad.tasks` lists the tasks of all groups, with unset boolean driver options as false. */
+/**
+ * The `nomad` module that Sentinel policies can import. `nomad.tasks` lists the tasks of all of the job's groups, with
+ * unset boolean driver options as false.
+ */
 export const nomadImport: PolicyImport = ({ globals }) => {
   // Built before the policy runs, so the work depends on the job alone.
   const tasks = new ListValue(tasksOf(globals['job'] ?? null));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The syntax tree of a Sentinel policy.
 
-/** Start and end offsets of a node in the policy source. */
+/** The start and end offsets of a syntax tree node in a Sentinel policy's source. */
 export interface SourceRange {
   readonly at: number;
   readonly end: number;
@@ -90,7 +90,7 @@ export interface RuleExpression extends SourceRange {
   readonly body: Expression;
 }
 
-/** A quantifier, such as `all items as item { body }`. */
+/** A quantifier expression in a Sentinel syntax tree, such as `all items as item { body }`. */
 export interface QuantifierExpression extends SourceRange {
   readonly kind: 'quantifier';
   readonly form: Quantifier;

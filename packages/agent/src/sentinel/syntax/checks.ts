@@ -7,7 +7,10 @@ import type { Expression, PolicyTree, Statement } from './ast.ts';
 /** Built-in functions that mutate their argument and return nothing. */
 const changers: ReadonlySet<string> = new Set(['append', 'delete']);
 
-/** Checks a parsed policy for semantic errors, such as a missing `main` or a misused import. @throws PolicyError */
+/**
+ * Checks a parsed Sentinel policy for semantic errors, such as a missing `main` or a misused import.
+ * @throws PolicyError
+ */
 export function checkPolicy({ imports, params, body }: PolicyTree): void {
   const imported = new Set<string>();
   for (const { name, at } of imports) {

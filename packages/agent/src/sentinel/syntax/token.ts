@@ -28,7 +28,9 @@ export const reservedWords: ReadonlySet<string> = new Set(
 /** The Sentinel operators that are spelled as words. */
 export const wordOperators: ReadonlySet<string> = new Set('and contains in is matches not or xor'.split(' '));
 
-/** The keywords and brackets after which a line break ends a statement, as it does after names and literals. */
+/**
+ * The Sentinel keywords and brackets after which a line break ends a statement, as it does after names and literals.
+ */
 export const statementEndingTokens: ReadonlySet<string> = new Set([
   'break',
   'continue',
@@ -39,7 +41,7 @@ export const statementEndingTokens: ReadonlySet<string> = new Set([
   '}',
 ]);
 
-/** Operators and punctuation marks, longest first. */
+/** The operators and punctuation marks of the Sentinel policy language, longest first. */
 export const punctuators: readonly string[] = [
   ...['==', '!=', '<=', '>=', '+=', '-=', '*=', '/=', '%='],
   ...['+', '-', '*', '/', '%', '<', '>', '!', '=', '(', ')', '[', ']', '{', '}', ',', ':', '.'],

@@ -10,7 +10,7 @@ import { type Endpoint, endpoint, type Handler } from '../core/endpoint.ts';
 /** Maximum number of ACL objects, such as policies, tokens or roles, in one request. */
 const maxAclObjectsPerRequest = 100;
 
-/** Defines an endpoint that fails with "ACL support disabled" when ACLs are off. */
+/** Defines a server RPC endpoint that fails with "ACL support disabled" when ACLs are off. */
 export function aclEndpoint<M extends RpcMethod>(
   context: CoreContext,
   method: M,

@@ -7,7 +7,7 @@ import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 
-/** Dependencies of the ACL endpoints and ACL replication. */
+/** The server's services and settings that the ACL RPC endpoints and cross-region ACL replication use. */
 export interface AclContext extends CoreContext {
   readonly authorizer: RegionAuthorizer;
   readonly denials: DenialLog;

@@ -32,7 +32,7 @@ export const tokenTtlRange = ({ minTokenTtlMs, maxTokenTtlMs }: AclOptions): Ttl
 });
 
 /**
- * Validates a submitted ACL token and builds its row. A token with an accessor ID updates the existing one.
+ * Validates a submitted ACL token and builds the record to store. A token with an accessor ID updates the existing one.
  * @throws AppError `invalid` with Nomad's messages
  */
 export function admitToken(

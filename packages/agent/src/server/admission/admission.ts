@@ -56,7 +56,7 @@ export async function admitSpecification(
   return { job, warnings: verdict.warnings };
 }
 
-/** Runs the admission rules on a submitted job and returns their errors and warnings. */
+/** Runs the checks that a submitted job must pass before it is stored, and returns their errors and warnings. */
 export async function checkJob(
   context: AdmissionContext,
   submitted: Job,

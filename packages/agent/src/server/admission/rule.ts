@@ -8,7 +8,7 @@ import type { VaultClusters } from '#vault';
 import type { CoreOptions } from '../core/options.ts';
 import type { VaultTokenLookups } from './vault-token-lookup.ts';
 
-/** The result of one job admission rule. */
+/** The result of one check that a submitted job must pass before it is stored. */
 export interface AdmissionResult {
   /** Any error rejects the job. */
   readonly errors?: readonly string[];

@@ -5,13 +5,19 @@ import type { Job } from '@serai/api';
 import { AppError, Secret } from '#base';
 import { defaultVaultCluster, type VaultClusters } from '#vault';
 
-/** The result of looking up a submitter's Vault token: its policies, no token (`silent`), or a failure (`refused`). */
+/**
+ * The result of looking up the Vault token submitted with a job: its policies (`known`), no token (`silent`), or a
+ * failure (`refused`).
+ */
 export type VaultTokenLookup =
   | { readonly kind: 'known'; readonly policies: readonly string[] }
   | { readonly kind: 'silent' }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Lookups of a submitter's token by Vault cluster name. Clusters that allow unauthenticated submissions are omitted. */
+/**
+ * The results of looking up the Vault token submitted with a job, by Vault cluster name. Clusters that allow
+ * unauthenticated submissions are omitted.
+ */
 export type VaultTokenLookups = ReadonlyMap<string, VaultTokenLookup>;
 
 /** Looks up the submitter's token in each Vault cluster that the job uses and that requires one. */

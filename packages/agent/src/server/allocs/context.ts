@@ -5,7 +5,7 @@ import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 
-/** Dependencies of the allocation endpoints. */
+/** The server's services and settings that the allocation RPC endpoints use. */
 export interface AllocContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

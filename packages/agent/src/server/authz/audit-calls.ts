@@ -23,7 +23,7 @@ interface AuditSources {
   };
 }
 
-/** Runs an RPC call after auditing its arrival, then audits its outcome. */
+/** Runs an RPC on a server, and writes its arrival and then its outcome to the audit log. */
 export async function withAudit<T, G extends { readonly caller: Caller }>(
   auditor: Auditor,
   call: IncomingCall & { readonly guard: G; readonly sources?: AuditSources },
@@ -50,7 +50,7 @@ export async function withAudit<T, G extends { readonly caller: Caller }>(
   }
 }
 
-/** Audits a call that the peer's certificate does not allow. */
+/** Writes an audit log entry for an RPC that was denied because the peer's TLS certificate does not allow it. */
 export function auditDeniedCall(auditor: Auditor, call: IncomingCall, error: AppError): void {
   auditor.begin(auditedCall(call, undefined)).end(outcomeOf(error));
 }

@@ -23,7 +23,7 @@ interface GuardedCall {
   readonly fromServer: boolean;
 }
 
-/** The services with which an `AccessGuard` checks an RPC call's ACL permissions and records denials. */
+/** The services that a server needs to check an RPC's ACL permissions and record denials. */
 export interface GuardDependencies {
   readonly authorizer: RegionAuthorizer;
   readonly denials: DenialLog;

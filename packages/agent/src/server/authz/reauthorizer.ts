@@ -10,7 +10,7 @@ const longestWaitMs = 24 * 3_600_000;
 /** Interval for checking that the task behind an open call still runs, in milliseconds. */
 const workloadCheckMs = 1_000;
 
-/** Ends streams and blocking queries as soon as their caller loses permission. */
+/** Ends streaming RPCs and blocking queries as soon as their caller loses the ACL permission for them. */
 export class Reauthorizer {
   readonly #deps: { readonly authorizer: RegionAuthorizer; readonly clock: Clock };
   readonly #open = new Set<() => void>();

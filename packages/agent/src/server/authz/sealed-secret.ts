@@ -28,7 +28,7 @@ export function sealWithSecret(
 }
 
 /**
- * Decrypts an ACL token's secret that `sealWithSecret` encrypted for a one-time token or web UI session.
+ * Decrypts an ACL token's secret with a key derived from the secret of a one-time token or web UI session.
  * @throws Error if it was modified or the secret is wrong
  */
 export function openWithSecret(sealed: string, oneTimeSecret: string): string {

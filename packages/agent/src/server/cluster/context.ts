@@ -9,7 +9,7 @@ import type { RegionServers } from './region-servers.ts';
 import type { ServerCalls } from './server-calls.ts';
 import type { StateMembers } from './state-members.ts';
 
-/** Dependencies of the code that tracks and calls other servers. */
+/** The services and settings that a server uses to track the other servers and forward RPCs to them. */
 export interface ClusterContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

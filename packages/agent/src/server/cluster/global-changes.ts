@@ -4,7 +4,10 @@
 import type { ACLToken, RpcMethod } from '@serai/api';
 import type { StateReader } from '#state';
 
-/** Whether a call changes replicated objects and must therefore go to the authoritative region. */
+/**
+ * Whether an RPC changes ACL objects that are replicated across regions, and must therefore go to the authoritative
+ * region.
+ */
 export function changesGlobalAcl(
   { access }: Pick<RpcMethod, 'access'>,
   args: unknown,

@@ -5,7 +5,10 @@ import type { StreamMethod } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcStream } from '#rpc';
 
-/** Copies frames between two RPC streams until the remote end finishes or either side disconnects. */
+/**
+ * Proxies a streaming RPC: copies frames between the caller's stream and a remote agent's until the remote end finishes
+ * or either side disconnects.
+ */
 export async function pipeStreams(
   method: StreamMethod,
   between: { readonly caller: RpcStream; readonly remote: RpcStream; readonly signal: AbortSignal },
@@ -26,7 +29,7 @@ async function copyInput(caller: RpcStream, remote: RpcStream): Promise<void> {
   }
 }
 
-/** Copies frames from the remote stream to the caller until either side ends. */
+/** Copies the frames of a forwarded streaming RPC from the remote agent to the caller until either side ends. */
 export async function copyFrames(
   remote: RpcStream,
   caller: RpcStream,

@@ -9,7 +9,10 @@ import type { StateStore } from '#state';
 /** Timeout for a consistent read to fetch and reach the committed index, in milliseconds. */
 export const readIndexTimeoutMs = 5_000;
 
-/** The storage engine, state store and clock that a server needs for consistent reads (`ReadIndex`). */
+/**
+ * The storage engine, state store and clock that a server needs to catch up with the committed index before a
+ * consistent read.
+ */
 export interface ReadIndexDependencies {
   readonly engine: Pick<Engine, 'committedIndex'>;
   readonly store: StateStore;

@@ -3,7 +3,10 @@
 
 import type { RpcMethod, ServingServer, StreamMethod } from '@serai/api';
 
-/** Returns where a method is served: as declared, or else on the leader for writes and from local tables for reads. */
+/**
+ * Returns which server must handle an RPC method: the one that the method declares, or else the leader for writes and
+ * the receiving server for reads.
+ */
 export function routingTargetOf(method: RpcMethod | StreamMethod): ServingServer {
   const { place, rate, audit } = method.access;
   if (place) return place;

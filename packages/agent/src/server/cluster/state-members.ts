@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Membership of the managed etcd, which has one member on each server.
 
-/** A member of the managed etcd cluster. */
+/** A member of the etcd cluster that the servers run to store the cluster state. */
 export interface StateMember {
   /** The server's ID. */
   readonly name: string;
@@ -9,7 +9,7 @@ export interface StateMember {
   readonly peerUrl: string;
 }
 
-/** Lists, adds and removes the members of the managed etcd cluster. */
+/** Lists, adds and removes the members of the etcd cluster that the servers run to store the cluster state. */
 export interface StateMembers {
   /** A member that was added but has not started yet has an empty name. */
   list(): Promise<readonly StateMember[]>;

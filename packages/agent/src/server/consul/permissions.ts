@@ -25,8 +25,9 @@ export function authorizerOf(
 }
 
 /**
- * Makes a blocking query respond with the permissions that its token has when the wait ends. If they changed meanwhile, the
- * result is discarded and read again; a deleted or expired token is denied.
+ * Wraps a Consul-compatible RPC endpoint so that a blocking query responds with the permissions that its token has when
+ * the wait ends. If they changed meanwhile, the result is discarded and read again; a deleted or expired token is
+ * denied.
  */
 export function reauthorized(
   context: Pick<CatalogContext, 'catalogTokenResolver'>,
@@ -45,7 +46,10 @@ export function reauthorized(
 
 type CatalogRead = QueryOptions & { readonly Task?: CatalogTask | undefined };
 
-/** Runs a catalog read as a blocking query, with the permissions of its token or, if it is made for a task, of that task. */
+/**
+ * Runs a read of the Consul-compatible catalog as a blocking query, with the permissions of its ACL token or, if it is
+ * made for a task, of that task.
+ */
 export async function catalogQuery<T extends object>(
   context: CatalogContext,
   call: { readonly args: CatalogRead; readonly rpc: RpcContext & { readonly guard: AccessGuard } },

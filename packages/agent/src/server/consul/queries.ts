@@ -22,7 +22,7 @@ import { authorizerOf, visible } from './permissions.ts';
 
 const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** Returns the endpoints that manage and execute prepared queries. */
+/** Returns the RPC endpoints that manage and execute Consul prepared queries. */
 export function preparedQueryEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [applies(context), lists(context), executes(context)];
 }

@@ -8,7 +8,7 @@ import { type Authorizer, hasPermission } from '#consul';
 import { catalogKey, isReservedService, type StateReader } from '#state';
 import type { Caller } from '../authz/caller.ts';
 
-/** Returns the name of the catalog policy that applies to all tasks of a namespace. */
+/** Returns the name of the Consul ACL policy that applies to all tasks of a Nomad namespace. */
 export const taskPolicyName = (namespace: string): string => `serai-tasks-${namespace}`;
 
 /** A task that has proved its workload identity to this region. */
@@ -28,7 +28,10 @@ export interface TaskCredentials {
 
 type Resource = 'service' | 'node' | 'key';
 
-/** Filters catalog results for a task, and denies the reads that it has no permission for. */
+/**
+ * Applies a task's permissions to its reads of the Consul-compatible catalog: filters the results, and denies reads
+ * that it may not make.
+ */
 export class TaskAccess {
   readonly #state: StateReader;
   readonly #task: VerifiedTask | undefined;

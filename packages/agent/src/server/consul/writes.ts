@@ -31,7 +31,7 @@ import { authorizeRegistration } from './registration-permissions.ts';
 
 const invalidRequest = (text: string): AppError => new AppError('invalid', text, { status: 500 });
 
-/** Returns the endpoints for catalog registration, deregistration and transactions. */
+/** Returns the RPC endpoints for registration, deregistration and transactions in the Consul-compatible catalog. */
 export function catalogWriteEndpoints(context: CatalogContext): readonly Endpoint[] {
   return [
     endpoint(Catalog_Register, async (args) => {
@@ -97,7 +97,7 @@ function checkDeregistration(
   else requirePermission(authorizer, 'node:write', node);
 }
 
-/** Maximum number of operations in one catalog transaction. Requests with more get a 413. */
+/** Maximum number of operations in one Consul-compatible transaction (`/v1/txn`). Requests with more get a 413. */
 export const maxTxnOps = 128;
 
 function transactions(context: CatalogContext): Endpoint {

@@ -6,7 +6,7 @@ import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 import type { RpcContext, RpcStream } from '#rpc';
 import type { AccessGuard } from '../authz/guard.ts';
 
-/** The RPC context passed to a server's handler, with the guard for permission checks. */
+/** What a server's RPC handler knows about its call, with the object that checks the caller's ACL permissions. */
 export interface ServerCall extends RpcContext {
   readonly guard: AccessGuard;
 }

@@ -90,7 +90,10 @@ export function checkIdPrefix(prefix: string): string {
   return prefix.toLowerCase();
 }
 
-/** Builds a `ReplyCache` key from everything that affects a list's contents. */
+/**
+ * Builds the key under which a server caches the response of a list RPC, from everything that affects the list's
+ * contents.
+ */
 export function listKey(view: string, args: QueryOptions): string {
   const {
     AuthToken: _token,

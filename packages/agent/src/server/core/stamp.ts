@@ -5,8 +5,8 @@ import { createHash } from 'node:crypto';
 import type { Clock, Random } from '#base';
 
 /**
- * A fixed time and a repeatable UUID sequence. State writes use it instead of the clock and randomness, because they
- * may run more than once.
+ * A fixed time and a repeatable UUID sequence for a write to the cluster state. Writes use it instead of the clock and
+ * randomness, because they may run more than once.
  */
 export interface Stamp {
   /** A fixed time and a repeatable UUID sequence, used by state operations instead of the clock and randomness. */
@@ -42,7 +42,10 @@ export function stampFor({ clock, random }: Sources): () => Stamp {
   };
 }
 
-/** Returns the current time and a UUID source, for code outside state operations. */
+/**
+ * Returns the current time and a UUID generator, for server code that runs outside a write to the cluster state and so
+ * need not be repeatable.
+ */
 export function stampNow(sources: Sources): Stamp {
   return stampFor(sources)();
 }

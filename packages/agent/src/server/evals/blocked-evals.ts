@@ -10,7 +10,10 @@ interface BlockedStats {
   readonly escaped: number;
 }
 
-/** Maximum number of node classes whose last capacity increase is tracked. Beyond it, evaluations retry more often. */
+/**
+ * Maximum number of node classes whose last capacity increase the leader tracks in order to unblock evaluations. Beyond
+ * it, blocked evaluations retry more often.
+ */
 export const maxRememberedClasses = 4_096;
 
 /** The trigger of evaluations blocked by repeated plan rejections, which no capacity change unblocks. */

@@ -6,7 +6,7 @@ import type { Event } from './event.ts';
 /** Maximum number of events buffered for new subscribers. It bounds the old rows kept in memory. */
 export const maxBufferedEvents = 20_000;
 
-/** A position in the event buffer's linked list of batches. */
+/** A subscriber's read position in the linked list of recent events that a server buffers for the event stream. */
 export interface EventCursor {
   next: EventBatch | undefined;
   /** batches and events published up to here */
@@ -14,7 +14,7 @@ export interface EventCursor {
   readonly events: number;
 }
 
-/** The events of one commit in the event buffer. */
+/** The events that one commit to the cluster state produced, as a server buffers them for the event stream. */
 export interface EventBatch extends EventCursor {
   readonly index: number;
   readonly content: readonly Event[];

@@ -21,7 +21,9 @@ const frameOverheadBytes = 256;
 /** The `{}` frame that keeps an idle event stream alive. */
 export const heartbeatFrame: Uint8Array = Buffer.from('{}');
 
-/** Encodes event deliveries as JSON frames and caches them for subscribers with the same filter. */
+/**
+ * Encodes batches of events as JSON frames of the event stream, and caches them for subscribers with the same filter.
+ */
 export class EncodedFrames {
   readonly #known = new Map<string, readonly Uint8Array[]>();
   #bytes = 0;

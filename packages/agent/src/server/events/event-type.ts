@@ -57,7 +57,9 @@ const newsWhenDeleted: Readonly<Partial<Record<RowChange['table'], string>>> = {
   services: 'ServiceDeregistration',
 };
 
-/** Returns the event type for a row change, or undefined if it publishes no event. */
+/**
+ * Returns the event stream's event type for a change to a stored object, or undefined if the change publishes no event.
+ */
 export function eventType(operation: string, change: RowChange): string | undefined {
   // Services are also removed with allocations and nodes, and keep their own event types then.
   if (change.table === 'services') return typeOfRow(change);

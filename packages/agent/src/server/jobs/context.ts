@@ -3,7 +3,7 @@
 import type { VaultClusters } from '#vault';
 import type { CoreContext } from '../core/context.ts';
 
-/** Dependencies of the job endpoints. */
+/** The server's services and settings that the job RPC endpoints use. */
 export interface JobContext extends CoreContext {
   readonly vaults: VaultClusters;
 }

@@ -14,7 +14,10 @@ import type { Submitter } from '../admission/rule.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { namespaceOf } from '../core/query.ts';
 
-/** Describes a job's submitter for admission. Check `sentinel-override` before passing `overrides`. */
+/**
+ * Describes the caller that submits a job, for the checks that the job must pass before it is stored. Check
+ * `sentinel-override` before passing `overrides`.
+ */
 export function submitterOf({ caller }: Pick<AccessGuard, 'caller'>, overrides = false): Submitter {
   return { accessorId: caller.id, overrides };
 }

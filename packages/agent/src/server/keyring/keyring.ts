@@ -48,7 +48,10 @@ const publishAheadFraction = 10;
 const purposeOf = (id: string): string => `root key ${id}`;
 const oldPrefix = 'serai-sealed-1.';
 
-/** Creates, loads and rotates the root keys, and encrypts secrets in the state with them. */
+/**
+ * A server's keyring: creates, loads and rotates the root keys, and encrypts the secrets in the cluster state with
+ * them.
+ */
 export class Keyring implements Sealer {
   readonly options: KeyringOptions;
   readonly #dependencies: KeyringDependencies;

@@ -21,7 +21,7 @@ export interface KeyringOptions {
   readonly issuer: string;
 }
 
-/** Services that the root keyring needs. */
+/** The services that a server's keyring needs to create, load and rotate the root keys that encrypt stored secrets. */
 export interface KeyringDependencies {
   readonly store: StateStore;
   readonly writes: WriteLoop;

@@ -71,7 +71,7 @@ const sealedFields: readonly SealedField[] = [
   }),
 ];
 
-/** Whether any stored field is encrypted with this root key. */
+/** Whether any secret in the cluster state is encrypted with this root key of the keyring. */
 export function isKeyInUse(state: StateReader, id: string): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) if (rootKeyIdOf(read(row)) === id) return true;
@@ -79,7 +79,7 @@ export function isKeyInUse(state: StateReader, id: string): boolean {
   });
 }
 
-/** Whether the state contains any encrypted field. */
+/** Whether the cluster state contains any encrypted secret, such as a variable or a CA private key. */
 export function hasSealedFields(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) if (read(row) !== '') return true;
@@ -87,7 +87,7 @@ export function hasSealedFields(state: StateReader): boolean {
   });
 }
 
-/** Whether any field was encrypted by a version that predates root keys. */
+/** Whether any secret in the cluster state was encrypted by a Serai version that predates the keyring's root keys. */
 export function hasLegacySealedFields(state: StateReader): boolean {
   return sealedFields.some(({ table, read }) => {
     for (const row of state.list(table)) {
@@ -105,7 +105,10 @@ interface Move {
   readonly to: string;
 }
 
-/** Re-encrypts up to `limit` fields that don't use the active root key, and returns the changes to apply. */
+/**
+ * Re-encrypts up to `limit` secrets in the cluster state that don't use the keyring's active root key, and returns the
+ * changes to apply.
+ */
 export function resealFields(
   state: StateReader,
   by: { readonly sealer: Sealer; readonly activeId: string; readonly limit: number },

@@ -34,7 +34,7 @@ export interface DeadJob {
   readonly allocs: readonly string[];
 }
 
-/** The objects that one garbage collection round deletes. */
+/** The jobs, evaluations, allocations and other objects that one round of the leader's garbage collection deletes. */
 export interface Garbage {
   readonly jobs: readonly DeadJob[];
   readonly evals: readonly string[];
@@ -237,7 +237,10 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
   return found;
 }
 
-/** Yields the creation index and time of evaluations and allocations, to rebuild the time table after a restart. */
+/**
+ * Yields the creation index and time of evaluations and allocations, to rebuild garbage collection's mapping from time
+ * to state index after a restart.
+ */
 export function* indexTimesOf(state: StateReader): Generator<IndexAtTime> {
   // Keep one time per index, since there may be a million rows.
   const times = new Map<number, number>();

@@ -5,7 +5,7 @@ import type { Allocation, Evaluation, Job, Node } from '@serai/api';
 import { nodeAvailableResources, type SortOrders } from '#model';
 import { jobKey, type StateReader } from '#state';
 
-/** Returns a job's unique key, which breaks ties in sorted lists. */
+/** Returns a job's unique key (its namespace and ID), which breaks ties when the job list is sorted. */
 export const jobKeyOf = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string => jobKey(Namespace, ID);
 /** Returns an object's ID, which breaks ties in sorted lists. */
 export const idOf = ({ ID }: { readonly ID: string }): string => ID;

@@ -4,7 +4,7 @@ import type { VaultClusters } from '#vault';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 
-/** Dependencies of the import of a Nomad cluster. */
+/** The server's services and settings that are needed to import the state of a Nomad cluster during a migration. */
 export interface ImportContext extends CoreContext {
   readonly keyring: Keyring;
   readonly vaults: VaultClusters;

@@ -15,7 +15,10 @@ export type ImportedObjects = {
 /** The kinds that are decoded without defaults, which are filled in later. */
 const asSent: ReadonlySet<ImportKind> = new Set(['job', 'version']);
 
-/** Parses an import stream of `[kind, object]` JSON lines. @throws AppError `invalid` that names the line */
+/**
+ * Parses the uploaded state of a Nomad cluster to import, which is a stream of `[kind, object]` JSON lines.
+ * @throws AppError `invalid` that names the line
+ */
 export async function readImportStream(chunks: AsyncIterable<Uint8Array>): Promise<ImportedObjects> {
   const found = Object.fromEntries(Object.keys(importKinds).map((kind) => [kind, []])) as unknown as {
     [K in ImportKind]: unknown[];

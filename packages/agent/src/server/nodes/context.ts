@@ -9,7 +9,7 @@ import type { Keyring } from '../keyring/keyring.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { IntroductionOptions } from './options.ts';
 
-/** Dependencies of the node endpoints. */
+/** The server's services and settings that the node RPC endpoints use. */
 export interface NodeContext extends CoreContext {
   readonly options: CoreOptions & { readonly introduction?: IntroductionOptions };
   readonly authorizer: RegionAuthorizer;

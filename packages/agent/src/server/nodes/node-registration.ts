@@ -84,7 +84,7 @@ function withDefaults(given: Node): Node {
   return { ...completed, ComputedClass: computeNodeClass(completed) };
 }
 
-/** State operation that stores a registering node and returns the evaluations that it created. */
+/** Stores a registering node in a cluster state transaction, and returns the evaluations that this created. */
 export function registerNode(tx: Tx, given: Node, stamp: Stamp): Evaluation[] {
   const existing = tx.node(given.ID);
   const node: Node = {

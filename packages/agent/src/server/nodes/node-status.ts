@@ -7,7 +7,7 @@ import { type NodeEventInput, type StateReader, type Tx, updateNodeStatus, upser
 import type { Stamp } from '../core/stamp.ts';
 import { nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
 
-/** State operation that changes a node's status and returns the evaluations that it created. */
+/** Changes a node's status in a cluster state transaction, and returns the evaluations that this created. */
 export function changeNodeStatus(
   tx: Tx,
   change: { readonly nodeId: string; readonly status: string; readonly event?: NodeEventInput },
@@ -35,7 +35,10 @@ export function unconfirmedStoppedAllocs(state: StateReader, nodeId: string): Al
   return state.allocsByNode(nodeId).filter((alloc) => isServerTerminal(alloc) && !isClientTerminal(alloc));
 }
 
-/** State operation that marks stopped allocations as lost, which no scheduler would do. */
+/**
+ * Sets the client status of already stopped allocations to `lost` in a cluster state transaction, which no scheduler
+ * would do.
+ */
 export function markAllocsLost(tx: Tx, allocs: readonly Allocation[], stamp: Stamp): void {
   if (allocs.length === 0) return;
   const lost = allocs.map((alloc) => ({

@@ -4,7 +4,10 @@ import type { TableSet } from '#state';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 
-/** Dependencies of the operator endpoints. */
+/**
+ * The server's services and settings that the operator RPC endpoints use, such as those for scheduler configuration and
+ * snapshots.
+ */
 export interface OperatorContext extends CoreContext {
   readonly keyring: Keyring;
   /** Throws to reject a snapshot before it is restored. */

@@ -53,9 +53,10 @@ interface AltNamesRequest {
 }
 
 /**
- * Returns the requested names minus those in other agents' certificates, so that a client can't impersonate a server. The
- * source address is always allowed, since agents can share a machine. A server gets every name: it holds the CA keys anyway,
- * and may replace a lost server whose names are still in a restored state.
+ * Returns the subject alternative names that the CA grants in an agent's certificate: those requested, minus those in
+ * other agents' certificates, so that a client can't impersonate a server. The source address is always allowed, since
+ * agents can share a machine. A server gets every name: it holds the CA keys anyway, and may replace a lost server
+ * whose names are still in a restored state.
  */
 export function grantedAltNames(state: StateReader, request: AltNamesRequest): SubjectAltNames {
   const { holderId, wanted, remoteAddress, nowMs } = request;

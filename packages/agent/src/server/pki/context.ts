@@ -9,7 +9,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import type { Pki } from './pki.ts';
 
-/** Dependencies of the certificate and join endpoints. */
+/** The server's services that the RPC endpoints for issuing certificates and joining the cluster use. */
 export interface PkiContext extends CoreContext {
   readonly servers: RegionServers;
   readonly selfCheck: SelfCheck;

@@ -20,7 +20,9 @@ import type { CaKeyStore } from './ca-key-store.ts';
 import type { PkiDependencies, PkiOptions, PkiServerIdentity } from './options.ts';
 import { crossSignedPems, trustBundle } from './trust-bundle.ts';
 
-/** A newly issued certificate with its serial number and the trust bundle. */
+/**
+ * A certificate that the built-in CA just issued, with its serial number and the cluster's trusted CAs and revocations.
+ */
 export type Issued = Static<typeof IssuedCertificate>;
 
 /** A request to issue a leaf certificate to an agent or the CLI. */

@@ -38,7 +38,9 @@ export interface ServerRenewalRequest {
   readonly IPAddresses: string[];
 }
 
-/** Services that the built-in CA needs. */
+/**
+ * The services that a server's built-in certificate authority needs to issue and rotate the agents' TLS certificates.
+ */
 export interface PkiDependencies {
   readonly store: StateStore;
   readonly writes: WriteLoop;

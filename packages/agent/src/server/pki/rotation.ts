@@ -35,7 +35,7 @@ import type { PkiDependencies, PkiServerIdentity } from './options.ts';
 /** Maximum number of agents listed in the CA status as still using an old root. */
 export const maxWaitingShown = 100;
 
-/** Returns the IDs of the certificate subjects that still chain to an old root during a rotation. */
+/** Returns the IDs of the holders of valid certificates that still chain to an old root CA during a CA rotation. */
 export function subjectsOnOldRoots(state: StateReader, nowMs: number): string[] {
   const old = trustedRoots(state).flatMap(({ ID, State }) => (State === 'trusted' ? [ID] : []));
   return [...liveCertSubjects(state, nowMs)].filter(({ RootID }) => old.includes(RootID)).map(({ ID }) => ID);

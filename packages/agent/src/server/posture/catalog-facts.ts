@@ -13,7 +13,10 @@ import {
 import { anonymousId } from '../consul/acl/built-in.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 
-/** Collects the catalog's ACL state for the security audit: anonymous privileges, bootstrap and privileged tokens. */
+/**
+ * Collects the state of the Consul-compatible ACLs for the security audit: anonymous privileges, bootstrap and
+ * privileged tokens.
+ */
 export function catalogFacts(
   state: StateReader,
   resolver: CatalogTokenResolver,

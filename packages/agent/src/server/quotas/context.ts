@@ -3,7 +3,7 @@
 import type { RegionServers } from '../cluster/region-servers.ts';
 import type { CoreContext } from '../core/context.ts';
 
-/** Dependencies of the quota endpoints. */
+/** The server's services that the RPC endpoints for resource quotas use. */
 export interface QuotaContext extends CoreContext {
   readonly servers: RegionServers;
 }

@@ -4,7 +4,7 @@ import type { CoreContext } from '../core/context.ts';
 import type { CoreOptions } from '../core/options.ts';
 import type { SearchOptions } from './options.ts';
 
-/** Dependencies of the search endpoints. */
+/** The server's services and settings that the RPC endpoints for prefix and fuzzy search use. */
 export interface SearchEndpointContext extends CoreContext {
   readonly options: CoreOptions & { readonly search: SearchOptions };
 }

@@ -6,14 +6,16 @@ import type { StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { SearchContext } from './search-contexts.ts';
 
-/** A search candidate, with the fields that decide whether the caller may see it. */
+/**
+ * A cluster object that prefix or fuzzy search may return, with the fields that decide whether the caller may see it.
+ */
 export interface SearchObject {
   readonly id: string;
   /** Undefined for objects without a namespace. */
   readonly namespace?: string;
 }
 
-/** Returns whether a search may include an object. */
+/** A predicate that decides whether a cluster object may appear in the results of a prefix or fuzzy search. */
 export type SearchFilter = (context: SearchContext, object: SearchObject) => boolean;
 
 const readJobs = allOf('list-jobs', 'read-job');

@@ -3,7 +3,7 @@
 import type { VaultClusters } from '#vault';
 import type { CoreContext } from '../core/context.ts';
 
-/** Dependencies of the code that derives and revokes Vault tokens. */
+/** The server's services and settings that are needed to derive Vault tokens for tasks and to revoke them. */
 export interface VaultContext extends CoreContext {
   readonly vaults: VaultClusters;
 }

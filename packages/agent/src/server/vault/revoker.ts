@@ -31,7 +31,7 @@ interface Waiting {
   nextMs: number;
 }
 
-/** The leader duty that revokes the Vault tokens of terminal allocations and down nodes. */
+/** A background service on the leader that revokes the Vault tokens of terminal allocations and down nodes. */
 export class VaultRevoker {
   readonly #context: VaultContext;
   readonly #tasks: TaskSet;

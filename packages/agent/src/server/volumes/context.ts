@@ -5,7 +5,7 @@ import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { CoreContext } from '../core/context.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 
-/** Dependencies of the volume endpoints and the claim watcher. */
+/** The server's services that the volume RPC endpoints and the release of unused CSI claims use. */
 export interface VolumeContext extends CoreContext {
   readonly servers: RegionServers;
   readonly calls: ServerCalls;

@@ -7,7 +7,10 @@ import { operationName } from '#audit';
 import { AppError } from '#base';
 import { actionForPermission } from '../../authz/requirement.ts';
 
-/** The ACL actions that an operation requires. Undefined means that any token is enough. */
+/**
+ * The ACL permissions that an API operation requires: one, any of several or all of several. Undefined means that any
+ * token is enough.
+ */
 export type RequiredActions =
   | Action
   | { readonly anyOf: readonly RequiredActions[] }

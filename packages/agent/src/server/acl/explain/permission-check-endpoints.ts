@@ -25,7 +25,10 @@ const maxGrantors = 5;
 /** Maximum number of tokens listed as allowed to perform an action. */
 const maxListedTokens = 200;
 
-/** Returns the permission check endpoints: ACL.May, ACL.CheckPolicy and ACL.Who. */
+/**
+ * Returns the RPC endpoints that check ACL permissions without performing the action: ACL.May, ACL.CheckPolicy and
+ * ACL.Who.
+ */
 export function permissionCheckEndpoints(context: AclContext): readonly Endpoint[] {
   return [
     endpoint(ACL_May, (args, { guard }) => {

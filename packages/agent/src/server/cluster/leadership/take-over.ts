@@ -13,7 +13,10 @@ export const recentChangeWindowMs = 10_000;
 /** Time that a responsive leader gets to reach etcd once this server can, in milliseconds. */
 const graceMs = 500;
 
-/** The observations that decide whether to replace an unresponsive leader. */
+/**
+ * What a follower server has observed about an unresponsive leader, from which it decides whether to replace that
+ * leader.
+ */
 export interface LeaderObservations {
   /** Milliseconds since this server's last contact with the leader. */
   readonly silentMs: number;

@@ -23,7 +23,10 @@ import {
 
 type Context = Pick<CoreContext, 'store' | 'writes' | 'random'>;
 type Args = RequestOf<typeof CatalogACL_Apply>;
-/** The result of a CatalogACL.Apply write: the affected object and the index. */
+/**
+ * The result of creating, updating or deleting a Consul ACL object (the CatalogACL.Apply RPC): the affected object and
+ * the index of the write.
+ */
 export type ApplyResult = Partial<ReplyOf<typeof CatalogACL_Apply>> & { readonly Index: number };
 
 /** Returns the ID of the object to update, or a new one. @throws AppError if the ID is unknown */

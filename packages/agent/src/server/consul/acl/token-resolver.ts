@@ -50,7 +50,10 @@ export interface CatalogAclOptions {
   readonly resetFile: string;
 }
 
-/** Returns the default catalog ACL settings: enabled if the region's ACLs are, and denying by default. */
+/**
+ * Returns the default settings for Consul-compatible ACLs: enabled if the region's Nomad ACLs are, and denying by
+ * default.
+ */
 export const catalogAclDefaults = (of: {
   readonly acl: { readonly enabled: boolean };
   readonly datacenter: string;
@@ -75,7 +78,7 @@ export interface CatalogCaller {
 /** The encryption purpose of the token that identifies a server's own agent. Only servers have the root keys. */
 const agentPurpose = 'agent of a server';
 
-/** The services that `CatalogTokenResolver` needs to resolve ACL tokens for the Consul-compatible API. */
+/** The services that a server needs to resolve the ACL tokens of the Consul-compatible API to their permissions. */
 export interface CatalogTokenResolverDependencies {
   readonly store: StateStore;
   readonly clock: Clock;

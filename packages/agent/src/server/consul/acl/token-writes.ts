@@ -26,7 +26,7 @@ export const maxCatalogTokenTtlMs = 24 * 3_600_000;
 /** The placeholder that Consul's API returns instead of a token's secret. */
 export const hiddenSecret = '<hidden>';
 
-/** Returns the purpose string under which a Consul token's secret is encrypted. */
+/** Returns the associated data (AEAD) that binds a Consul ACL token's encrypted secret to its accessor ID. */
 export const secretPurpose = (accessorId: string): string => `catalog token ${accessorId}`;
 
 /** Converts a stored Consul token to its API form, with the given secret or placeholder. */
@@ -131,7 +131,10 @@ async function write(context: Context, row: NewCatalogToken, secret: string): Pr
   };
 }
 
-/** Returns a Consul token's secret if secrets are readable, and otherwise the placeholder. */
+/**
+ * Returns a Consul ACL token's secret for an API response if the server is configured to reveal stored secrets, and
+ * otherwise a placeholder.
+ */
 export function readableSecret(
   { options, keyring }: Pick<Context, 'options' | 'keyring'>,
   { AccessorID, SealedSecret }: CatalogTokenRow,
@@ -171,7 +174,7 @@ export async function removeToken(
   return await context.writes.write('delete catalog token', (tx) => deleteCatalogToken(tx, accessorId));
 }
 
-/** Creates the configured `initial_management` token if the catalog's ACLs are not bootstrapped yet. */
+/** Creates the configured Consul `initial_management` token if the Consul-compatible ACLs are not bootstrapped yet. */
 export async function makeInitialToken(
   context: Context & Pick<CatalogContext, 'catalogTokenResolver' | 'log'>,
 ): Promise<void> {
@@ -182,7 +185,10 @@ export async function makeInitialToken(
   context.log.info('initial management token of the catalog created', { accessor_id: token.AccessorID });
 }
 
-/** Creates the catalog's first management token. An empty `secret` generates one; a configured one need not be a UUID. */
+/**
+ * Bootstraps the Consul-compatible ACLs by creating their first management token. An empty `secret` generates one; a
+ * configured one need not be a UUID.
+ */
 export async function bootstrapToken(
   context: Context,
   secret: string,

@@ -29,7 +29,10 @@ export const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** Maximum number of policies, roles and identities on one Consul token or role. More are rejected. */
 export const maxGrantsPerTokenOrRole = 1_000;
 
-/** Validates a token's or role's identities, and resolves its policy and role links. @throws AppError if one is unknown */
+/**
+ * Validates the service and node identities of a Consul ACL token or role, and resolves its policy and role links.
+ * @throws AppError if one is unknown
+ */
 export function validateGrants(state: StateReader, grants: CatalogGrants): CatalogGrants {
   const { Policies, Roles, ServiceIdentities, NodeIdentities } = grants;
   const count = [Policies, Roles, ServiceIdentities, NodeIdentities].reduce(

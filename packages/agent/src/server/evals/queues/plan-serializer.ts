@@ -6,7 +6,10 @@ import type { Clock } from '#base';
 
 /** How long scheduler workers run one at a time after a plan is partially rejected, in milliseconds. */
 export const serialPlanningMs = 30_000;
-/** Maximum time that a worker waits for others before it plans concurrently anyway, in milliseconds. */
+/**
+ * Maximum time that a scheduler worker waits for its turn after a plan conflict before it plans concurrently with the
+ * others anyway, in milliseconds.
+ */
 export const maxPlanningWaitMs = 1_000;
 
 /** Runs scheduler workers one at a time for a while after a plan conflict. */

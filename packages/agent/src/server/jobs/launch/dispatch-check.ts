@@ -10,7 +10,7 @@ import type { DispatchRequest } from './child-job.ts';
 export const maxPayloadBytes = 16_384;
 /** Maximum length of a dispatched job's ID prefix, in characters. */
 export const maxIdPrefixLength = 128;
-/** Maximum length of an idempotency token, in characters. */
+/** Maximum length of a job dispatch request's idempotency token, in characters. */
 export const maxIdempotencyTokenLength = 256;
 
 /** Builds a dispatch error with status 500, as Nomad returns. */

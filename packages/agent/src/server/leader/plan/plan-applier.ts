@@ -48,8 +48,8 @@ export async function submitPlan(context: CoreContext, plan: Plan): Promise<Plan
 }
 
 /**
- * Which of the slices of a large scheduler plan is being applied (see `splitPlan`), with the write's time and UUID
- * source.
+ * Which part is being applied of a large scheduler plan that was split into several writes, with the write's time and
+ * UUID source.
  */
 export interface SlicePosition {
   readonly stamp: Stamp;
@@ -57,7 +57,10 @@ export interface SlicePosition {
   readonly count: number;
 }
 
-/** State operation that checks a plan against the newest rows and writes the accepted part. */
+/**
+ * Checks a scheduler plan against the newest cluster state, and writes the part that still fits, within one
+ * transaction.
+ */
 export function applyPlan(tx: Tx, plan: Plan, place: SlicePosition): AppliedPlan {
   const { stamp, at, count } = place;
   const isVoid = at === 0 ? isStale(tx, plan) : !wasBegun(tx, plan);

@@ -12,7 +12,7 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 
-/** Whether a plan's new allocations fit in its namespace's quota. */
+/** Whether a scheduler plan's new allocations fit in its namespace's quota. */
 export function fitsQuota(state: StateReader, plan: Plan): boolean {
   const namespace = plan.job?.Namespace;
   const quota = namespace === undefined ? undefined : state.quotaOf(namespace);

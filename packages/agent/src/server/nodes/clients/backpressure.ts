@@ -30,7 +30,10 @@ export interface BackpressureDependencies {
   readonly writes: { readonly isBehind: boolean };
 }
 
-/** Releases pending allocation updates to clients no faster than the write loop can store their reports. */
+/**
+ * Paces a server's notifications to clients about new allocations, so that their status reports arrive no faster than
+ * it can store them.
+ */
 export class AllocUpdateBackpressure {
   readonly #deps: BackpressureDependencies;
   /** Waiting clients in arrival order, with their monotonic arrival times. */

@@ -10,7 +10,9 @@ import type { CoreContext } from '../../core/context.ts';
 
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** Sets the secret ID of a node imported from Nomad to the first one that a client presents for it. */
+/**
+ * Sets the secret ID of a node that was imported from a Nomad cluster to the first one that a client presents for it.
+ */
 export async function claimMigratedNode(
   { store, writes, log }: Pick<CoreContext, 'store' | 'writes' | 'log'>,
   nodeId: string,
@@ -38,7 +40,8 @@ const foreignNodeError = (why: string): AppError =>
   );
 
 /**
- * Rejects an unknown Nomad node that was registered before, if this region is empty and so can't be its cluster.
+ * Rejects the registration of an unknown Nomad client that evidently belongs to another cluster: it was registered
+ * before, but this region is empty.
  * @throws AppError `conflict`
  */
 export function rejectForeignNode(state: StateReader, node: Node, token: string): void {
@@ -47,7 +50,11 @@ export function rejectForeignNode(state: StateReader, node: Node, token: string)
   throw foreignNodeError(`node "${node.Name}" has run tasks for another cluster, and this region is empty`);
 }
 
-/** Rejects a node that has no allocations here and queries an index beyond this region's. @throws AppError `conflict` */
+/**
+ * Rejects the blocking query of a client that evidently belongs to another cluster: it has no allocations here and
+ * waits for an index beyond this region's.
+ * @throws AppError `conflict`
+ */
 export function rejectForeignIndex(
   state: StateReader & { readonly index: number },
   nodeId: string,

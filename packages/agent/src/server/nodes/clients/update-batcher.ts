@@ -11,7 +11,10 @@ import { AllocUpdateBackpressure, type BackpressureDependencies } from './backpr
 
 /** Longest delay before a client learns of new allocations of large jobs, in milliseconds. */
 export const maxBatchDelayMs = 10_000;
-/** Batching delay per pending evaluation, in milliseconds. It is shorter than scheduling 1,000 tasks takes. */
+/**
+ * How long a server delays telling clients about new allocations, in milliseconds per pending evaluation, in order to
+ * batch them. It is shorter than scheduling 1,000 tasks takes.
+ */
 export const batchDelayMsPerEval = 50;
 /** Number of pending evaluations at which allocation updates to clients start being batched. */
 export const minBatchBacklog = 4;

@@ -107,7 +107,10 @@ export class Drainer {
   }
 }
 
-/** State operation that plans the next drain step on the newest rows and applies it. */
+/**
+ * Decides from the newest cluster state which allocations to migrate off draining nodes and which drains are complete,
+ * and writes those changes in the same transaction.
+ */
 export function applyDrainStep(tx: Tx, nodeIds: readonly string[], stamp: Stamp): DrainPlan {
   const plan = planDrains(tx, nodeIds, stamp.nowMs);
   const jobs = new Map(

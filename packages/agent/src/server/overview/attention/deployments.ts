@@ -7,7 +7,10 @@ import { lastFailure } from './failures.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
 
-/** Reports a job's current deployment if it failed, is unhealthy, is paused or awaits promotion. */
+/**
+ * Returns a problem for the operator's attention list if a job's current deployment failed, is unhealthy, is paused or
+ * awaits promotion.
+ */
 export function deploymentIssues(view: JobView): readonly Issue[] {
   const { state, job } = view;
   const latest = state.latestDeployment(job.Namespace, job.ID);

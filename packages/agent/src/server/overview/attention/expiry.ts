@@ -17,7 +17,7 @@ const lastPart = 0.25;
 /** How long an expired certificate is still reported, in milliseconds. */
 const forgottenMs = 7 * dayMs;
 
-/** Reports long-lived ACL tokens that expire within a week. */
+/** Returns problems for the operator's attention list: long-lived ACL tokens that expire within a week. */
 export function tokenIssues(state: StateReader): readonly Issue[] {
   return state.byIndex('aclTokens', 'expires', 'yes').flatMap((token) => {
     const untilMs = Date.parse(token.ExpirationTime ?? '');
@@ -43,7 +43,10 @@ export function tokenIssues(state: StateReader): readonly Issue[] {
   });
 }
 
-/** Reports CAs that expire soon and agent certificates that were not renewed. */
+/**
+ * Returns problems for the operator's attention list: CAs that expire soon and agent certificates that were not
+ * renewed.
+ */
 export function certificateIssues(state: StateReader): readonly Issue[] {
   return [...caIssues(state), ...leaves(state)];
 }

@@ -54,7 +54,7 @@ export function compareIssues(a: Issue, b: Issue): number {
 const iso = (ms: number | undefined): string =>
   ms === undefined || !(ms > 0) ? zeroTime : new Date(ms).toISOString();
 
-/** Converts an attention issue to its API form. */
+/** Converts a cluster problem that needs an operator's attention to an item of the Overview.Attention response. */
 export function toAttentionItem(issue: Issue): AttentionItem {
   return make(Schema, {
     Kind: issue.kind,

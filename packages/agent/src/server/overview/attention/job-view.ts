@@ -21,7 +21,10 @@ export function jobCommand(words: string, { Namespace, ID }: Pick<Job, 'Namespac
   return `serai ${words}${namespace} ${shellQuote(ID)}`;
 }
 
-/** Returns the fields that identify a job as the subject of an attention issue. */
+/**
+ * Returns the fields that name a job as the subject of a problem that needs an operator's attention. Child jobs are
+ * reported under their parent.
+ */
 export function jobIssueSubject(job: Job): Pick<Issue, 'object' | 'namespace' | 'id' | 'name'> {
   // Child jobs are reported under their parent, since there may be thousands.
   const id = job.ParentID === '' ? job.ID : job.ParentID;

@@ -21,7 +21,10 @@ const batchMs = 24 * hourMs;
 /** Number of restarts from which a task counts as crashing. */
 const manyRestarts = 2;
 
-/** Reports a job's unplaced, crashing, failed and slow allocations, and failed evaluations and deployments. */
+/**
+ * Returns a job's problems that need an operator's attention: unplaced, crashing, failed and slow allocations, and
+ * failed evaluations and deployments.
+ */
 export function jobIssues(state: StateReader, job: Job): readonly Issue[] {
   if (job.Stop) return [];
   const allocs = state

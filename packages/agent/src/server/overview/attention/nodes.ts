@@ -10,7 +10,10 @@ const maxSingle = 3;
 /** Maximum number of node names in a combined issue. */
 const maxNames = 5;
 
-/** Reports nodes that are down, disconnected, draining, ineligible or have an unhealthy driver. */
+/**
+ * Returns problems for the operator's attention list: nodes that are down, disconnected, draining, ineligible or have
+ * an unhealthy driver.
+ */
 export function nodeIssues(nodes: Iterable<Node>): readonly Issue[] {
   const groups = new Map<string, { readonly issue: Issue; readonly node: Node }[]>();
   for (const node of nodes)

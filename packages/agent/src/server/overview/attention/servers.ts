@@ -15,7 +15,7 @@ interface ServersView {
   readonly since: (id: string) => string;
 }
 
-/** Reports failed servers and this server's health conditions. */
+/** Returns problems for the operator's attention list: failed servers and this server's own health problems. */
 export function serverIssues({ self, others, conditions, since }: ServersView): readonly Issue[] {
   const failed = others.filter(({ status }) => status === 'failed');
   const all = others.length + 1;

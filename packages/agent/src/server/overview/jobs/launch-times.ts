@@ -17,7 +17,11 @@ interface LaunchPeriod {
   readonly untilMs: number;
 }
 
-/** Parses a period given in Unix seconds. The default is one week from now. @throws AppError `invalid` */
+/**
+ * Parses the time range, in Unix seconds, for which to list the upcoming launches of periodic jobs. The default is one
+ * week from now.
+ * @throws AppError `invalid`
+ */
 export function parseLaunchPeriod(
   given: { readonly From: number; readonly Until: number },
   nowMs: number,

@@ -12,7 +12,7 @@ import { hasAllocStopped, releaseClaim } from './claims.ts';
 /** Delay in milliseconds before a failed detach is retried. */
 const retryMs = 30_000;
 
-/** The leader duty that releases the CSI claims of terminal allocations and lost nodes. */
+/** A background service on the leader that releases the CSI volume claims of terminal allocations and lost nodes. */
 export class CsiClaimWatcher {
   readonly #context: VolumeContext;
   readonly #tasks: TaskSet;

@@ -205,3 +205,20 @@ test('containers that are swept: of unknown allocations, and old ones that no ta
   assert.equal(isDangling(of('known', 'lost', 900), context), false);
   assert.equal(isDangling(of('other', 'lost', 0, 'exited'), { ...context, keepsEnded: true }), false);
 });
+
+test('mounts propagate to the host only where the operator has allowed access to it', () => {
+  const config = {
+    volumes: ['local:/x:rshared'],
+    mounts: [{ type: 'bind', source: 'local', target: '/y', bind_options: { propagation: 'shared' } }],
+  };
+  const mounts = [{ source: '/data', target: '/z', readOnly: false, propagation: 'bidirectional' }] as const;
+  const modes = (plugin: Config): string[] => {
+    const context = { task: { ...task, mounts }, plugin: parsePluginConfig(plugin) };
+    const { binds } = containerMounts(parseTaskConfig({ image: 'app:1', ...config }), context);
+    return binds.flatMap(({ options }) => options);
+  };
+  assert.deepEqual(modes({}), ['rslave', 'rslave', 'slave']);
+  assert.deepEqual(modes({ allow_privileged: true }), ['rshared', 'rshared', 'shared']);
+  assert.deepEqual(modes({ volumes: { enabled: true } }), ['rshared', 'rshared', 'shared']);
+  assert.deepEqual(modes({ allow_caps: ['sys_admin'] }), ['rshared', 'rshared', 'shared']);
+});

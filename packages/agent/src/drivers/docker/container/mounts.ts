@@ -96,7 +96,21 @@ export function containerMounts(config: DockerTaskConfig, context: MountContext)
     if (mount.type === 'bind') binds.push(bindOf(mount, context));
     else others.push(mount.type === 'tmpfs' ? tmpfsOf(mount) : namedVolume(mount, context));
   }
-  return { binds, others };
+  return { binds: mayMountOnHost(context) ? binds : binds.map(withoutSharing), others };
+}
+
+/** Whether the operator lets tasks change the host's mounts, by a setting that amounts to root access. */
+function mayMountOnHost({ plugin }: MountContext): boolean {
+  const mounts = plugin.allow_caps.some((name) => name === 'ALL' || name === 'SYS_ADMIN');
+  return plugin.allow_privileged || plugin.volumes.enabled || mounts;
+}
+
+/**
+ * Turns shared propagation into host-to-task. Otherwise a mount below this one would appear on the host, writable even
+ * if it is read-only. A container that can't mount anything itself loses nothing.
+ */
+function withoutSharing(bind: BindMount): BindMount {
+  return { ...bind, options: bind.options.map((option) => option.replace(/^(r?)shared$/, '$1slave')) };
 }
 
 /** An unresolved variable would count as a relative path, and the data would be deleted with the allocation. */

@@ -4,7 +4,7 @@ import { appendFile, mkdir, mkdtemp, open, rename, rm, symlink, truncate, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { AppError, systemClock } from '#base';
+import { AppError, SafeDir, systemClock } from '#base';
 import { AllocFiles } from './alloc-files.ts';
 import { FileFollower, maxChunkBytes } from './file-follower.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -147,6 +147,14 @@ test('a rotated log reads as one file, from either end', async (t) => {
   assert.equal(await readAll(logOptions(dir, { origin: 'end' })), 'g', 'the newest file');
   assert.equal(await readAll(logOptions(dir, { type: 'stderr' })), 'no');
   assert.equal(await readAll(logOptions(dir, { task: 'nobody' })), '');
+});
+
+test('the log directory is not listed again for each file', async (t) => {
+  const dir = await allocDir(t);
+  for (let index = 0; index < 50; index++) await writeFile(join(dir, `alloc/logs/web.stdout.${index}`), 'x');
+  const list = t.mock.method(SafeDir.prototype, 'list');
+  assert.equal(await readAll(logOptions(dir)), 'x'.repeat(50));
+  assert.equal(list.mock.callCount(), 2);
 });
 
 test('following goes from one file to the next without losing what was written last', async (t) => {

@@ -38,17 +38,25 @@ export async function* readLog(
   signal: AbortSignal,
 ): AsyncGenerator<LogChunk | undefined> {
   const dir = new SafeDir(options.root);
-  let position = findPosition(await listLogs(dir, options), options.origin, options.offset);
+  let files = await listLogs(dir, options);
+  let position = findPosition(files, options.origin, options.offset);
   while (!position && options.follow && !options.isOver?.()) {
     yield undefined;
     await clock.sleep(200, signal);
-    position = findPosition(await listLogs(dir, options), options.origin, options.offset);
+    files = await listLogs(dir, options);
+    position = findPosition(files, options.origin, options.offset);
   }
-  for (let at = position; at; ) {
-    const { file } = at;
-    yield* readOne({ dir, options, file, offset: at.offset, clock, signal });
-    const next = (await listLogs(dir, options)).find((entry) => entry.index > file.index);
-    at = next && { file: next, offset: 0 };
+  if (!position) return;
+  let { offset } = position;
+  // A task can create any number of log files, so they are listed again only after all known ones have been read.
+  for (let unread = files.slice(files.indexOf(position.file)); unread.length > 0; ) {
+    const newest = unread.at(-1)?.index ?? 0;
+    for (const file of unread) {
+      if (signal.aborted) return;
+      yield* readOne({ dir, options, file, offset, isRotated: file.index < newest, clock, signal });
+      offset = 0;
+    }
+    unread = (await listLogs(dir, options)).filter(({ index }) => index > newest);
   }
 }
 
@@ -57,6 +65,8 @@ interface OneFile {
   readonly options: LogReaderOptions;
   readonly file: LogFile;
   readonly offset: number;
+  /** Whether a newer file is known to exist. */
+  readonly isRotated: boolean;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -72,7 +82,7 @@ async function* readOne(one: OneFile): AsyncGenerator<LogChunk | undefined> {
   if (!handle) return;
   const follower = new FileFollower(handle, one.offset, one.clock);
   try {
-    let rotated = false;
+    let rotated = one.isRotated;
     while (!one.signal.aborted) {
       // Checked first, so that the read below sees everything that the task wrote.
       const over = one.options.isOver?.() === true;
@@ -82,8 +92,8 @@ async function* readOne(one: OneFile): AsyncGenerator<LogChunk | undefined> {
       // Anything written between the previous read and the rotation has now been read.
       else if (rotated || chunk.kind === 'deleted' || !one.options.follow) return;
       else {
-        const files = await listLogs(one.dir, one.options);
-        rotated = files.some((entry) => entry.index > one.file.index);
+        const { task, type } = one.options;
+        rotated = await one.dir.exists(`${logDir}/${task}.${type}.${one.file.index + 1}`);
         if (rotated) continue;
         if (over) return;
         yield undefined;

@@ -28,6 +28,7 @@ test('a group needs tasks and a count that is not negative', () => {
   check({ Count: -1 }, "Task group count can't be negative");
   check({ Name: '' }, 'Missing task group name');
   check({ Name: 'a\0' }, 'Task group name contains a null character');
+  check({ Name: '__proto__' }, 'Task group name "__proto__" is reserved');
   check({ ShutdownDelay: -1 }, 'ShutdownDelay must be a positive value');
   assert.deepEqual(errorsOf({ Count: 0 }), []);
 });

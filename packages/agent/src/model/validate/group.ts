@@ -26,6 +26,8 @@ const minDiskMb = 10;
 export function validateGroup(errors: ErrorList, group: TaskGroup, job: Job): void {
   if (group.Name === '') errors.add('Missing task group name');
   errors.addIf(hasNulCharacter(group.Name), 'Task group name contains a null character');
+  // Names are keys of plain objects, where this one would set the prototype.
+  errors.addIf(group.Name === '__proto__', 'Task group name "__proto__" is reserved');
   errors.addIf(group.Count < 0, "Task group count can't be negative");
   errors.addIf((group.Tasks?.length ?? 0) === 0 && !isGatewayGroup(group), 'Missing tasks for task group');
   errors.addIf((group.ShutdownDelay ?? 0) < 0, 'ShutdownDelay must be a positive value');

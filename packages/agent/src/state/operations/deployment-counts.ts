@@ -31,7 +31,8 @@ export class DeploymentCounts {
     const { DeploymentID: id, TaskGroup: group } = change.after;
     if (id === '') return;
     const groups = this.#changed.get(id);
-    const state = groups?.get(group) ?? this.#tx.deployment(id)?.TaskGroups?.[group];
+    const stored = this.#tx.deployment(id)?.TaskGroups ?? {};
+    const state = groups?.get(group) ?? (Object.hasOwn(stored, group) ? stored[group] : undefined);
     if (!state) return;
     const next = counted(state, change);
     if (next === state) return;

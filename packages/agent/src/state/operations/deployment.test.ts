@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Deployment, type DeploymentState, make, zeroTime } from '@serai/api';
-import { mockAlloc, mockEval, mockJob, TestState } from '#testing';
+import { mockAlloc, mockEval, mockJob, mockTaskGroup, TestState } from '#testing';
 import { updateAllocsFromClient } from './alloc/alloc.ts';
 import {
   deleteDeployments,
@@ -298,4 +298,26 @@ test('the latest deployment of a job is the newest one', () => {
   assert.equal(state.snapshot.latestDeployment('default', 'nothing'), undefined);
   state.write((tx) => deleteDeployments(tx, ['0-sorts-first', 'gone']));
   assert.equal(state.snapshot.latestDeployment('default', 'web')?.ID, 'd');
+});
+
+test('a report is stored even if its group is missing from the deployment and named like a prototype member', () => {
+  const state = deploying();
+  const job = mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Name: '__proto__' })] });
+  const alloc = mockAlloc({ ID: 'c', Job: job, TaskGroup: '__proto__', DeploymentID: 'd', NodeID: 'n' });
+  const result = {
+    nodeAllocation: new Map([['n', [alloc]]]),
+    nodeUpdate: new Map(),
+    nodePreemptions: new Map(),
+    deployment: null,
+    deploymentUpdates: [],
+  };
+  state.write((tx) => upsertPlanResults(tx, { result, job, evalId: '', nowNs: startNs }));
+  const DeploymentStatus = { Healthy: true, Timestamp: zeroTime, Canary: false, ModifyIndex: 0 };
+  const written = state.write((tx) =>
+    updateAllocsFromClient(tx, { allocs: [{ ...alloc, DeploymentStatus }], nowNs: startNs }),
+  );
+  assert.deepEqual(
+    written.map(({ ID }) => ID),
+    ['c'],
+  );
 });

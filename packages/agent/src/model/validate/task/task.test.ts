@@ -30,7 +30,7 @@ test('a task has a name that is a directory name, and a driver', () => {
   check({ Name: 'a/b' }, 'Task name cannot include slashes');
   check({ Name: 'a\\b' }, 'Task name cannot include slashes');
   check({ Name: 'a\0b' }, 'Task name contains a null character');
-  for (const Name of ['alloc', '.', '..', '.hidden', 'private', 'tmp'])
+  for (const Name of ['alloc', '.', '..', '.hidden', 'private', 'tmp', '__proto__'])
     check({ Name }, `Task name "${Name}" is reserved`);
   check({ Name: 'x'.repeat(129) }, 'Task name is longer than 128 bytes');
   check({ Driver: '' }, 'Missing task driver');

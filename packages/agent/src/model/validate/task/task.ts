@@ -15,7 +15,7 @@ import { validateLogs, validateTaskResources } from './task-resources.ts';
 /** Maximum size in bytes of a task name, which is also a directory name. Longer names are rejected. */
 const maxTaskNameBytes = 128;
 /** Names of directories in an allocation. Those that begin with a dot belong to the client as well. */
-const reservedNames = new Set(['alloc', 'local', 'private', 'secrets', 'tmp']);
+const reservedNames = new Set(['__proto__', 'alloc', 'local', 'private', 'secrets', 'tmp']);
 
 /** Validates a task and its blocks, adding to `errors`. Its driver's name and configuration are checked elsewhere. */
 export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): void {

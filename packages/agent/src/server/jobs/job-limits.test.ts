@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Job_Dispatch, Job_GetJobVersions, make, ParameterizedJobConfig } from '@serai/api';
 import { mockBatchJob, mockJob, TestCluster } from '#testing';
-import { checkHistorySize } from './version-diffs.ts';
+import { checkHistorySize, VersionDiffs } from './version-diffs.ts';
 
 const Meta = { input: 'x'.repeat(1_100_000) };
 
@@ -34,6 +34,14 @@ test('versions that are too large to compare are still listed', async (t) => {
     /too large to compare/,
   );
   assert.equal((await cluster.call(Job_GetJobVersions, { JobID: 'web' })).Versions?.length, 6);
+});
+
+test('versions with too many short values are not compared', async () => {
+  const job = mockJob({ Datacenters: Array.from({ length: 510_000 }, () => 'a') });
+  await assert.rejects(
+    new VersionDiffs().compute([job, job], undefined, new AbortController().signal),
+    /more than 1000000 values; request them without diffs/,
+  );
 });
 
 test('a history above the response limit is rejected', () => {

@@ -12,6 +12,11 @@ const maxHistoryBytes = 128 * 1024 * 1024;
  * for more get a 400.
  */
 const maxComparedBytes = 32 * 1024 * 1024;
+/**
+ * Maximum number of values, such as tags and arguments, in the job versions that one request compares, counting both
+ * sides of each diff. Requests for more get a 400.
+ */
+const maxComparedValues = 1_000_000;
 /** Comparisons above this size run one at a time. */
 const largeComparisonBytes = 1024 * 1024;
 
@@ -19,6 +24,12 @@ type Pair = readonly [old: Job, next: Job];
 
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 const totalBytes = (jobs: readonly Job[]): number => jobs.reduce((sum, job) => sum + jobBytes(job), 0);
+
+/** Counts the strings, numbers and other scalars in a value. Each can become an entry of a diff, however short it is. */
+function countValues(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 1;
+  return Object.values(value).reduce((sum: number, each) => sum + countValues(each), 0);
+}
 
 /**
  * Checks that a job's version history fits in one response.
@@ -51,6 +62,11 @@ export class VersionDiffs {
       throw new AppError(
         'invalid',
         `the versions of the job are too large to compare: ${mebibytes(bytes)}, and the limit is ${mebibytes(maxComparedBytes)}; request them without diffs`,
+      );
+    if (countValues(pairs) > maxComparedValues)
+      throw new AppError(
+        'invalid',
+        `the versions of the job are too large to compare: they have more than ${maxComparedValues} values; request them without diffs`,
       );
     const work = () => runCooperatively(diffAll(pairs));
     return await (bytes > largeComparisonBytes ? this.#large.run(signal, work) : work());

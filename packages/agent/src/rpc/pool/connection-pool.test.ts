@@ -63,7 +63,7 @@ class MemoryServer {
     const [near, far] = duplexPair();
     this.transports.push(far);
     new RpcConnection(
-      { handshakeTimeoutMs: 5_000, maxRunningCalls: 100, messages: defaultMessageLimits, yamux: {} },
+      { handshakeTimeoutMs: 5_000, maxRunningCalls: 4_096, messages: defaultMessageLimits, yamux: {} },
       {
         transport: far,
         remoteAddress: '192.0.2.1',
@@ -93,6 +93,30 @@ test('calls at the same time wait for one connection', async () => {
   const calls = Array.from({ length: 20 }, () => server.pool.to('s').call(Status_Leader, query));
   assert.deepEqual(new Set(await Promise.all(calls)), new Set(['x']));
   assert.equal(server.dialled, 1);
+  await server.pool.stop();
+});
+
+test('more blocking queries than one connection carries do not crowd out other calls', async () => {
+  const server = new MemoryServer();
+  const count = 4_200;
+  const allStarted = Promise.withResolvers<void>();
+  const gate = Promise.withResolvers<void>();
+  let started = 0;
+  server.router.handle(Status_Leader, () => 'x');
+  server.router.handle(Status_Peers, async () => {
+    started += 1;
+    if (started === count) allStarted.resolve();
+    await gate.promise;
+    return [];
+  });
+  const blocked = Promise.all(
+    Array.from({ length: count }, () => server.pool.to('s').call(Status_Peers, query)),
+  );
+  await Promise.race([allStarted.promise, blocked]);
+  assert.equal(await server.pool.to('s').call(Status_Leader, query), 'x');
+  assert.equal(server.dialled, 2);
+  gate.resolve();
+  await blocked;
   await server.pool.stop();
 });
 

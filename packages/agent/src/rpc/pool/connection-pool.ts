@@ -57,11 +57,18 @@ const reapIntervalMs = 1_000;
 const handOverMs = 2_000;
 /** Maximum number of concurrent reverse RPCs from one server over a client's connection. Further ones are rejected. */
 const maxReverseCalls = 1_024;
+/**
+ * Maximum number of calls in progress on one RPC connection, safely below the peer's limit on streams. Further calls use a
+ * new connection, so that blocking queries never crowd out heartbeats.
+ */
+const maxCallsPerConnection = 3_000;
 
 interface Pooled {
   readonly connection: Promise<MuxConnection>;
   ready: MuxConnection | undefined;
   idleSinceMs: number;
+  /** Number of calls in progress, including those that are still opening their stream. */
+  calls: number;
 }
 
 /** Keeps one multiplexed RPC connection per server address, dialing on demand and closing idle ones. */
@@ -136,7 +143,7 @@ export class ConnectionPool {
     await this.#tasks.stop();
   }
 
-  /** Dials again once when no stream can be opened on the known connection. */
+  /** Dials again if the known connection is full, and once if no stream can be opened on it. */
   async #use<T>(
     address: string,
     options: PooledCallOptions | undefined,
@@ -146,7 +153,17 @@ export class ConnectionPool {
       const known = this.#connections.get(address);
       const pooled = known ?? this.#dial(address);
       try {
-        return await work(pooled.ready ?? (await this.#connected(address, pooled, options)));
+        const connection = pooled.ready ?? (await this.#connected(address, pooled, options));
+        if (Math.max(pooled.calls, connection.busyStreams) >= maxCallsPerConnection) {
+          if (this.#connections.get(address) === pooled) this.#retire(address, pooled);
+          continue;
+        }
+        pooled.calls += 1;
+        try {
+          return await work(connection);
+        } finally {
+          pooled.calls -= 1;
+        }
       } catch (error) {
         const failure = connectionFailure(error);
         const stillDials = !pooled.ready && this.#connections.get(address) === pooled;
@@ -189,6 +206,7 @@ export class ConnectionPool {
     const pooled: Pooled = {
       connection,
       ready: undefined,
+      calls: 0,
       idleSinceMs: this.#dependencies.clock.monotonicMs(),
     };
     this.#connections.set(address, pooled);

@@ -4,14 +4,14 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostStats, Node } from '@serai/api';
-import { Lifecycle, type Logger, makeDirectory, must, Semaphore, TaskSet } from '#base';
+import { KeyedSemaphore, Lifecycle, type Logger, makeDirectory, must, TaskSet } from '#base';
 import { noDiagnostics, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
 import type { HostVolumes } from '#volumes';
 import { allocHooks } from './alloc-runner/hooks/list.ts';
 import { Allocs } from './allocs.ts';
-import { maxChecksAtOnce } from './checks/check-runner.ts';
+import { maxChecksAtOnce, maxChecksPerNamespace } from './checks/check-runner.ts';
 import { watchDisconnect } from './disconnect-stop.ts';
 import { Evictor } from './disk-pressure/evictor.ts';
 import { registerClient } from './endpoints/list.ts';
@@ -380,7 +380,7 @@ export class Client {
         sync,
         services: {
           sync: services,
-          slots: new Semaphore(maxChecksAtOnce),
+          slots: new KeyedSemaphore({ total: maxChecksAtOnce, perKey: maxChecksPerNamespace }),
           catalog,
           consul: consul?.services,
         },

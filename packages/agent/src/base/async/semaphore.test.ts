@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Semaphore } from './semaphore.ts';
+import { KeyedSemaphore, Semaphore } from './semaphore.ts';
 
 const { signal: never } = new AbortController();
 const tick = () => new Promise<void>((resolve) => setImmediate(resolve));
@@ -52,4 +52,21 @@ test('who gives up waiting takes no place', async () => {
     semaphore.run(AbortSignal.abort(new Error('too late')), async () => 'x'),
     /too late/,
   );
+});
+
+test('one key holds only its part of a keyed semaphore, and all keys only the total', async () => {
+  const semaphore = new KeyedSemaphore({ total: 3, perKey: 2 });
+  const gate = Promise.withResolvers<void>();
+  const started: string[] = [];
+  const runs = [...'aaabb'].map((key) =>
+    semaphore.for(key).run(never, async () => {
+      started.push(key);
+      await gate.promise;
+    }),
+  );
+  await tick();
+  assert.deepEqual(started, ['a', 'a', 'b']);
+  gate.resolve();
+  await Promise.all(runs);
+  assert.equal(started.length, 5);
 });

@@ -53,3 +53,32 @@ export class Semaphore {
     else this.#free += 1;
   }
 }
+
+/** A semaphore of which one key, such as a namespace, can hold only a part, so that it can't starve the others. */
+export class KeyedSemaphore {
+  readonly #total: Semaphore;
+  readonly #perKey: number;
+  readonly #active = new Map<string, { readonly semaphore: Semaphore; users: number }>();
+
+  constructor({ total, perKey }: { readonly total: number; readonly perKey: number }) {
+    this.#total = new Semaphore(total);
+    this.#perKey = perKey;
+  }
+
+  /** Returns the semaphore as one key sees it. */
+  for(key: string): Pick<Semaphore, 'run'> {
+    return {
+      run: async (signal, work) => {
+        const entry = this.#active.get(key) ?? { semaphore: new Semaphore(this.#perKey), users: 0 };
+        this.#active.set(key, entry);
+        entry.users += 1;
+        try {
+          return await entry.semaphore.run(signal, () => this.#total.run(signal, work));
+        } finally {
+          entry.users -= 1;
+          if (entry.users === 0) this.#active.delete(key);
+        }
+      },
+    };
+  }
+}

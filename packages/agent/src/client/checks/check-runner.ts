@@ -15,7 +15,9 @@ import type { PlannedCheck } from './planned-check.ts';
 import { probe, type ScriptRunner } from './probe.ts';
 
 /** Maximum number of health checks that run concurrently on a node. Further ones wait. */
-export const maxChecksAtOnce = 64;
+export const maxChecksAtOnce = 256;
+/** Maximum number of one namespace's health checks that run concurrently on a node. Further ones wait. */
+export const maxChecksPerNamespace = 64;
 
 /** Since when a service health check has been healthy, if it is, for deciding its allocation's deployment health. */
 export interface CheckHealth {
@@ -26,7 +28,7 @@ export interface CheckHealth {
 /** The clock, concurrency limit and task callbacks that a client needs to run one service health check periodically. */
 export interface CheckRunnerDependencies {
   readonly clock: Clock;
-  readonly slots: Semaphore;
+  readonly slots: Pick<Semaphore, 'run'>;
   readonly runScript: ScriptRunner;
   /** Returns when a task, or the latest of all tasks, started. Undefined unless they are all running. */
   readonly taskStartedMs: (task: string) => number | undefined;

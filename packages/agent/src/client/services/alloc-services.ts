@@ -3,7 +3,7 @@
 // the tasks stop. They are re-evaluated on every change to the allocation or its tasks.
 
 import type { Allocation, CheckQueryResult, Node, ServiceCheckState } from '@serai/api';
-import type { Semaphore } from '#base';
+import type { KeyedSemaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
@@ -30,7 +30,7 @@ const maxWithdrawMs = 1_000;
  */
 export interface ServiceRegistry {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
-  readonly slots: Semaphore;
+  readonly slots: KeyedSemaphore;
   /** Whether the region has the built-in catalog, which also receives the states of checks. */
   readonly catalog?: boolean | undefined;
   /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
@@ -267,7 +267,7 @@ export class AllocServices {
       const { startedMs, restart, runScript } = this.#served;
       const runner = new CheckRunner(check, {
         clock: this.#deps.clock,
-        slots: this.#deps.registry.slots,
+        slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
         runScript,
         taskStartedMs: startedMs,
         restart,

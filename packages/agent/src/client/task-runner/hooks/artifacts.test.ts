@@ -64,6 +64,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true) {
       driver: new FakeDriver(),
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
+      alloc: { Namespace: 'default' },
       signal: new AbortController().signal,
       emit: (event: TaskEventDraft) => events.push(event),
       task: mockTask({

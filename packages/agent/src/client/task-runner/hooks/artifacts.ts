@@ -7,7 +7,7 @@ import { join, posix } from 'node:path';
 import type { TaskArtifact } from '@serai/api';
 import { decode, list, str } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
-import { AppError, type Clock, SafeDir, Semaphore, writeFileAtomic } from '#base';
+import { AppError, type Clock, KeyedSemaphore, SafeDir, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
 import { installArtifact } from '../../artifacts/install.ts';
 import { followProgress } from '../../artifacts/progress.ts';
@@ -20,6 +20,8 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Maximum number of concurrent artifact downloads on a client, each a process of about 50 MB. Further ones wait. */
 const maxDownloadsAtOnce = 16;
+/** Maximum number of one namespace's concurrent artifact downloads on a client. Further ones wait. */
+const maxDownloadsPerNamespace = 12;
 /** Prefix of the directories in the allocation directory that hold incomplete downloads. It is not a valid task name. */
 const stagingPrefix = '.artifact';
 /** The fetcher's subdirectory. Its owner changes, while its parent stays inaccessible to tasks. */
@@ -44,7 +46,7 @@ interface PlannedDownload {
 
 /** Creates the task hook that downloads artifacts. */
 export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): TaskHook => {
-  const slots = new Semaphore(maxDownloadsAtOnce);
+  const slots = new KeyedSemaphore({ total: maxDownloadsAtOnce, perKey: maxDownloadsPerNamespace });
   const download = async (
     planned: PlannedDownload,
     context: TaskContext,
@@ -58,7 +60,7 @@ export const artifactsHook = ({ artifacts, clock }: ArtifactHookDependencies): T
     await dir.remove(stagingDir, { recursive: true });
     await dir.mkdir(`${stagingDir}/${workName}`, { recursive: true, mode: 0o700 });
     const report = (text: string): void => context.emit(taskEvents.downloading(text));
-    await slots.run(context.signal, async () => {
+    await slots.for(context.alloc.Namespace).run(context.signal, async () => {
       const progress = followProgress(redactedSource(source), { clock, report });
       await artifacts.downloader
         .get(

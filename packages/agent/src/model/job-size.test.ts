@@ -15,6 +15,18 @@ const tooLarge: Readonly<Record<string, readonly [Input<JobSpec>, RegExp]>> = {
     { TaskGroups: times(1_000, { Tasks: times(1_000, {}) }) },
     /more than 25000 blocks/,
   ],
+  'a deeply nested value': [
+    {
+      TaskGroups: [
+        {
+          Tasks: [
+            { Config: times(70, 0).reduce((inner: object) => ({ a: inner }), {}) as Record<string, unknown> },
+          ],
+        },
+      ],
+    },
+    /nested more than 64 levels deep/,
+  ],
   'a huge map': [{ Meta: Object.fromEntries(times(2_001, 0).map((_, i) => [i, ''])) }, /2000 entries/],
   'meta that many tasks inherit': [
     {

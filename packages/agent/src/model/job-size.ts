@@ -36,6 +36,11 @@ export const maxLabelLength = 1_024;
  * expression 4 more per instruction. Those at job level count once per group. Costlier jobs are rejected.
  */
 export const maxPlacementCost = 2_000_000;
+/**
+ * Maximum nesting depth of a job's blocks, maps and lists, well below what agents accept in the RPCs that carry it. Deeper
+ * jobs are rejected.
+ */
+export const maxJobDepth = 64;
 
 type Group = Input<TaskGroup>;
 
@@ -117,15 +122,17 @@ function checkTotals({ blocks, length }: Size): void {
     );
 }
 
-function measure(value: unknown, size: Size): void {
+function measure(value: unknown, size: Size, depth = 0): void {
   size.values += 1;
   if (typeof value === 'string') size.length += value.length;
   if (typeof value !== 'object' || value === null) return;
+  if (depth >= maxJobDepth)
+    throw tooLarge(`a value is nested more than ${maxJobDepth} levels deep`, 'pass it as a string');
   if (Array.isArray(value)) {
     for (const item of value) {
       // A null in a list of blocks may become a block.
       if (typeof item === 'object') size.blocks += 1;
-      measure(item, size);
+      measure(item, size, depth + 1);
     }
   } else {
     const keys = Object.keys(value);
@@ -140,7 +147,7 @@ function measure(value: unknown, size: Size): void {
       const item = (value as Readonly<Record<string, unknown>>)[key];
       // Volumes are blocks that are kept by name.
       if (key === 'Volumes' && typeof item === 'object') size.blocks += Object.keys(item ?? {}).length;
-      measure(item, size);
+      measure(item, size, depth + 1);
     }
   }
   checkTotals(size);

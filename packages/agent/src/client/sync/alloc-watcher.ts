@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 import { Alloc_GetAllocs, make, Node_GetClientAllocs } from '@serai/api';
-import { AppError, type Clock, type Logger, type Random, TaskSet } from '#base';
+import { AppError, type Clock, type Logger, MsgpackError, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
 import { type AllocDiff, diffAllocs, hasOlderAllocs } from '../alloc-diff.ts';
 import { devRetryMs, jitteredMs, retryBackoffMs, retryMs } from '../node/retry.ts';
@@ -141,7 +141,13 @@ export class AllocWatcher {
       removed: diff.removed.length,
     });
     this.#index = rewound ? 0 : reply.Index;
-    this.#deps.apply({ diff, allocs, diskTokens: new Map(Object.entries(reply.MigrateTokens ?? {})) });
+    const isFetched = (id: string): boolean => allocs.has(id);
+    const fetched = { ...diff, added: diff.added.filter(isFetched), updated: diff.updated.filter(isFetched) };
+    this.#deps.apply({
+      diff: fetched,
+      allocs,
+      diskTokens: new Map(Object.entries(reply.MigrateTokens ?? {})),
+    });
     return true;
   }
 
@@ -151,31 +157,54 @@ export class AllocWatcher {
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, Allocation> | undefined> {
     const found = new Map<string, Allocation>();
-    for (let from = 0; from < ids.length; from += maxAllocsPerCall) {
-      const part = ids.slice(from, from + maxAllocsPerCall);
-      const newest = Math.max(...part.map((id) => listed.get(id) ?? 0));
-      const reply = await this.#deps.rpc.call(
-        Alloc_GetAllocs,
-        make(Alloc_GetAllocs.request, {
-          AllocIDs: part,
-          Region: this.#options.region,
-          AuthToken: this.#options.secretId,
-          AllowStale: true,
-          // Makes a lagging follower wait until it has the listed versions.
-          MinQueryIndex: Math.max(0, newest - 1),
-          MaxQueryTime: maxQueryTimeNs,
-        }),
-        { signal, timeoutMs: callTimeoutMs },
-      );
-      for (const alloc of reply.Allocs ?? []) found.set(alloc.ID, alloc);
+    const undecodable = new Set<string>();
+    const parts: (readonly string[])[] = [];
+    for (let from = 0; from < ids.length; from += maxAllocsPerCall)
+      parts.push(ids.slice(from, from + maxAllocsPerCall));
+    for (let part = parts.shift(); part; part = parts.shift()) {
+      try {
+        for (const alloc of await this.#fetch(part, listed, signal)) found.set(alloc.ID, alloc);
+      } catch (error) {
+        if (!(error instanceof MsgpackError)) throw error;
+        // Each allocation carries its job, so a reply can exceed the message limits. That must not block other jobs.
+        const [id = ''] = part;
+        const half = part.length >> 1;
+        if (half > 0) parts.unshift(part.slice(0, half), part.slice(half));
+        else {
+          undecodable.add(id);
+          this.#deps.log.error('allocation could not be decoded and is skipped', { alloc_id: id, error });
+        }
+      }
     }
     const missing = ids.filter((id) => {
       const alloc = found.get(id);
-      return !alloc || alloc.AllocModifyIndex < (listed.get(id) ?? 0);
+      return !undecodable.has(id) && (!alloc || alloc.AllocModifyIndex < (listed.get(id) ?? 0));
     });
     if (missing.length === 0) return found;
     this.#deps.log.debug('listed allocations could not be fetched yet', { missing: missing.length });
     return undefined;
+  }
+
+  async #fetch(
+    ids: readonly string[],
+    listed: ReadonlyMap<string, number>,
+    signal: AbortSignal,
+  ): Promise<readonly Allocation[]> {
+    const newest = Math.max(...ids.map((id) => listed.get(id) ?? 0));
+    const reply = await this.#deps.rpc.call(
+      Alloc_GetAllocs,
+      make(Alloc_GetAllocs.request, {
+        AllocIDs: ids,
+        Region: this.#options.region,
+        AuthToken: this.#options.secretId,
+        AllowStale: true,
+        // Makes a lagging follower wait until it has the listed versions.
+        MinQueryIndex: Math.max(0, newest - 1),
+        MaxQueryTime: maxQueryTimeNs,
+      }),
+      { signal, timeoutMs: callTimeoutMs },
+    );
+    return reply.Allocs ?? [];
   }
 
   #failed(error: AppError): void {

@@ -8,7 +8,7 @@ import {
   make,
   Node_GetClientAllocs,
 } from '@serai/api';
-import { AppError, nullLogger, seededRandom } from '#base';
+import { AppError, MsgpackError, nullLogger, seededRandom } from '#base';
 import { FakeNodeServer, mockAlloc, VirtualClock } from '#testing';
 import { AllocSync, maxUpdatesPerCall, syncTickMs } from './alloc-sync.ts';
 import { type AllocChanges, AllocWatcher } from './alloc-watcher.ts';
@@ -288,4 +288,19 @@ test('after an error the list is asked for again within a second; a refused iden
   await clock.advance(3_000);
   assert.equal(forgotten(), 1);
   assert.equal(applied.length, 1);
+});
+
+test('a reply beyond the message limits is fetched in parts, and one undecodable allocation blocks no other', async (t) => {
+  const { clock, server, watcher, applied } = await startWatcher(t);
+  const ids = [...'abcdefg'];
+  const call = server.rpc.call.bind(server.rpc);
+  server.rpc.call = async (method, args, options) => {
+    const { AllocIDs = [] } = args as { readonly AllocIDs?: readonly string[] };
+    if (AllocIDs.length > 2 || AllocIDs.includes('c')) throw new MsgpackError(0, 'message is too large');
+    return await call(method, args, options);
+  };
+  for (const ID of ids) server.put(mockAlloc({ ID }));
+  await watcher.start();
+  await clock.advance(100);
+  assert.deepEqual(applied.at(-1)?.diff.added.toSorted(), [...'abdefg']);
 });

@@ -50,6 +50,8 @@ export class MockDriver implements TaskDriver {
   readonly #options: MockDriverOptions;
   readonly #deps: MockDriverDependencies;
   readonly #tasks = new Map<string, MockTask>();
+  /** The last write of each task's output, by task ID. */
+  readonly #writes = new Map<string, Promise<void>>();
 
   constructor(options: MockDriverOptions, deps: MockDriverDependencies) {
     this.#options = options;
@@ -102,7 +104,9 @@ export class MockDriver implements TaskDriver {
   }
 
   async wait(taskId: string, signal: AbortSignal): Promise<ExitResult> {
-    return await this.#get(taskId).wait(signal);
+    const exit = await this.#get(taskId).wait(signal);
+    await this.#writes.get(taskId);
+    return exit;
   }
 
   async stop(taskId: string, options: { signal: string; timeoutMs: number }): Promise<void> {
@@ -146,6 +150,7 @@ export class MockDriver implements TaskDriver {
   destroy(taskId: string): Promise<void> {
     this.#tasks.get(taskId)?.kill();
     this.#tasks.delete(taskId);
+    this.#writes.delete(taskId);
     return Promise.resolve();
   }
 
@@ -172,6 +177,7 @@ export class MockDriver implements TaskDriver {
         .catch((error: unknown) =>
           this.#deps.log.warn('output of a mock task was lost', { task: task.id, error }),
         );
+      this.#writes.set(task.id, last);
     };
   }
 }

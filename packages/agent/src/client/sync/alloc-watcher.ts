@@ -163,7 +163,7 @@ export class AllocWatcher {
       parts.push(ids.slice(from, from + maxAllocsPerCall));
     for (let part = parts.shift(); part; part = parts.shift()) {
       try {
-        for (const alloc of await this.#fetch(part, listed, signal)) found.set(alloc.ID, alloc);
+        for (const alloc of await this.#getAllocs(part, listed, signal)) found.set(alloc.ID, alloc);
       } catch (error) {
         if (!(error instanceof MsgpackError)) throw error;
         // Each allocation carries its job, so a reply can exceed the message limits. That must not block other jobs.
@@ -185,7 +185,7 @@ export class AllocWatcher {
     return undefined;
   }
 
-  async #fetch(
+  async #getAllocs(
     ids: readonly string[],
     listed: ReadonlyMap<string, number>,
     signal: AbortSignal,

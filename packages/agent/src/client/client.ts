@@ -204,7 +204,7 @@ export class Client {
   }
 
   #build(identity: NodeIdentity): Parts {
-    const { rpc, clock, random, metrics } = this.#deps;
+    const { rpc, clock, random, metrics, untilCatalogRestored } = this.#deps;
     const options = this.#options;
     const fingerprints = this.#buildFingerprints();
     const registration = new Registration(options, {
@@ -228,7 +228,9 @@ export class Client {
     const id = { region: options.region, ...identity };
     const events = new NodeEvents(id, { ...shared, log: this.#log });
     const sync = new AllocSync(id, { ...shared, log: this.#log.child('alloc_sync') });
-    const services = new RegistrationSync(id, { ...shared, log: this.#log.child('service_sync') });
+    const ready = (signal: AbortSignal) => registered(signal).then(() => untilCatalogRestored?.(signal));
+    const ofServices = { ...shared, registered: ready, log: this.#log.child('service_sync') };
+    const services = new RegistrationSync(id, ofServices);
     const { volumes, csi } = this.#openVolumes(id, events, (allocId) => allocs.isAlive(allocId));
     const allocs = this.#buildAllocs(sync, services, { registration, csi });
     const watcher = new AllocWatcher(

@@ -165,6 +165,11 @@ export interface ClientDependencies {
   readonly consul?: ClientConsul;
   /** Returns the token with which templates query the built-in catalog. Without it, they are anonymous. */
   readonly catalogToken?: () => string;
+  /**
+   * Resolves once the agent's Consul API has restored the checks that it adds to jobs' services, such as maintenance
+   * mode. No service is sent to the servers before that, since it would appear without them.
+   */
+  readonly untilCatalogRestored?: (signal: AbortSignal) => Promise<void>;
   /** Resolves catalog names for tasks. Without it, they use the host's resolvers. */
   readonly resolvers?: TaskResolvers | undefined;
   /** Creates the client for a Vault cluster. Defaults to HTTP. */

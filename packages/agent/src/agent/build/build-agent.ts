@@ -14,7 +14,7 @@ import {
   RecentCalls,
   SecurityWatch,
 } from '#audit';
-import { AppError, installPaths, must, TaskSet } from '#base';
+import { AppError, installPaths, must, Notifier, TaskSet } from '#base';
 import type { AgentTls } from '#certs';
 import { type AgentPort, tlsReport } from '#certs';
 import { buildConsul, Client, deregisterCatalogOnlyNode } from '#client';
@@ -87,6 +87,7 @@ interface Late {
   client?: Client;
   drivers?: DriverRegistry;
   catalog?: RunningCatalog;
+  readonly catalogStarted: Notifier;
   resolvers?: NodeResolvers | undefined;
   http?: HttpServer;
   ports?: HttpPorts;
@@ -103,7 +104,7 @@ export async function buildAgent(
   start: StartOptions,
 ): Promise<RunningAgent> {
   const { options, clock, lifecycle } = base;
-  const late: Late = {};
+  const late: Late = { catalogStarted: new Notifier() };
   openLogFile(base);
   await openDataDirectory(base);
   const audit = await startAudit(base);
@@ -245,6 +246,7 @@ async function startCatalog(
         : (server?.context.catalogTokenResolver.agentToken(base.options.name) ?? ''),
   };
   late.catalog = await startCatalogAgent(parts, base.options.catalog);
+  late.catalogStarted.notify();
   return late.catalog;
 }
 
@@ -372,6 +374,9 @@ async function startClient(
     networkHost,
     ...(consul ? { consul } : {}),
     catalogToken,
+    untilCatalogRestored: async (signal) => {
+      if (options.catalog && !late.catalog) await late.catalogStarted.next(signal);
+    },
     resolvers: late.resolvers,
     diagnostics,
     isHttps: () => tls.options.http,

@@ -129,6 +129,20 @@ test('initial_status counts until the first result; on_update ignore is readines
   ]);
 });
 
+test('initial_status does not apply again after the agent restarts', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const alloc = withChecks([script({ InitialStatus: 'passing' })]);
+  bench.server.put(alloc);
+  await bench.until(() => bench.tasks.has('web') && scripts(bench).length === 1);
+  await bench.pass(100);
+  await bench.restart();
+  await bench.until(() => scripts(bench).length === 2);
+  assert.deepEqual(
+    (await results(bench, alloc)).map(({ Status }) => Status),
+    ['pending'],
+  );
+});
+
 test('checks end with the allocation: a script that runs is killed, nothing more is started', async (t) => {
   const bench = await ClientHarness.create(t);
   const alloc = withChecks([script()]);

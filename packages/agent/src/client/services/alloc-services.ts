@@ -104,6 +104,9 @@ export class AllocServices {
   readonly #stopping = new Set<string>();
   /** The state that was last sent to the servers, by check ID. */
   readonly #reported = new Map<string, ServiceCheckState>();
+  readonly #createdMs: number;
+  /** The checks that the allocation had when this agent started to run it, by ID. */
+  #firstChecks: ReadonlySet<string> = new Set();
   #planned: readonly PlannedService[] = [];
   #ready: readonly PlannedService[] = [];
   /** Whether the allocation is stopping, so that nothing is registered. */
@@ -116,6 +119,7 @@ export class AllocServices {
   constructor(served: ServedAlloc, dependencies: AllocServicesDependencies) {
     this.#served = served;
     this.#deps = dependencies;
+    this.#createdMs = dependencies.clock.nowMs();
     this.#work = new TaskSet(dependencies.log);
     this.#networks = new DriverNetworks({
       ...dependencies,
@@ -129,6 +133,7 @@ export class AllocServices {
   /** Resolves the services before the tasks start. @throws AppError if one is invalid */
   prepare(): void {
     this.#planned = this.#plan();
+    this.#firstChecks = new Set(this.#planned.flatMap(({ checks }) => checks.map(({ id }) => id)));
     const [refused] = this.#planned.filter(({ obstacle }) => obstacle);
     if (refused)
       throw new AppError('invalid', `service "${refused.registration.ServiceName}": ${refused.obstacle}`);
@@ -290,7 +295,7 @@ export class AllocServices {
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
       const { startedMs, restart, runScript } = this.#served;
-      const runner = new CheckRunner(check, {
+      const runner = new CheckRunner(this.#isResumed(check) ? withoutInitialStatus(check) : check, {
         clock: this.#deps.clock,
         slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
         runScript,
@@ -302,6 +307,12 @@ export class AllocServices {
       this.#checks.set(id, runner);
       this.#work.run(`check ${check.check.Name}`, (signal) => runner.run(signal));
     }
+  }
+
+  /** Whether a check already ran before the agent restarted. The servers keep its last result while it is pending. */
+  #isResumed({ id, target }: PlannedCheck): boolean {
+    const startedMs = this.#served.startedMs(target);
+    return this.#firstChecks.has(id) && startedMs !== undefined && startedMs < this.#createdMs;
   }
 
   /** Batches the check results of one tick, because each evaluation visits all checks of the allocation. */
@@ -356,4 +367,8 @@ export class AllocServices {
       end.abort();
     }
   }
+}
+
+function withoutInitialStatus(planned: PlannedCheck): PlannedCheck {
+  return { ...planned, check: { ...planned.check, InitialStatus: '' } };
 }

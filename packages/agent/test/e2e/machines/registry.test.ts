@@ -190,6 +190,27 @@ async function health({ client, red, blue }: Cluster): Promise<void> {
   await red.shows('job overview', /app.* healthy/);
 }
 
+/** Polls a tenant's passing instances during `work`, and returns the distinct responses. */
+async function passingDuring(
+  host: Newcomer,
+  { token }: Tenant,
+  work: () => Promise<void>,
+): Promise<string[]> {
+  const seen = new Set<string>();
+  let isDone = false;
+  const poll = async (): Promise<void> => {
+    while (!isDone)
+      seen.add((await http(host, 'http://127.0.0.1:8500/v1/health/service/web?passing', token))[1]);
+  };
+  await Promise.all([
+    poll(),
+    work().finally(() => {
+      isDone = true;
+    }),
+  ]);
+  return [...seen];
+}
+
 async function atTheAgent({ server, client, red, blue }: Cluster): Promise<void> {
   const api = (path: string, token: string, method?: string) =>
     http(client, `http://127.0.0.1:8500/v1/${path}`, token, method);
@@ -203,10 +224,15 @@ async function atTheAgent({ server, client, red, blue }: Cluster): Promise<void>
   const maintenance = `agent/service/maintenance/${id}?enable=`;
   assert.equal((await api(`${maintenance}true`, blue.token, 'PUT'))[0], 403);
   assert.equal((await api(`agent/service/deregister/${id}`, red.token, 'PUT'))[0], 400);
-  assert.equal((await api(`${maintenance}true&reason=repair`, red.token, 'PUT'))[0], 200);
+  await blue.fails(`consul maint -enable -service=${id}`, /403/);
+  await red.ok(`consul maint -enable -service=${id} -reason=repair`);
+  await red.shows('service info web', /maintenance$/m);
   await client.ok(['down', `-data-dir=${client.data}`]);
-  await client.ok(['up', `-data-dir=${client.data}`]);
-  await blue.shows('service info web', /passing$/m);
+  const passing = await passingDuring(server, red, async () => {
+    await client.ok(['up', `-data-dir=${client.data}`]);
+    await blue.shows('service info web', /passing$/m);
+  });
+  assert.deepEqual(passing, ['[]'], 'the instance gets no traffic, even briefly');
   await red.shows(
     'service info -verbose web',
     /Health += maintenance\nCheck "alive" += passing.*\n.*critical repair/,

@@ -6,6 +6,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
+import { listedLimits } from './listed-limits.ts';
 import { bytesText, durationText, plainNumber, root, type Sections, table } from './page.ts';
 
 /** A limit constant found in the source. */
@@ -112,27 +113,25 @@ function valueText({ name, value, comment }: Limit): string {
     : plainNumber(value);
 }
 
+/** Returns the one limit that an entry of `listedLimits` names. */
+function limitNamed(limits: readonly Limit[], entry: string): Limit {
+  const [name, path = ''] = entry.split('@');
+  const [limit, ...others] = limits.filter((each) => each.name === name && each.file.includes(path));
+  if (!limit || others.length > 0)
+    throw new Error(
+      `"${entry}" in scripts/docs/listed-limits.ts names ${limit ? 'several limits' : 'no limit'}`,
+    );
+  return limit;
+}
+
 /** Returns the generated sections of the limits reference. */
 export function limitSections(): Sections {
   const limits = findLimits();
-  if (limits.length === 0) throw new Error('no limit was found');
-  const modules = new Map<string, Limit[]>();
-  for (const limit of limits) {
-    const module = limit.file.startsWith('packages/api/') ? 'api' : (limit.file.split('/')[3] ?? '');
-    modules.set(module, [...(modules.get(module) ?? []), limit]);
-  }
-  const parts = [...modules].sort(byName).map(([module, list]) => {
-    const rows = list.map((limit) => [
-      `\`${limit.name}\``,
-      valueText(limit),
-      limit.comment,
-      `\`${limit.file.replace(/^packages\/(agent\/src\/|)/, '').replace(/^api\/src\//, 'api/')}\``,
-    ]);
-    return `### ${module}\n\n${table(['Name', 'Value', 'Description', 'File'], rows)}\n`;
+  const parts = Object.entries(listedLimits).map(([topic, entries]) => {
+    const rows = entries
+      .map((entry) => limitNamed(limits, entry))
+      .map((limit) => [limit.comment, valueText(limit), `\`${limit.name}\``]);
+    return `## ${topic}\n\n${table(['Limit', 'Value', 'Constant'], rows)}\n`;
   });
   return { limits: `\n${parts.join('\n')}\n` };
-}
-
-function byName([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
-  return a < b ? -1 : 1;
 }

@@ -4,12 +4,12 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Arch, archive, type Release, root, run } from './release.ts';
-import { programTree } from './tree.ts';
+import { copyManual, programTree } from './tree.ts';
 
 export function plainArchive(release: Release, arch: Arch): string {
   const name = `serai-${release.version}-linux-${arch}`;
   programTree(release, { to: join(release.work, name), arch, installed: 'archive' });
-  cpSync(join(root, 'examples'), join(release.work, name, 'examples'), { recursive: true });
+  copyManual(join(release.work, name));
   const to = join(release.out, `${name}.tar.gz`);
   archive(release, { folder: release.work, names: [name], to });
   return to;
@@ -22,8 +22,8 @@ export function npmPackage(release: Release): string {
     readFileSync(join(root, 'package.json'), 'utf8'),
   );
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(kept, undefined, 2)}\n`);
-  for (const name of ['serai', 'LICENSE', 'README.md', 'examples'])
-    cpSync(join(root, name), join(folder, name), { recursive: true });
+  for (const name of ['serai', 'LICENSE']) cpSync(join(root, name), join(folder, name));
+  copyManual(folder);
   cpSync(join(release.work, 'bundle'), join(folder, 'dist'), { recursive: true });
   rmSync(join(folder, 'dist/compile-cache'), { recursive: true, force: true });
   run('npm', ['pack', folder, `--pack-destination=${release.out}`]);

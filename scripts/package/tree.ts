@@ -6,6 +6,7 @@ import {
   chmodSync,
   cpSync,
   existsSync,
+  globSync,
   linkSync,
   mkdirSync,
   readdirSync,
@@ -65,6 +66,12 @@ export function programTree(release: Release, of: { to: string; arch: Arch; inst
   writeFileSync(join(to, 'dist/build.json'), JSON.stringify({ ...build, installed }));
 }
 
+/** Copies the manual and the examples into a directory, in the repository's layout so that their links work. */
+export function copyManual(to: string): void {
+  const paths = globSync('{*.md,examples,docs/*}', { cwd: root, exclude: ['docs/site'] });
+  for (const path of paths) cpSync(join(root, path), join(to, path), { recursive: true });
+}
+
 function linkOrCopy(from: string, to: string): void {
   try {
     linkSync(from, to);
@@ -95,7 +102,7 @@ export function systemTree(release: Release, of: { to: string; arch: Arch; insta
   put('usr/share/bash-completion/completions/serai', says('completion', 'bash'));
   put('usr/share/zsh/site-functions/_serai', `#compdef serai\n${says('completion', 'zsh')}`);
   put('usr/share/fish/vendor_completions.d/serai.fish', says('completion', 'fish'));
-  cpSync(join(root, 'examples'), join(to, 'usr/share/doc/serai/examples'), { recursive: true });
+  copyManual(join(to, 'usr/share/doc/serai'));
   put(
     'usr/share/doc/serai/copyright',
     `${readFileSync(join(root, 'LICENSE'), 'utf8')}

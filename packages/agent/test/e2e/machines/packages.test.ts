@@ -161,6 +161,7 @@ test('the archive: unpacked anywhere; files that dpkg has only unpacked start, t
   clean.ok('/opt/serai/serai down -stop-tasks');
   // An upgrade that stopped half-way.
   clean.ok('dpkg --unpack ./serai_*.deb && serai up && serai down');
+  clean.ok('dpkg-deb -c ./serai_*.deb | grep usr/share/doc/serai/docs/guides/getting-started.md');
 });
 
 test('a machine that can not run the Node that is brought along says so, and what to do', {

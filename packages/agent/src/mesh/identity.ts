@@ -20,6 +20,10 @@ export const isMeshName = (name: string): boolean => namePattern.test(name);
 /** Returns a mesh identity as `namespace/name`. */
 export const meshKey = ({ namespace, name }: MeshIdentity): string => `${namespace}/${name}`;
 
+/** Returns the key of one allocation's instance of a mesh service, whose identity is `namespace/name`. */
+export const meshInstanceKey = (of: { readonly allocId: string; readonly identity: string }): string =>
+  `${of.identity} ${of.allocId}`;
+
 /** Splits `namespace/name`, or a bare name in the namespace `home`, without validating it. */
 export function splitMeshKey(text: string, home = ''): MeshIdentity {
   const slash = text.indexOf('/');

@@ -71,17 +71,23 @@ export const MeshEndpoint = struct('MeshEndpoint', {
   Weight: int,
   /** Whether it is Serai's proxy, which confirms a connection before any data is sent. */
   Confirms: bool,
+  /** Instances with the same number allow the same callers. Absent for 0. */
+  RuleSet: opt(int),
 });
 export interface MeshEndpoint extends Static<typeof MeshEndpoint> {}
 
 /**
  * What the servers send a node's service mesh proxy: the trusted roots, which sources may connect to its services, and
- * the endpoints of other services. Both maps are keyed by `namespace/name`.
+ * the endpoints of other services.
  */
 export const MeshNodeView = struct('MeshNodeView', {
   Trust: MeshTrust,
-  /** For each local service, whether a source may connect. Sources are `namespace/name`, `namespace/*` and `*`. */
+  /**
+   * For each local instance, keyed by `namespace/name` and allocation ID, whether a source may connect. Sources are
+   * `namespace/name`, `namespace/*` and `*`.
+   */
   Sources: map(map(bool)),
+  /** By `namespace/name`. */
   Endpoints: map(list(MeshEndpoint)),
 });
 /** What the servers send a node's service mesh proxy: trusted roots, allowed sources and service endpoints. */

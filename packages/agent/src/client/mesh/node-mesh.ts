@@ -20,6 +20,7 @@ import {
   type MeshAlloc,
   type MeshProxyConfig,
   type MeshProxyReport,
+  meshInstanceKey,
   meshProxySetup,
   meshRenewalMs,
   obtainMeshCredential,
@@ -135,7 +136,8 @@ export class NodeMesh {
    */
   async untilReady(allocId: string, signal: AbortSignal, onWaiting: (reason: string) => void): Promise<void> {
     const isReady = ({ identity }: { readonly identity: string }): boolean =>
-      this.#state.credentials.has(identity) && this.#state.view?.Sources?.[identity] !== undefined;
+      this.#state.credentials.has(identity) &&
+      this.#state.view?.Sources?.[meshInstanceKey({ allocId, identity })] !== undefined;
     for (
       let told = '';
       this.#state.allocs.get(allocId)?.sidecars.every(isReady) === false;
@@ -157,13 +159,6 @@ export class NodeMesh {
     const local = this.#identities();
     for (const identity of this.#state.credentials.keys())
       if (!local.has(identity)) this.#state.credentials.delete(identity);
-    // The rules of a service that returns must be fetched again.
-    const { view } = this.#state;
-    if (view)
-      this.#state.view = {
-        ...view,
-        Sources: Object.fromEntries(Object.entries(view.Sources ?? {}).filter(([key]) => local.has(key))),
-      };
     this.#onAllocsChanged();
   }
 

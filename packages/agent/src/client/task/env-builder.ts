@@ -52,7 +52,7 @@ export function buildTaskEnv(input: TaskEnvInput): TaskEnv {
     ...(input.paths.isImage ? {} : { PATH: defaultPath }),
     ...identityEnv(input),
     ...resourceEnv(input),
-    ...upstreamEnv(input.group),
+    ...upstreamEnv(input.group, input.alloc.Namespace),
     ...portEnv(input.alloc, input.task.Name),
   };
   const node = nodeLookup(input);

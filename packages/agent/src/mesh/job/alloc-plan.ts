@@ -2,7 +2,7 @@
 // Resolves an allocation's `connect` blocks to the listeners that the node's proxy serves for it. Pure.
 
 import { isIPv6 } from 'node:net';
-import type { AllocatedPortMapping, Allocation, Service, TaskGroup } from '@serai/api';
+import type { AllocatedPortMapping, Allocation, ConsulUpstream, Service, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { meshKey } from '../identity.ts';
 import { sidecarPortLabel, upstreamIdentity, upstreamsOf } from './services.ts';
@@ -117,18 +117,38 @@ function allocatedPort(alloc: Allocation, label: string): AllocatedPortMapping {
   );
 }
 
-/** Returns the `NOMAD_UPSTREAM_*` variables of a group's tasks, under each upstream's name as written and with `_` for `-`. */
-export function upstreamEnv(group: TaskGroup): Record<string, string> {
+/**
+ * Returns a group's upstreams by the name in their `NOMAD_UPSTREAM_*` variables: the destination's name, and that name after
+ * its `destination_namespace`, each as written and with `_` for `-`. If several share a name, the first one gets the variables.
+ */
+export function upstreamsByVariable(group: TaskGroup, namespace: string): Map<string, ConsulUpstream[]> {
+  const upstreams = (group.Services ?? [])
+    .flatMap(upstreamsOf)
+    .filter(({ LocalBindPort }) => LocalBindPort > 0);
+  const isForeign = (upstream: ConsulUpstream): boolean =>
+    upstreamIdentity(upstream, namespace).namespace !== namespace;
+  // The job's own namespace has precedence, and then the last block, as in Nomad.
+  const ranked = upstreams.toReversed().sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)));
+  const found = new Map<string, ConsulUpstream[]>();
+  for (const upstream of ranked) {
+    const { DestinationName: name, DestinationNamespace: prefix } = upstream;
+    const names = prefix === '' ? [name] : [name, `${prefix}_${name}`];
+    for (const each of new Set(names.flatMap((text) => [text, text.replaceAll('-', '_')])))
+      found.set(each, [...(found.get(each) ?? []), upstream]);
+  }
+  return found;
+}
+
+/** Returns the `NOMAD_UPSTREAM_*` variables of the tasks of a group in the given namespace. */
+export function upstreamEnv(group: TaskGroup, namespace: string): Record<string, string> {
   const env: Record<string, string> = {};
-  for (const { DestinationName, LocalBindAddress, LocalBindPort } of (group.Services ?? []).flatMap(
-    upstreamsOf,
-  )) {
+  for (const [name, [upstream]] of upstreamsByVariable(group, namespace)) {
+    if (!upstream) continue;
+    const { LocalBindAddress, LocalBindPort } = upstream;
     const ip = ['', '0.0.0.0', '::'].includes(LocalBindAddress) ? '127.0.0.1' : LocalBindAddress;
-    for (const name of [DestinationName, DestinationName.replaceAll('-', '_')]) {
-      env[`NOMAD_UPSTREAM_IP_${name}`] = ip;
-      env[`NOMAD_UPSTREAM_PORT_${name}`] = String(LocalBindPort);
-      env[`NOMAD_UPSTREAM_ADDR_${name}`] = `${isIPv6(ip) ? `[${ip}]` : ip}:${LocalBindPort}`;
-    }
+    env[`NOMAD_UPSTREAM_IP_${name}`] = ip;
+    env[`NOMAD_UPSTREAM_PORT_${name}`] = String(LocalBindPort);
+    env[`NOMAD_UPSTREAM_ADDR_${name}`] = `${isIPv6(ip) ? `[${ip}]` : ip}:${LocalBindPort}`;
   }
   return env;
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the mesh services, upstreams and declared intentions of a job. Pure.
+// Reads the mesh services, upstreams and allowed callers of a job. Pure.
 
-import { type ConsulUpstream, type Job, MeshIntention, make, type Service, type TaskGroup } from '@serai/api';
+import type { ConsulUpstream, Service, TaskGroup } from '@serai/api';
 import { type MeshIdentity, parseMeshIdentity } from '../identity.ts';
-import { intentionBetween } from '../intentions.ts';
 
 /** The service metadata key with which a job lists the mesh services that may call it, separated by commas. */
 export const meshAllowKey = 'mesh_allow';
@@ -40,40 +39,3 @@ export function allowedCallers(service: Service, namespace: string): MeshIdentit
  * so no job can impersonate it.
  */
 export const ingressMeshIdentity: MeshIdentity = { namespace: '_serai', name: 'ingress' };
-
-const declared = new WeakMap<Job, readonly MeshIntention[]>();
-
-/** Returns the mesh intentions that a job declares for its own services. */
-export function declaredIntentions(job: Job): readonly MeshIntention[] {
-  const { ID: JobID, Namespace: namespace } = job;
-  const found =
-    declared.get(job) ??
-    (job.TaskGroups ?? []).flatMap(meshServicesOf).flatMap((service) =>
-      [...validCallers(service, namespace), ...ingressCaller(service)].map((source) =>
-        make(MeshIntention, {
-          ...intentionBetween(source, { namespace, name: service.Name }),
-          Action: 'allow',
-          JobID,
-        }),
-      ),
-    );
-  declared.set(job, found);
-  return found;
-}
-
-/** A service that is published through the ingress allows it to call. */
-function ingressCaller({ Tags, CanaryTags }: Service): MeshIdentity[] {
-  const isPublished = [...(Tags ?? []), ...(CanaryTags ?? [])].some((tag) =>
-    /^ingress\.(host|tcp)\s*=/.test(tag),
-  );
-  return isPublished ? [ingressMeshIdentity] : [];
-}
-
-/** An imported job has not passed admission. An invalid list allows nobody. */
-function validCallers(service: Service, namespace: string): MeshIdentity[] {
-  try {
-    return allowedCallers(service, namespace);
-  } catch {
-    return [];
-  }
-}

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, Job } from '@serai/api';
+import { must } from '#base';
 import { tasksUpdated } from '#model';
+import { upstreamEnv } from './alloc-plan.ts';
 import { withMeshDefaults } from './defaults.ts';
 import { checkMeshJob, meshBypasses } from './validate.ts';
 
@@ -47,10 +49,32 @@ test('what would have no effect is rejected or warned about', () => {
     [{ Checks: [{ Type: 'tcp' }] }, 'warnings', /can't reach a port/],
     [proxy({ Config: { envoy_prometheus_bind_addr: ':9102' } }), 'warnings', /envoy_prometheus_bind_addr/],
     [{ Connect: { SidecarService: {}, SidecarTask: {} } }, 'warnings', /sidecar_task is ignored/],
+    [
+      { Connect: { SidecarService: { Meta: { mesh_allow: 'web' } } } },
+      'errors',
+      /move it to the service's own meta/,
+    ],
+    [{ PortLabel: '', Connect: { SidecarService: { Tags: ['a'] } } }, 'warnings', /is not registered/],
     [{ Connect: null, Meta: { mesh_allow: 'web' } }, 'warnings', /no effect/],
   ];
   for (const [service, kind, expected] of cases)
     assert.match(checkMeshJob(jobWith(service))[kind].join('\n'), expected);
+});
+
+test("upstreams with equal names keep separate variables, and the job's namespace has the short one", () => {
+  const own = { DestinationName: 'db', LocalBindPort: 1 };
+  const foreign = { DestinationName: 'db', DestinationNamespace: 'team-b', LocalBindPort: 2 };
+  for (const Upstreams of [
+    [own, foreign],
+    [foreign, own],
+  ]) {
+    const job = jobWith(proxy({ Upstreams }));
+    const env = upstreamEnv(must(job.TaskGroups?.[0], 'group'), 'a');
+    assert.deepEqual([env['NOMAD_UPSTREAM_PORT_db'], env['NOMAD_UPSTREAM_PORT_team_b_db']], ['1', '2']);
+    assert.deepEqual(checkMeshJob(job).warnings, [
+      'group "g": NOMAD_UPSTREAM_ADDR_db is the address of the upstream a/db; for team-b/db, use NOMAD_UPSTREAM_ADDR_team_b_db',
+    ]);
+  }
 });
 
 test('changing the path of an exposed check replaces the allocation, whose proxy listeners are fixed', () => {

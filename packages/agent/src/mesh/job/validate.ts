@@ -4,9 +4,16 @@
 import { isIP } from 'node:net';
 import type { ConsulUpstream, Job, Port, Service, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
-import { isMeshName, parseMeshIdentity } from '../identity.ts';
-import { exposedPathsOf, sidecarLocalPort } from './alloc-plan.ts';
-import { allowedCallers, meshAllowKey, meshServicesOf, sidecarPortLabel, upstreamsOf } from './services.ts';
+import { isMeshName, meshKey, parseMeshIdentity } from '../identity.ts';
+import { exposedPathsOf, sidecarLocalPort, upstreamsByVariable } from './alloc-plan.ts';
+import {
+  allowedCallers,
+  meshAllowKey,
+  meshServicesOf,
+  sidecarPortLabel,
+  upstreamIdentity,
+  upstreamsOf,
+} from './services.ts';
 
 /** Maximum number of sidecars, upstreams and exposed paths of one task group together. A job with more is rejected. */
 const maxGroupListeners = 128;
@@ -45,6 +52,7 @@ export function checkMeshJob(job: Job): Findings {
       );
       continue;
     }
+    found.warnings.push(...sharedVariables(group, job.Namespace));
     const taken = new Map<string, string>();
     for (const service of [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? [])) {
       const prefix = `service ${quote(service.Name)} in group ${quote(group.Name)}: `;
@@ -61,6 +69,26 @@ export function checkMeshJob(job: Job): Findings {
     }
   }
   return found;
+}
+
+/** Returns a warning for each upstream that loses its `NOMAD_UPSTREAM_*` variables to one with another destination. */
+function sharedVariables(group: TaskGroup, namespace: string): string[] {
+  const keyOf = (upstream: ConsulUpstream): string => meshKey(upstreamIdentity(upstream, namespace));
+  const warnings = new Map<ConsulUpstream, string>();
+  for (const [name, [first, ...others]] of upstreamsByVariable(group, namespace))
+    for (const other of others) {
+      if (!first || keyOf(other) === keyOf(first)) continue;
+      const prefix = other.DestinationNamespace;
+      const instead =
+        prefix !== '' && !name.startsWith(`${prefix.replaceAll('-', '_')}_`)
+          ? `NOMAD_UPSTREAM_ADDR_${`${prefix}_${other.DestinationName}`.replaceAll('-', '_')}`
+          : `its port ${other.LocalBindPort}`;
+      warnings.set(
+        other,
+        `group ${quote(group.Name)}: NOMAD_UPSTREAM_ADDR_${name} is the address of the upstream ${keyOf(first)}; for ${keyOf(other)}, use ${instead}`,
+      );
+    }
+  return [...warnings.values()];
 }
 
 function checkService(place: Place): void {
@@ -106,6 +134,13 @@ function attempt(what: string, error: Place['error'], check: () => unknown): voi
 function checkSidecar(place: Place): void {
   const { service, error, warn } = place;
   const proxy = service.Connect?.SidecarService?.Proxy;
+  const { Meta, Tags } = service.Connect?.SidecarService ?? {};
+  if (Meta?.[meshAllowKey] !== undefined)
+    error(`${meshAllowKey} has no effect in the meta of sidecar_service; move it to the service's own meta`);
+  if (sidecarLocalPort(service) === '' && (Tags?.length || Object.keys(Meta ?? {}).length > 0))
+    warn(
+      'the tags and meta of sidecar_service have no effect: the sidecar of a service without a port is not registered',
+    );
   if (service.Connect?.SidecarTask)
     warn("sidecar_task is ignored: the node's mesh proxy serves this service, and reserves no resources");
   if (proxy?.TransparentProxy)

@@ -39,6 +39,7 @@ export interface MeshProxyConfig {
   readonly generation: number;
   readonly listeners: readonly ProxyListener[];
   readonly certificates: Readonly<Record<string, { readonly cert: string; readonly key: string }>>;
+  /** Keyed by `meshInstanceKey` instead. */
   readonly sources: Readonly<Record<string, MeshSources | null>>;
   readonly endpoints: Readonly<Record<string, readonly MeshEndpoint[] | null>>;
 }

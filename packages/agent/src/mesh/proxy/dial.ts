@@ -94,20 +94,24 @@ export class MeshDialer {
 
   /**
    * Returns a verified connection that allows half-closing. The caller must listen for its errors.
-   * @throws AppError `denied` if an intention denies it, `unavailable` if no instance could be reached
+   * @throws AppError `denied` if the intentions of all instances deny it, `unavailable` if no instance could be reached
    */
   async dial(isWanted: () => boolean = () => true): Promise<TLSSocket> {
     const endMs = this.#clock.monotonicMs() + upstreamConnectTimeoutMs;
     const tried = new Set<string>();
+    const denying = new Set<number>();
+    const mayAllow = ({ RuleSet }: MeshEndpoint): boolean => !denying.has(RuleSet ?? 0);
     let reason = 'it has no healthy instance';
     for (let timeoutMs = attemptTimeoutMs, pauseMs = retryMs; isWanted(); ) {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs <= 0) break;
       const settings = this.#settings();
-      const endpoint = settings.context && this.#choose(settings.endpoints, tried);
+      if (this.#instances.size > 2 * settings.endpoints.length + 16) this.#instances.clear();
+      const endpoint = settings.context && this.#choose(settings.endpoints.filter(mayAllow), tried);
       if (!settings.context) reason = 'the caller has no certificate yet';
       if (!endpoint) {
         tried.clear();
+        denying.clear();
         await this.#clock.sleep(Math.min(pauseMs, leftMs));
         pauseMs = Math.min(pauseMs * 2, 10 * retryMs);
         continue;
@@ -117,7 +121,12 @@ export class MeshDialer {
         return await this.#attempt(endpoint, settings, Math.min(timeoutMs, leftMs));
       } catch (error) {
         const { code, message } = AppError.from(error);
-        if (code === 'denied') throw error;
+        if (code === 'denied') {
+          // During a deployment, instances of another job version may allow the caller.
+          denying.add(endpoint.RuleSet ?? 0);
+          if (!settings.endpoints.some(mayAllow)) throw error;
+          continue;
+        }
         if (code === 'timeout') timeoutMs *= 2;
         reason = `${address}: ${message}`;
         tried.add(address);
@@ -128,7 +137,6 @@ export class MeshDialer {
   }
 
   #choose(endpoints: readonly MeshEndpoint[], tried: ReadonlySet<string>): MeshEndpoint | undefined {
-    if (this.#instances.size > 2 * endpoints.length + 16) this.#instances.clear();
     const nowMs = this.#clock.monotonicMs();
     const left = endpoints.flatMap((endpoint) => {
       const address = addressOf(endpoint);

@@ -5,7 +5,7 @@
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { AppError } from '#base';
-import { meshKey } from '../identity.ts';
+import { meshInstanceKey, meshKey } from '../identity.ts';
 import { allowsSource } from '../intentions.ts';
 import type { ProxyListener } from './config.ts';
 import { confirmServerName, meshConfirmations, meshKeepAliveMs, meshPeerOf, meshTlsOptions } from './dial.ts';
@@ -86,7 +86,9 @@ async function serve(context: ListenerContext, listener: Inbound, secure: TLSSoc
     return refuse('Denied', `the caller has no valid mesh certificate (${certificateProblem(secure)})`);
   const isAllowed = (): boolean => {
     const config = context.config();
-    return config.generation === generation && allowsSource(config.sources[listener.identity], source);
+    return (
+      config.generation === generation && allowsSource(config.sources[meshInstanceKey(listener)], source)
+    );
   };
   if (!isAllowed()) return refuse('Denied', 'denied by the intentions');
   try {

@@ -6,7 +6,7 @@ import type { SecureContext } from 'node:tls';
 import type { MeshTraffic } from '@serai/api';
 import { AppError, type Clock, type Timer } from '#base';
 import type { KeptService, KeptWorkerHost } from '#supervisor';
-import { splitMeshKey } from '../identity.ts';
+import { meshInstanceKey, splitMeshKey } from '../identity.ts';
 import { allowsSource } from '../intentions.ts';
 import type { MeshProxyConfig, ProxyListener } from './config.ts';
 import { ConnectionTable } from './connections.ts';
@@ -139,7 +139,7 @@ export class MeshProxy implements KeptService<MeshProxyConfig> {
       const sources =
         listener.kind === 'inbound' &&
         active.has(listener) &&
-        (this.#config.sources[listener.identity] ?? {});
+        (this.#config.sources[meshInstanceKey(listener)] ?? {});
       if (all) connections.cut(connection);
       else if (sources && !secure.destroyed && !allowsSource(sources, splitMeshKey(peer))) {
         const reason = 'an open connection was closed, because the intentions no longer allow it';

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the graph of who calls whom in the mesh, from jobs, intentions and the nodes' reports, and explains one edge.
 
-import {
-  MeshEdge,
-  type MeshExplanation,
-  type MeshIntention,
-  type MeshService,
-  type MeshTraffic,
-  make,
-} from '@serai/api';
+import { MeshEdge, type MeshExplanation, type MeshService, type MeshTraffic, make } from '@serai/api';
 import { shellQuote } from '#base';
 import {
   decideConnection,
@@ -17,13 +10,13 @@ import {
   intentionSource,
   type MeshIdentity,
   meshKey,
-  meshServicesOf,
   splitMeshKey,
   upstreamIdentity,
   upstreamsOf,
 } from '#mesh';
 import type { StateReader } from '#state';
-import { intentionsFor, meshInstances } from './lookups.ts';
+import { decideForVersions, type MeshRuleSet, meshInstances, meshRuleSets } from './lookups.ts';
+import { submittedMeshVersions } from './versions.ts';
 
 /**
  * The cluster state, observed traffic, default intention and caller's visible namespaces from which a server builds the
@@ -39,8 +32,7 @@ export interface MeshGraphInput {
 
 function* declaredServices(state: StateReader) {
   for (const { Name: namespace } of state.namespaces())
-    for (const job of state.byIndex('jobs', 'mesh', namespace))
-      for (const service of (job.TaskGroups ?? []).flatMap(meshServicesOf)) yield { namespace, job, service };
+    for (const version of submittedMeshVersions(state, namespace)) yield { namespace, ...version };
 }
 
 /** Lists the mesh services of the jobs that the caller may see. */
@@ -72,14 +64,15 @@ export function meshEdges({ state, traffic, defaultAllow, sees }: MeshGraphInput
       declared.add(
         `${meshKey({ namespace, name: service.Name })} ${meshKey(upstreamIdentity(upstream, namespace))}`,
       );
-  const intentions = new Map<string, MeshIntention[]>();
+  const ruleSets = new Map<string, MeshRuleSet[]>();
   return [...new Set([...declared, ...pairs.keys()])].sort().flatMap((key) => {
     const [Source = '', Destination = ''] = key.split(' ');
     const [source, destination] = [splitMeshKey(Source), splitMeshKey(Destination)];
     if (!sees(destination.namespace) && !(Source !== '' && sees(source.namespace))) return [];
-    const covering = intentions.get(Destination) ?? intentionsFor(state, destination);
-    intentions.set(Destination, covering);
-    const Allowed = Source !== '' && decideConnection(covering, source, defaultAllow).allowed;
+    const covering = ruleSets.get(Destination) ?? meshRuleSets(state, destination);
+    ruleSets.set(Destination, covering);
+    const Allowed =
+      Source !== '' && decideForVersions(covering, source, { defaultAllow, needs: 'some' }).allowed;
     return [{ ...totalsOf(pairs.get(key) ?? []), Source, Destination, Declared: declared.has(key), Allowed }];
   });
 }
@@ -111,7 +104,8 @@ export function explainMeshEdge(
 ): MeshExplanation {
   const { state, defaultAllow, sees } = input;
   const [Source, Destination] = [meshKey(source), meshKey(destination)];
-  const decision = decideConnection(intentionsFor(state, destination), source, defaultAllow);
+  const ruleSets = meshRuleSets(state, destination);
+  const decision = decideForVersions(ruleSets, source, { defaultAllow, needs: 'some' });
   const traffic = input.traffic.filter((each) => each.Source === Source && each.Destination === Destination);
   const callers = [...declaredServices(state)].filter(
     ({ namespace, service }) => namespace === source.namespace && service.Name === source.name,
@@ -125,6 +119,7 @@ export function explainMeshEdge(
       Problem: 'The intentions deny it.',
       Fix: `serai mesh allow ${shellQuote(Source)} ${shellQuote(Destination)}`,
     });
+  else Problems.push(...versionProblems(input, ruleSets, { source, destination }));
   if (sees(source.namespace) && callers.length === 0)
     Problems.push({
       Problem: `No running job has the mesh service ${Source}.`,
@@ -159,6 +154,27 @@ export function explainMeshEdge(
         : `the intentions of namespace "${destination.namespace}" decide`,
     Problems,
   };
+}
+
+/** Reports the versions of an allowed destination whose instances deny the caller. */
+function versionProblems(
+  { defaultAllow, sees }: MeshGraphInput,
+  ruleSets: readonly MeshRuleSet[],
+  { source, destination }: { readonly source: MeshIdentity; readonly destination: MeshIdentity },
+): { Problem: string; Fix: string }[] {
+  const denying = ruleSets.flatMap(({ version, intentions }) =>
+    version && !decideConnection(intentions, source, defaultAllow).allowed
+      ? [`version ${version.job.Version} of job ${JSON.stringify(version.job.ID)}`]
+      : [],
+  );
+  if (denying.length === 0) return [];
+  const which = sees(destination.namespace) ? ` (${[...new Set(denying)].slice(0, 10).join(', ')})` : '';
+  return [
+    {
+      Problem: `Some instances deny it, because their mesh_allow does not list it${which}. Its connections go to the others.`,
+      Fix: `serai mesh allow ${shellQuote(meshKey(source))} ${shellQuote(meshKey(destination))}`,
+    },
+  ];
 }
 
 function instanceProblems(state: StateReader, destination: MeshIdentity): { Problem: string; Fix: string }[] {

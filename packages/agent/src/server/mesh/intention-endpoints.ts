@@ -13,8 +13,6 @@ import {
 import { AppError } from '#base';
 import {
   byPrecedence,
-  decideConnection,
-  declaredIntentions,
   describeDecision,
   intentionBetween,
   intentionDestination,
@@ -31,9 +29,10 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint
 import { query } from '../core/query.ts';
 import { meshTrust } from './authority.ts';
 import type { MeshContext } from './context.ts';
-import { intentionsFor } from './lookups.ts';
+import { decideForVersions, meshRuleSets } from './lookups.ts';
 import { MeshPermissions, meshAllowsByDefault } from './permissions.ts';
 import { auditMeshDenial } from './reports.ts';
+import { declaredIntentionsIn, meshVersionsOfAlloc } from './versions.ts';
 
 /** Maximum size in characters of a mesh intention's description and metadata together, as JSON. A larger one is rejected. */
 const maxIntentionTextLength = 4_096;
@@ -77,15 +76,15 @@ function readable(
   watch: WatchSet,
   permissions: MeshPermissions,
 ): { index: number; intentions: MeshIntention[] } {
-  const jobs = [...state.namespaces()].flatMap(({ Name }) => {
-    watch.index('jobs', 'mesh', Name);
-    return state.byIndex('jobs', 'mesh', Name);
-  });
+  const declared = [...state.namespaces()].flatMap(({ Name }) => declaredIntentionsIn(state, Name, watch));
   watch.table('meshIntentions', 'namespaces');
-  const visible = [...state.list('meshIntentions'), ...jobs.flatMap(declaredIntentions)].filter(
+  const visible = [...state.list('meshIntentions'), ...declared].filter(
     (each) => permissions.mayRead(intentionDestination(each)) || permissions.mayRead(intentionSource(each)),
   );
-  return { index: state.tableIndex('meshIntentions', 'jobs'), intentions: byPrecedence(visible) };
+  return {
+    index: state.tableIndex('meshIntentions', 'jobs', 'services', 'allocs'),
+    intentions: byPrecedence(visible),
+  };
 }
 
 /** Returns one side of an intention as `name` or `namespace/name`. */
@@ -140,8 +139,19 @@ function check(
   const source = isReal
     ? parseSpiffeId(args.ClientURI, meshTrust(state, context.clock.nowMs()).TrustDomain)
     : parseMeshIdentity(args.Source, permissions.home);
+  // A task that authorizes a connection is one instance. Any other caller that does so could be any of them.
+  const own =
+    isReal && permissions.allocId !== undefined
+      ? meshVersionsOfAlloc(state.alloc(permissions.allocId)).filter(
+          ({ service }) => service.Name === destination.name,
+        )
+      : undefined;
   const decision =
-    source && decideConnection(intentionsFor(state, destination), source, meshAllowsByDefault(context));
+    source &&
+    decideForVersions(meshRuleSets(state, destination, own), source, {
+      defaultAllow: meshAllowsByDefault(context),
+      needs: isReal ? 'every' : 'some',
+    });
   if (isReal && !decision?.allowed)
     auditMeshDenial(context, {
       Source: source ? meshKey(source) : '',
@@ -228,10 +238,12 @@ function existing(tx: Tx, given: MeshIntention, writer: Writer): MeshIntention {
   }
   const declared =
     pair &&
-    intentionsFor(tx, intentionDestination(pair)).find(
-      ({ JobID, SourceNS, SourceName }) =>
-        JobID && SourceNS === pair.SourceNS && SourceName === pair.SourceName,
-    );
+    meshRuleSets(tx, intentionDestination(pair))
+      .flatMap(({ intentions }) => intentions)
+      .find(
+        ({ JobID, SourceNS, SourceName }) =>
+          JobID && SourceNS === pair.SourceNS && SourceName === pair.SourceName,
+      );
   if (declared)
     throw new AppError(
       'invalid',

@@ -1,30 +1,60 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the intentions and instances of mesh services in the cluster state.
 
-import type { Job, MeshEndpoint, MeshIntention } from '@serai/api';
-import { byPrecedence, declaredIntentions, type MeshIdentity, meshKey } from '#mesh';
+import type { MeshEndpoint, MeshIntention, Service } from '@serai/api';
+import { byPrecedence, decideConnection, type MeshDecision, type MeshIdentity, meshKey } from '#mesh';
 import type { StateReader, WatchSet } from '#state';
 import { instancesInMesh } from '../consul/instances.ts';
 import { withServiceHealth } from '../services/service-instances.ts';
+import {
+  declaredCallers,
+  declaredIntentions,
+  type MeshServiceVersion,
+  meshVersionsInEffect,
+  meshVersionsOfAlloc,
+} from './versions.ts';
 
-/**
- * Returns the stored and job-declared intentions that cover a mesh service, by precedence.
- * @param stopping Stopped jobs, and versions that were replaced by one without the service, whose allocations still run.
- */
+/** Returns the intentions that cover a mesh service, by precedence: the stored ones, and those that `version` declares. */
 export function intentionsFor(
   state: StateReader,
   destination: MeshIdentity,
-  { watch, stopping = [] }: { readonly watch?: WatchSet; readonly stopping?: readonly Job[] } = {},
+  { watch, version }: { readonly watch?: WatchSet; readonly version: MeshServiceVersion | undefined },
 ): MeshIntention[] {
-  const { namespace, name } = destination;
-  const keys = [...new Set([meshKey(destination), `${namespace}/*`, '*/*'])];
+  const keys = [...new Set([meshKey(destination), `${destination.namespace}/*`, '*/*'])];
   for (const key of keys) watch?.index('meshIntentions', 'destination', key);
-  watch?.index('jobs', 'mesh', namespace);
-  const jobs = [...state.byIndex('jobs', 'mesh', namespace), ...stopping];
   return byPrecedence([
     ...keys.flatMap((key) => state.byIndex('meshIntentions', 'destination', key)),
-    ...jobs.flatMap(declaredIntentions).filter(({ DestinationName }) => DestinationName === name),
+    ...(version ? declaredIntentions(version) : []),
   ]);
+}
+
+/** The intentions that protect the instances of one version of a mesh service. A service outside jobs has no version. */
+export interface MeshRuleSet {
+  readonly version: MeshServiceVersion | undefined;
+  readonly intentions: readonly MeshIntention[];
+}
+
+/** Returns the intentions of each version of a mesh service that is in effect. There is at least one entry. */
+export function meshRuleSets(
+  state: StateReader,
+  destination: MeshIdentity,
+  versions: readonly MeshServiceVersion[] = meshVersionsInEffect(state, destination),
+): MeshRuleSet[] {
+  return (versions.length > 0 ? versions : [undefined]).map((version) => ({
+    version,
+    intentions: intentionsFor(state, destination, { version }),
+  }));
+}
+
+/** Decides a mesh connection over all versions of its destination: it is allowed if `some` of them, or `every` one, allows it. */
+export function decideForVersions(
+  ruleSets: readonly MeshRuleSet[],
+  source: MeshIdentity,
+  { defaultAllow, needs }: { readonly defaultAllow: boolean; readonly needs: 'some' | 'every' },
+): MeshDecision {
+  const decisions = ruleSets.map(({ intentions }) => decideConnection(intentions, source, defaultAllow));
+  const decisive = decisions.find(({ allowed }) => allowed === (needs === 'some'));
+  return decisive ?? decisions[0] ?? { allowed: false, intention: undefined };
 }
 
 /**
@@ -39,16 +69,42 @@ export function meshInstances(
   const key = meshKey(identity);
   watch?.index('services', 'mesh', key);
   const ofJobs = state.byIndex('services', 'mesh', key).map((each) => withServiceHealth(state, each, watch));
+  const ruleSetOf = ruleSetNumbers(state, identity.name, watch);
   const all =
     ofJobs.length > 0 || identity.namespace !== 'default'
-      ? ofJobs.map((each) => ({ ...each, Confirms: each.Mesh?.Native === false }))
+      ? ofJobs.map((each) => ({
+          ...each,
+          Confirms: each.Mesh?.Native === false,
+          RuleSet: ruleSetOf(each.AllocID),
+        }))
       : outsideInstances(state, identity.name, watch);
-  const healthy = all.flatMap(({ Address, Port, Confirms, Weights, Status }) => {
+  const healthy = all.flatMap(({ Address, Port, Confirms, RuleSet, Weights, Status }) => {
     const Weight =
       Status === 'passing' ? (Weights?.Passing ?? 1) : Status === 'warning' ? (Weights?.Warning ?? 1) : 0;
-    return Weight > 0 ? [{ Address, Port, Weight, Confirms }] : [];
+    return Weight > 0 ? [{ Address, Port, Weight, Confirms, ...(RuleSet > 0 && { RuleSet }) }] : [];
   });
   return { healthy, total: all.length };
+}
+
+/** Returns a function that gives the instances of a service equal numbers if their job versions allow the same callers. */
+function ruleSetNumbers(
+  state: StateReader,
+  name: string,
+  watch: WatchSet | undefined,
+): (allocId: string) => number {
+  const byCallers = new Map<string, number>();
+  const byService = new Map<Service | undefined, number>();
+  return (allocId) => {
+    watch?.row('allocs', allocId);
+    const version = meshVersionsOfAlloc(state.alloc(allocId)).find(({ service }) => service.Name === name);
+    const known = byService.get(version?.service);
+    if (known !== undefined) return known;
+    const callers = version ? declaredCallers(version).map(meshKey).join() : '';
+    const number = byCallers.get(callers) ?? byCallers.size;
+    byCallers.set(callers, number);
+    byService.set(version?.service, number);
+    return number;
+  };
 }
 
 function outsideInstances(state: StateReader, name: string, watch: WatchSet | undefined) {
@@ -62,6 +118,7 @@ function outsideInstances(state: StateReader, name: string, watch: WatchSet | un
       Port: Service.Port,
       Weights: Service.Weights,
       Confirms: false,
+      RuleSet: 0,
       Status:
         ['critical', 'warning'].find((status) => Checks?.some(({ Status }) => Status === status)) ??
         'passing',

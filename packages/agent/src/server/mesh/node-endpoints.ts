@@ -3,25 +3,19 @@
 // allocations.
 
 import { createHash } from 'node:crypto';
-import {
-  type Allocation,
-  type Job,
-  Mesh_GetNodeView,
-  Mesh_SignAlloc,
-  type MeshNodeView,
-  type Service,
-} from '@serai/api';
+import { Mesh_GetNodeView, Mesh_SignAlloc, type MeshNodeView, type Service } from '@serai/api';
 import { AppError } from '#base';
 import {
   compileSources,
+  type MeshSources,
+  meshInstanceKey,
   meshKey,
-  meshServicesOf,
   parseMeshIdentity,
   splitMeshKey,
   upstreamIdentity,
   upstreamsOf,
 } from '#mesh';
-import { findTaskGroup, isClientTerminal } from '#model';
+import { isClientTerminal } from '#model';
 import type { StateReader, WatchSet } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
@@ -29,9 +23,7 @@ import { issueMeshLeaf, meshTrust } from './authority.ts';
 import type { MeshContext } from './context.ts';
 import { intentionsFor, meshInstances } from './lookups.ts';
 import { meshAllowsByDefault } from './permissions.ts';
-
-const servicesOf = (alloc: Allocation): Service[] =>
-  meshServicesOf(findTaskGroup(alloc.Job, alloc.TaskGroup));
+import { meshVersionsOfAlloc } from './versions.ts';
 
 /** Returns the RPC endpoints that clients call for their mesh proxies. */
 export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
@@ -42,7 +34,7 @@ export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
       const isOwn =
         alloc?.NodeID === NodeID &&
         !isClientTerminal(alloc) &&
-        servicesOf(alloc).some((each) => each.Name === Name);
+        meshVersionsOfAlloc(alloc).some(({ service }) => service.Name === Name);
       if (!alloc || !node || !isOwn)
         throw new AppError(
           'denied',
@@ -69,37 +61,34 @@ export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
   ];
 }
 
-/** Returns the mesh services that a job still has. Instances of any other keep the callers that their own version allows. */
-function currentServiceNames(job: Job | undefined): ReadonlySet<string> {
-  const groups = job && job.Status !== 'dead' ? (job.TaskGroups ?? []) : [];
-  return new Set(groups.flatMap(meshServicesOf).map(({ Name }) => Name));
-}
-
 function nodeView(
   context: MeshContext,
   { NodeID, AllocIDs }: Args<typeof Mesh_GetNodeView>,
   { state, watch }: { readonly state: StateReader; readonly watch: WatchSet },
 ): MeshNodeView {
-  const local = new Map<string, Job[]>();
+  const defaultAllow = meshAllowsByDefault(context);
+  const sources = new Map<string, MeshSources>();
+  /** Allocations of one job version share their service's table. */
+  const tables = new Map<Service, MeshSources>();
   const called = new Set<string>();
-  for (const id of new Set(AllocIDs)) {
-    const alloc = state.alloc(id);
-    if (alloc?.NodeID !== NodeID || !alloc.Job) continue;
-    const { Namespace: namespace, Job: job } = alloc;
-    const current = currentServiceNames(state.job(namespace, job.ParentID || job.ID));
-    for (const service of servicesOf(alloc).filter(({ Connect }) => Connect?.SidecarService)) {
-      const key = meshKey({ namespace, name: service.Name });
-      local.set(key, [...(local.get(key) ?? []), ...(current.has(service.Name) ? [] : [job])]);
+  for (const allocId of new Set(AllocIDs)) {
+    const alloc = state.alloc(allocId);
+    if (alloc?.NodeID !== NodeID) continue;
+    // An in-place update changes the version that it runs.
+    watch.row('allocs', allocId);
+    const { Namespace: namespace } = alloc;
+    for (const version of meshVersionsOfAlloc(alloc)) {
+      const { service } = version;
+      if (!service.Connect?.SidecarService) continue;
+      const identity = { namespace, name: service.Name };
+      const table =
+        tables.get(service) ??
+        compileSources(intentionsFor(state, identity, { watch, version }), defaultAllow);
+      tables.set(service, table);
+      sources.set(meshInstanceKey({ allocId, identity: meshKey(identity) }), table);
       for (const upstream of upstreamsOf(service)) called.add(meshKey(upstreamIdentity(upstream, namespace)));
     }
   }
-  const defaultAllow = meshAllowsByDefault(context);
-  const sources = [...local].map(([key, stopping]) => {
-    return [
-      key,
-      compileSources(intentionsFor(state, splitMeshKey(key), { watch, stopping }), defaultAllow),
-    ] as const;
-  });
   return {
     Trust: meshTrust(state, context.clock.nowMs(), watch),
     Sources: Object.fromEntries(sources),

@@ -38,6 +38,11 @@ export class MeshPermissions {
     return this.#of?.principal.kind === 'anonymous' && !meshAllowsByDefault(this.#context);
   }
 
+  /** The allocation of the calling task, or undefined for any other caller. */
+  get allocId(): string | undefined {
+    return this.#of?.principal.kind === 'workload' ? this.#of.principal.id : undefined;
+  }
+
   /** Requires permission to hold a service's certificate. @throws AppError `denied` */
   requireIdentity(identity: MeshIdentity): void {
     const principal = this.#of?.principal;

@@ -13,6 +13,7 @@ import {
   type MeshProxyConfig,
   type MeshProxyReport,
   MeshTrafficTable,
+  meshInstanceKey,
   meshProxySetup,
   obtainMeshCredential,
   type SidecarPlan,
@@ -84,15 +85,21 @@ export class TestMeshProxy {
     this.process = this.#attach(['--no-warnings']);
   }
 
-  /** Serves each sidecar as an allocation of its own, with new certificates, and returns the problems. */
+  /** Serves each sidecar as an allocation of its own, with new certificates, and returns the problems. `Sources` may be keyed by identity alone. */
   async apply(ca: TestMeshCa, sidecars: readonly Partial<SidecarPlan>[], view: Partial<MeshNodeView>) {
     const plans = sidecars.map((each) => ({ identity: '', upstreams: [], exposed: [], ...each }));
     const allocs = new Map(plans.map((plan, i) => [`alloc-${i}`, { netns: '', sidecars: [plan] }]));
     const credentials = new Map(
       await Promise.all(plans.map(async ({ identity }) => [identity, await ca.issue(identity)] as const)),
     );
+    const Sources = Object.fromEntries(
+      plans.map(({ identity }, i) => {
+        const key = meshInstanceKey({ identity, allocId: `alloc-${i}` });
+        return [key, view.Sources?.[key] ?? view.Sources?.[identity] ?? {}];
+      }),
+    );
     this.process.set(
-      meshProxySetup(allocs, { Trust: ca.trust, Sources: {}, Endpoints: {}, ...view }, credentials),
+      meshProxySetup(allocs, { Trust: ca.trust, Endpoints: {}, ...view, Sources }, credentials),
     );
     return await this.process.applied();
   }

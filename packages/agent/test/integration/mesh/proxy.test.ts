@@ -108,6 +108,31 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     },
   );
 
+  await t.test('a caller that one version denies reaches the instances of another', async () => {
+    const both = [callees[0] ?? {}, { identity: 'a/db', inbound: { listen: at(broken), local: at(app) } }];
+    await callee.apply(ca, both, {
+      Sources: { 'a/db alloc-0': { '*': false }, 'a/db alloc-1': { 'a/web': true } },
+    });
+    const callBoth = (RuleSet: number) =>
+      caller.apply(ca, [{ identity: 'a/web', upstreams: [{ destination: 'a/db', listen: at(upstream) }] }], {
+        Endpoints: {
+          'a/db': [
+            { ...endpointAt(good), Weight: 100 },
+            { ...endpointAt(broken), RuleSet },
+          ],
+        },
+      });
+    await callBoth(0);
+    await assert.rejects(
+      buffer(dial()),
+      { code: 'ECONNRESET' },
+      'instances with equal rules are not all tried',
+    );
+    await callBoth(1);
+    for (let i = 0; i < 3; i++) assert.equal(String(await buffer(dial().end('ping'))), 'ping');
+    await Promise.all([serve(), call(good)]);
+  });
+
   await t.test('silent peers do not keep callers out', async () => {
     const silent = Array.from({ length: maxPendingHandshakes + 8 }, () => connect(good, '127.0.0.1'));
     await Promise.race(silent.map(closed));

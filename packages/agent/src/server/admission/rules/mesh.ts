@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
+import type { Job } from '@serai/api';
+import { parseIngressTags } from '#ingress';
 import { checkMeshJob, meshServicesOf } from '#mesh';
 import type { AdmissionRule } from '../rule.ts';
 
@@ -13,5 +15,18 @@ export const meshRule: AdmissionRule = {
             'connect blocks need the built-in catalog, which is disabled on the servers; the mesh of an external Consul is not supported',
           ],
         }
-      : checkMeshJob(job),
+      : checkJob(job),
 };
+
+function checkJob(job: Job): ReturnType<typeof checkMeshJob> {
+  const { errors, warnings } = checkMeshJob(job);
+  const misplaced = (job.TaskGroups ?? []).flatMap(meshServicesOf).flatMap(({ Name, Connect }) => {
+    const { publication, errors: problems } = parseIngressTags(Connect?.SidecarService?.Tags ?? null);
+    return publication || problems.length > 0
+      ? [
+          `service "${Name}": ingress tags have no effect in sidecar_service; move them to the service's own tags`,
+        ]
+      : [];
+  });
+  return { errors: [...errors, ...misplaced], warnings };
+}

@@ -79,6 +79,8 @@ export interface RawExecExposure {
   readonly submitters: readonly string[];
   /** Names of the nodes with raw_exec that its jobs can be placed on. */
   readonly nodes: readonly string[];
+  /** If the namespace denies new raw_exec jobs: the IDs of those that were submitted before and are not stopped. */
+  readonly remainingJobs?: readonly string[];
 }
 
 /** The severity of a finding in the cluster security audit. */

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks for ways in which a tenant or a local user gets more access than its policies grant.
 
-import { agentCheck, type CheckFinding, type ClusterFacts, type SecurityCheck } from '../check.ts';
+import {
+  agentCheck,
+  type CheckFinding,
+  type ClusterFacts,
+  type RawExecExposure,
+  type SecurityCheck,
+} from '../check.ts';
 
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;
@@ -15,6 +21,23 @@ export function abbreviateNames(names: readonly string[]): string {
 /** The command that disables raw_exec in a namespace and keeps its other settings. */
 export const disableRawExecCommand = (namespace: string): string =>
   `serai namespace inspect ${namespace} | jq '.Capabilities.DisabledTaskDrivers += ["raw_exec"]' | serai namespace apply -json -`;
+
+function rawExecFinding({ namespace, submitters, nodes, remainingJobs }: RawExecExposure): CheckFinding {
+  const where = `namespace ${namespace}`;
+  const who = abbreviateNames(submitters);
+  if (!remainingJobs)
+    return {
+      where,
+      what: `${who} can run raw_exec tasks on ${abbreviateNames(nodes)}`,
+      fix: disableRawExecCommand(namespace),
+    };
+  const jobs = abbreviateNames(remainingJobs.map((id) => JSON.stringify(id)));
+  return {
+    where,
+    what: `${who} can still control raw_exec tasks through earlier jobs: ${jobs}`,
+    fix: `change their driver, or stop each one: serai job stop -namespace=${namespace} <job>`,
+  };
+}
 
 const deleteToken = (accessorId: string): string => `serai consul acl token delete -id ${accessorId}`;
 
@@ -87,12 +110,7 @@ export const tenantChecks: readonly SecurityCheck[] = [
     severity: 'high',
     title: 'Only management tokens can run raw_exec tasks',
     why: "a raw_exec task runs without isolation as the agent's user, so its submitter controls the node",
-    find: ({ rawExecExposures = [] }) =>
-      rawExecExposures.map(({ namespace, submitters, nodes }) => ({
-        where: `namespace ${namespace}`,
-        what: `${abbreviateNames(submitters)} can run raw_exec tasks on ${abbreviateNames(nodes)}`,
-        fix: disableRawExecCommand(namespace),
-      })),
+    find: ({ rawExecExposures = [] }) => rawExecExposures.map(rawExecFinding),
   },
   {
     id: 'catalog-bootstrap',

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds who can run raw_exec tasks, and thereby control a node, without a management token.
 
+import type { ContextGrant, Job } from '@serai/api';
 import type { Acl } from '#acl';
 import { allowsDriver, allowsPool, isDriverUsable } from '#model';
 import { abbreviateNames, disableRawExecCommand, type RawExecExposure } from '#posture';
-import { isTokenExpired, rolesOf, type StateReader } from '#state';
+import { aclRoleByName, isTokenExpired, rolesOf, type StateReader } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
 
 type Reach = Omit<RawExecExposure, 'submitters'>;
@@ -25,8 +26,35 @@ function reachingNamespaces(state: StateReader): Reach[] {
   });
 }
 
+/**
+ * Namespaces that deny new raw_exec jobs but still have some. These keep running and being rescheduled, and their
+ * variables, artifacts and dispatch payloads decide what they run.
+ */
+function namespacesWithRemainingJobs(state: StateReader, reaching: readonly Reach[]): Reach[] {
+  const nodes = [...state.nodes()].filter((node) => isDriverUsable('raw_exec', node)).map(({ Name }) => Name);
+  if (nodes.length === 0) return [];
+  const reported = new Set(reaching.map(({ namespace }) => namespace));
+  const remaining = state
+    .jobs()
+    .filter((job) => !reported.has(job.Namespace) && !job.Stop && job.Status !== 'dead' && usesRawExec(job));
+  return [...Map.groupBy(remaining, ({ Namespace }) => Namespace)].map(([namespace, jobs]) => ({
+    namespace,
+    nodes,
+    remainingJobs: jobs.map(({ ID }) => ID),
+  }));
+}
+
+const usesRawExec = ({ TaskGroups }: Job): boolean =>
+  (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec'));
+
 const maySubmit = (acl: Acl, namespace: string): boolean =>
   acl.allows({ on: 'namespace', namespace, capability: 'submit-job' });
+
+/** Returns the names of the ACL policies that an invitation grants, directly or through roles. */
+export function grantedPolicies(state: StateReader, { Policies, Roles }: ContextGrant): string[] {
+  const ofRoles = (Roles ?? []).flatMap((name) => aclRoleByName(state, name)?.Policies ?? []);
+  return [...(Policies ?? []), ...ofRoles.map(({ Name }) => Name)];
+}
 
 /** Everyone who holds policies or can get them by logging in, with the names of those policies. */
 function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [string, readonly string[]]> {
@@ -37,6 +65,9 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
     const name = `token ${token.AccessorID.slice(0, 8)}${token.Name ? ` ${JSON.stringify(token.Name)}` : ''}`;
     yield [name, [...(token.Policies ?? []), ...ofRoles]];
   }
+  for (const { Grant, Expires } of state.list('joinTokens'))
+    if (Grant && Date.parse(Expires) > nowMs)
+      yield [`invitation of ${Grant.Name}`, grantedPolicies(state, Grant)];
   const policies = [...state.list('aclPolicies')];
   for (const { Name, JobACL } of policies) if (JobACL?.Namespace) yield [`tasks with policy ${Name}`, [Name]];
   for (const { AuthMethod, BindType, BindName } of state.list('aclBindingRules')) {
@@ -54,7 +85,8 @@ function* policyHolders(state: StateReader, nowMs: number): Generator<readonly [
 
 /** Lists the namespaces in which callers without a management token can run raw_exec tasks, with the nodes and callers. */
 export function rawExecExposures(state: StateReader, nowMs: number): RawExecExposure[] {
-  const reaching = reachingNamespaces(state);
+  const open = reachingNamespaces(state);
+  const reaching = [...open, ...namespacesWithRemainingJobs(state, open)];
   if (reaching.length === 0) return [];
   const aclCache = new AclCache();
   const holders = Map.groupBy(policyHolders(state, nowMs), ([, policies]) => aclCache.of(state, policies));

@@ -4,7 +4,7 @@
 import { ACLToken, type ContextGrant, make } from '@serai/api';
 import { AppError } from '#base';
 import { aclRoleByName, aclToken, isTokenExpired, type StateReader } from '#state';
-import { rawExecWarnings } from '../acl/raw-exec.ts';
+import { grantedPolicies, rawExecWarnings } from '../acl/raw-exec.ts';
 import { admitToken } from '../acl/token.ts';
 import type { PkiContext } from './context.ts';
 
@@ -44,10 +44,7 @@ export function checkContextGrant(context: PkiContext, grant: ContextGrant): rea
   ];
   if (missing.length > 0) throw new AppError('invalid', `there is no ACL ${missing.join(', ')}`);
   contextToken(context, { id: '', grant });
-  const ofRoles = roles.flatMap((name) =>
-    (aclRoleByName(state, name)?.Policies ?? []).map(({ Name }) => Name),
-  );
-  return rawExecWarnings(state, 'This invitation', [...policies, ...ofRoles]);
+  return rawExecWarnings(state, 'This invitation', grantedPolicies(state, grant));
 }
 
 /**

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CatalogACL_Bootstrap, DriverInfo, make } from '@serai/api';
-import { aclCluster, mockNode } from '#testing';
+import { aclCluster, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing';
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../consul/acl/token-writes.ts';
 import { catalogFacts } from './catalog-facts.ts';
@@ -44,6 +44,14 @@ test('raw_exec is reported for exactly the namespaces in which a tenant can reac
   assert.match(await apply('wide', wide), /^Policy "wide" allows raw_exec tasks .* node n1\./);
   assert.deepEqual(exposed(), [], 'nobody holds the policy yet');
   assert.match((await token('wide')).Warnings?.join() ?? '', /^This token allows raw_exec/);
+  assert.deepEqual(exposed(), ['default', 'open', 'pool-all']);
+
+  const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Driver: 'raw_exec' })] })];
+  const earlier = mockJob({ Namespace: 'disabled', ID: 'earlier', Status: 'running', TaskGroups });
+  await context.writes.write('setup', (tx) => tx.put('jobs', earlier));
+  const remaining = rawExecExposures(cluster.state, context.clock.nowMs()).at(-1);
+  assert.deepEqual([remaining?.namespace, remaining?.remainingJobs], ['disabled', ['earlier']]);
+  await context.writes.write('setup', (tx) => tx.put('jobs', { ...earlier, Stop: true }));
   assert.deepEqual(exposed(), ['default', 'open', 'pool-all']);
 });
 

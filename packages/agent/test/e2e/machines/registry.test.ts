@@ -140,6 +140,7 @@ async function invitations({ server, client, red, blue }: Cluster): Promise<void
     const line = (await server.ok(['context', 'invite', `-policy=${name}`, name]))
       .trim()
       .replace(/^serai /, '');
+    assert.match(await server.ok(['join-token', 'list']), new RegExp(` ${name}: policy ${name}$`, 'm'));
     assert.match(await tenant.ok(line), /https:\/\/10\.77\.0\.1:4646/);
     return line;
   };

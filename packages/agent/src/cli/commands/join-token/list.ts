@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { type ContextGrant, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -26,12 +26,25 @@ export const command: Command = {
       token.NodeName || '*',
       token.NodePool || '*',
       formatUntil(Date.parse(token.Expires), nowMs),
+      token.Grant ? grantText(token.Grant) : '-',
     ]);
     context.ui.output(
       rows.length === 0
         ? 'No join tokens found'
-        : formatList([['ID', 'Role', 'Uses Left', 'Node Name', 'Node Pool', 'Expires'], ...rows]),
+        : formatList([
+            ['ID', 'Role', 'Uses Left', 'Node Name', 'Node Pool', 'Expires', 'Invitation'],
+            ...rows,
+          ]),
     );
     return 0;
   },
 };
+
+/** Returns whom an invitation is for and what it grants: `alice: policy dev, role ops`. */
+function grantText({ Name, Management, Policies, Roles }: ContextGrant): string {
+  const granted = [
+    ...(Policies ?? []).map((name) => `policy ${name}`),
+    ...(Roles ?? []).map((name) => `role ${name}`),
+  ];
+  return `${Name}: ${Management ? 'management' : granted.join(', ')}`;
+}

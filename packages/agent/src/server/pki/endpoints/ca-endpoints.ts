@@ -60,7 +60,7 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
     const why = { at: at.nowIso, reason };
     if (Serial !== '') return revokeSerial(tx, normalSerial(Serial), why);
     if (!findCertSubject(tx, role, name) && certificatesOf(tx, role, name).length === 0)
-      throw unknownHolder(role, name);
+      throw unknownHolder(tx, role, name);
     const revoked = revokeCertSubject(tx, role, name, why);
     if (role === 'client') expelNode(tx, name, at);
     return revoked;
@@ -110,8 +110,17 @@ const normalSerial = (serial: string): string =>
     .toUpperCase()
     .replace(/^0+(?=.)/, '');
 
-const unknownHolder = (role: string, name: string): AppError =>
-  new AppError('not-found', `${role} ${name} has no certificate of this cluster's CA: see "serai cert list"`);
+/** The holder of an invited user's certificate has a suffix after the user's name, so the error suggests it. */
+function unknownHolder(tx: Tx, role: string, name: string): AppError {
+  const similar = tx
+    .list('pkiCertificates')
+    .find((row) => row.Role === role && row.Holder.startsWith(`${name}.`));
+  const advice = similar ? `did you mean ${role}/${similar.Holder}? See` : 'see';
+  return new AppError(
+    'not-found',
+    `${role}/${name} is not the holder of a certificate of this cluster's CA: ${advice} "serai cert list"`,
+  );
+}
 
 /** Marks a revoked node as down, so that its allocations are rescheduled. */
 function expelNode(tx: Tx, nodeId: string, at: Stamp): void {

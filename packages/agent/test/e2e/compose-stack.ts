@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -26,7 +26,7 @@ x-service: &base
 services:
   db:
     <<: *base
-    command: ["sh", "-c", "exec busybox nc -ll -p 5432 -e cat /run/secrets/password"]
+    command: ["sh", "-c", "echo row > /data/rows; exec busybox nc -ll -p 5432 -e cat /run/secrets/password"]
     secrets: [password]
     volumes: [data:/data]
     healthcheck:
@@ -34,7 +34,10 @@ services:
       interval: 1s
   cache:
     <<: *base
-    command: sh -c "exec busybox nc -ll -p 6379 -e echo warm"
+    command: sh -c "exec busybox nc -ll -p 6379 -e echo \${CACHE_TOKEN}"
+    healthcheck:
+      test: ["CMD", "sh", "-c", "busybox nc 127.0.0.1 6379 < /dev/null | busybox grep -x '\${CACHE_TOKEN}'"]
+      interval: 1s
   api:
     <<: *base
     environment:
@@ -48,11 +51,13 @@ services:
   front:
     <<: *base
     command: ["sh", "-c", "exec busybox nc -ll -p 80 -e busybox nc api 3000"]
-    ports: ["18080:80"]
+    ports: ["127.0.0.1:18080:80"]
     depends_on: [api]
   worker:
     <<: *base
-    command: ["sh", "-c", "while :; do echo tick; sleep 1; done"]
+    command: ["sh", "-c", "until busybox cat /data/rows; do sleep 1; done"]
+    restart: "no"
+    volumes: ["data:/data:ro"]
 secrets:
   password:
     file: ./password.txt
@@ -60,9 +65,9 @@ volumes:
   data:
 `;
 
-async function answerOf(port: number): Promise<string> {
+async function answerOf(port: number, host = '127.0.0.1'): Promise<string> {
   let text = '';
-  const socket = connect(port, '127.0.0.1');
+  const socket = connect(port, host);
   socket.on('error', () => {});
   socket.on('data', (data) => {
     text += data.toString();
@@ -73,24 +78,40 @@ async function answerOf(port: number): Promise<string> {
 
 test('a stack of five services runs, and they find each other', async (t) => {
   const stage = new Stage(t);
-  const hcl = `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n  }\n}\n`;
+  const hcl = `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n    volumes { enabled = true }\n  }\n}\nclient {\n  host_network "loopback" { cidr = "127.0.0.1/32" }\n}\n`;
   const agent = await stage.agent({ name: 'agent', address: '127.0.0.1', hcl });
   await agent.ready();
   const secret = stage.file('password.txt', 's3cret');
+  stage.file('.env', 'CACHE_TOKEN=warm');
   const file = join(stage.directory, 'five.nomad.hcl');
   const { stdout, stderr } = await agent.serai(`import compose ${stage.file('compose.yaml', compose)}`);
   const told = `${stdout}${stderr}`;
-  // what it says has to be done before
-  assert.match(told, /serai var put nomad\/jobs\/five password=@/);
-  await agent.ok(`var put nomad/jobs/five password=@${secret}`);
-  const [, spec = '', name = ''] = /printf '(.+)' '(.+)' \| serai volume create -/.exec(told) ?? [];
-  const volume = spec.replaceAll('\\n', '\n').replace('%s', name);
-  await agent.ok(`volume create ${stage.file('data.hcl', volume)}`);
+  assert.match(told, /volumes \{ enabled = true \} in the config of plugin "docker", for db, worker/);
+  assert.match(told, /host_network "loopback" \{ cidr = "127.0.0.1\/32" \}/);
+  assert.doesNotMatch(told + readFileSync(file, 'utf8'), /warm|s3cret/);
+  const values = join(stage.directory, 'five.secrets.json');
+  assert.equal(statSync(values).mode & 0o777, 0o600);
+  assert.ok(told.includes(`serai var put nomad/jobs/five @five.secrets.json password=@${secret}`), told);
+
+  // Without the item "password", the database must not start.
+  await agent.ok(`var put nomad/jobs/five @${values}`);
+  await agent.ok(`job run -detach ${file}`);
+  const failed = await agent.alloc('five', 'failed');
+  assert.match(await agent.ok(`alloc status ${failed.ID}`), /no entry for key "password"/);
+  await agent.ok('job stop -purge five');
+
+  await agent.ok(`var put -force nomad/jobs/five @${values} password=@${secret}`);
   await agent.ok(`job run -detach ${file}`);
   await eventually('the answer of all of them', waitTimeoutMs, async () =>
     (await answerOf(18_080)) === 'hello\ns3cretwarm\n' ? true : undefined,
   );
+  assert.equal(await answerOf(18_080, '127.0.0.2'), '', 'the port is closed on other addresses');
   const { ID } = await agent.alloc('five', 'running');
-  assert.match(await agent.ok(`alloc logs ${ID} worker`), /^tick$/m);
+  await eventually('both checks to pass', waitTimeoutMs, async () =>
+    (await agent.ok(`alloc checks ${ID}`)).match(/success/g)?.length === 2 ? true : undefined,
+  );
+  await eventually('the output of the one-off service', waitTimeoutMs, async () =>
+    /^row$/m.test((await agent.serai(`alloc logs ${ID} worker`)).stdout) ? true : undefined,
+  );
   await agent.ok('job stop -purge five');
 });

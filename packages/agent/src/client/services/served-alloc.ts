@@ -20,7 +20,10 @@ export interface ServedTask {
   readonly state: TaskState;
   readonly isRunning: boolean;
   restart(reason: string, options: { readonly failure: boolean }): void;
-  exec(options: { readonly command: readonly string[] }): Promise<ExecSession>;
+  exec(options: {
+    readonly command: readonly string[];
+    readonly interpolates: boolean;
+  }): Promise<ExecSession>;
   network(): Promise<DriverNetwork | string>;
   readonly neverHasNetwork: string | undefined;
   addEvent(event: TaskEventDraft): void;
@@ -68,7 +71,7 @@ export function servedAlloc(parts: ServedAllocDependencies): ServedAlloc {
     runScript: async (name, command, signal) => {
       const task = tasks.get(name);
       if (!task?.isRunning) throw new AppError('unavailable', `task ${JSON.stringify(name)} is not running`);
-      return await scriptResult(await task.exec({ command }), signal);
+      return await scriptResult(await task.exec({ command, interpolates: true }), signal);
     },
   };
 }

@@ -15,9 +15,13 @@ import type {
   TaskStart,
 } from '#drivers';
 import type { DriverTaskRecord } from '../store/alloc-record.ts';
+import { interpolateValue } from '../task/interpolate.ts';
 
 /** What to run in a task, and whether in a terminal. */
-export type ExecCommand = Pick<TaskExec, 'command' | 'terminal'>;
+export type ExecCommand = Pick<TaskExec, 'command' | 'terminal'> & {
+  /** Replaces `${NAME}` in the command from the running task's environment, which includes that of its templates. */
+  readonly interpolates?: boolean;
+};
 
 /** Controls a task's process through its driver. */
 export class TaskProcess {
@@ -126,7 +130,12 @@ export class TaskProcess {
     // Never fall back to the agent's user.
     if (!this.setup)
       throw new AppError('unavailable', 'the user and environment of the task are unknown; restart it first');
-    return await driver.exec(id, { ...this.setup, ...options, paths });
+    const { interpolates, ...exec } = options;
+    const { env } = this.setup;
+    const command = interpolates
+      ? interpolateValue(exec.command, (name) => (Object.hasOwn(env, name) ? env[name] : undefined))
+      : exec.command;
+    return await driver.exec(id, { ...this.setup, ...exec, command, paths });
   }
 
   async stats(): Promise<TaskResourceUsage | undefined> {

@@ -16,13 +16,23 @@ import { commandWords, portMappings } from './values.ts';
 
 const files: Readonly<Record<string, string>> = {
   './site.conf': 'listen ${port};\n{{ x }}\n',
+  './start.sh': '#!/bin/sh\nexec app\n',
+  './acme.json': '{}',
+  './private.txt': 'only for root',
+  './tls.pem': '-----BEGIN PRIVATE KEY-----',
   './base.yaml': 'services: { app: { image: a:1, ports: ["1:1"] } }',
+};
+
+const modes: Readonly<Record<string, number>> = {
+  './start.sh': 0o755,
+  './private.txt': 0o600,
+  './www': 0o755,
 };
 
 function convert(
   text: string,
   values: Readonly<Record<string, string>> = {},
-  profiles: readonly string[] = [],
+  { profiles = [], allowEgress = false }: { profiles?: readonly string[]; allowEgress?: boolean } = {},
 ): ConvertedStack & { readonly job: Job } {
   const missing: string[] = [];
   const file = readCompose({
@@ -32,10 +42,19 @@ function convert(
     profiles,
     readFile: (path) => files[path] ?? assert.fail(path),
   });
-  const stack = convertStack(file, 'stack', {
-    absolute: (path) => path.replace(/^\./, '/srv'),
-    textFile: (path) => files[path],
-    envFile: (path) => (path === 'app.env' ? { FROM_FILE: '1' } : undefined),
+  const stack = convertStack(file, {
+    job: 'stack',
+    project: 'shop',
+    hostname: 'here',
+    secretsFile: 'stack.secrets.json',
+    allowEgress,
+    files: {
+      absolute: (path) => path.replace(/^\./, '/srv'),
+      localFile: (path) =>
+        files[path] || modes[path] ? { text: files[path], mode: modes[path] ?? 0o644 } : undefined,
+      envFile: (path) => (path === 'app.env' ? { FROM_FILE: '1' } : undefined),
+      variable: (name) => values[name],
+    },
   });
   const source = {
     source: stack.hcl,
@@ -96,7 +115,7 @@ services:
   assert.deepEqual([a?.User, a?.RestartPolicy?.Attempts, a?.RestartPolicy?.Mode], ['1000', 5, 'fail']);
   assert.equal(b?.Config?.['image'], 'a:1');
   assert.match(remarks.join('\n'), /c: left out, since it belongs to another profile/);
-  assert.equal(tasksOf(convert(text, {}, ['debug']).job).length, 3);
+  assert.equal(tasksOf(convert(text, {}, { profiles: ['debug'] }).job).length, 3);
 });
 
 test('files, secrets and volumes come along, as text that nothing in it can break', () => {
@@ -116,9 +135,13 @@ configs: { motd: { content: "%{ if }\\n" } }
     web?.Templates?.map(({ EmbeddedTmpl }) => EmbeddedTmpl),
     [files['./site.conf'], '%{ if }\n', '{{ with nomadVar "nomad/jobs/stack" }}{{ .key }}{{ end }}'],
   );
-  assert.equal(job.TaskGroups?.[0]?.Volumes?.['data']?.Source, 'stack-data');
+  assert.deepEqual(web?.Config?.['mount'], [
+    { type: 'volume', source: 'shop_data', target: '/data' },
+    { type: 'volume', target: '/cache' },
+  ]);
   assert.match(before.join('\n'), /serai var put nomad\/jobs\/stack key=@key.txt/);
-  assert.match(before.join('\n'), /serai volume create -/);
+  const [constraint] = job.TaskGroups?.[0]?.Constraints ?? [];
+  assert.deepEqual([constraint?.LTarget, constraint?.RTarget], ['${attr.unique.hostname}', 'here']);
   assert.match(remarks.join('\n'), /\.\/www stays on this machine/);
 });
 
@@ -129,17 +152,18 @@ services:
     image: w:1
     volumes: ["data:/data"]
     secrets: [key, token]
-volumes: { data: { name: "a'; echo broken; '$$(echo broken)\\"%s" } }
+volumes: { data: { external: true, name: "a'; echo broken; '$$(echo broken)\\"%s" } }
 secrets:
   key: { file: "my key; echo broken.txt" }
   token: { environment: "A; echo broken" }
 `);
-  const script = `serai() { printf '[%s]' "$@"; test "$1" = var || cat; echo; }\n${before.join('\n')}\n`;
-  const told = execFileSync('sh', ['-c', script], { encoding: 'utf8' });
-  assert.doesNotMatch(told, /^broken/m);
-  assert.match(told, /name = "a'; echo broken; '\$\(echo broken\)\\"%s"/);
-  assert.match(told, /\[key=@my key; echo broken\.txt\]/);
-  assert.match(told, /\[token=…\]/);
+  const script = `serai() { printf '[%s]' "$@"; }\ndocker() { serai "$@" >&3; }\nexec 3>&1\n${before.join('\n')}\n`;
+  const told = execFileSync('sh', ['-c', `token=t\n${script}`], { encoding: 'utf8' });
+  assert.equal(
+    told,
+    `[volume][inspect][a'; echo broken; '$(echo broken)"%s][var][put][nomad/jobs/stack][key=@my key; echo broken.txt][token=t]`,
+  );
+  assert.throws(() => execFileSync('sh', ['-c', script], { stdio: 'pipe' }), /set it to the secret/);
 });
 
 test('what can not share a network gets a group of its own, and is told', () => {
@@ -159,7 +183,7 @@ services:
       ['d', 1],
     ],
   );
-  assert.equal(remarks.length, 3);
+  assert.equal(remarks.filter((text) => text.includes('a group of its own')).length, 3);
 });
 
 test('what would go wrong in one network, or on another disk, is told', () => {
@@ -178,18 +202,172 @@ volumes: { data: { driver_opts: { type: nfs, device: ":/x" } } }
   assert.ok((migrate?.RestartPolicy?.Attempts ?? 0) > 10, 'it begins together with the database');
   assert.deepEqual([app?.Lifecycle, front?.Lifecycle], [null, null], 'they begin once it is done');
   assert.deepEqual(db?.Config?.['mount'], [
+    {
+      type: 'volume',
+      source: 'shop_data',
+      target: '/data',
+      volume_options: [{ driver_config: [{ options: [{ type: 'nfs', device: ':/x' }] }] }],
+    },
     { type: 'tmpfs', target: '/run', tmpfs_options: [{ size: 64 * 2 ** 20 }] },
   ]);
+  for (const start of [
+    'migrate: starts together',
+    'front: starts together',
+    'other: has the image of db',
+    'db: the option "mode=1777" of /run is left out',
+    'the network proxy of other stacks is not joined',
+  ])
+    assert.ok(
+      remarks.some((text) => text.startsWith(start)),
+      start,
+    );
+});
+
+test('secrets stay out of the job and the notes, and one command stores them all', () => {
+  const { job, hcl, secrets, before, remarks } = convert(
+    `
+services:
+  a:
+    image: a
+    command: ["serve", "--auth=\${API_TOKEN}"]
+    environment: [DB_PASSWORD, DB_USER, "URL=pg://u:hunter3@db/x", "DSN=u/\${API_TOKEN}", DB_PASSWORD_FILE=/x]
+    secrets: [a-b, a_b]
+  b: { image: b, environment: { DB_PASSWORD: hunter4 } }
+secrets: { a-b: { file: one }, a_b: { file: two } }
+`,
+    { DB_PASSWORD: 'hunter1', API_TOKEN: 'hunter2', DB_USER: 'shop' },
+  );
+  assert.doesNotMatch([hcl, ...before, ...remarks].join('\n'), /hunter/);
+  assert.deepEqual(before, ['serai var put nomad/jobs/stack @stack.secrets.json a_b=@one a_b_2=@two']);
+  assert.deepEqual(JSON.parse(secrets ?? '').Items, {
+    DB_PASSWORD: 'hunter1',
+    URL: 'pg://u:hunter3@db/x',
+    DSN: 'u/hunter2',
+    COMPOSE_API_TOKEN: 'hunter2',
+    DB_PASSWORD_2: 'hunter4',
+  });
+  const [a] = tasksOf(job);
+  assert.deepEqual(a?.Env, { DB_USER: 'shop', DB_PASSWORD_FILE: '/x' });
+  assert.deepEqual(a?.Config?.['args'], ['--auth=${COMPOSE_API_TOKEN}']);
   assert.deepEqual(
-    remarks.map((text) => text.split(/[,:] /)[0]),
+    a?.Templates?.map(({ ErrMissingKey }) => ErrMissingKey),
+    [true, true, true],
+  );
+});
+
+test('writable and private files remain bind mounts, and embedded files keep their mode', () => {
+  const { job } = convert(`
+services:
+  a: { image: a, volumes: ["./acme.json:/a", "./start.sh:/s:ro", "./private.txt:/p:ro", "./tls.pem:/k:ro,z"] }
+`);
+  const [a] = tasksOf(job);
+  assert.deepEqual(a?.Config?.['volumes'], [
+    '/srv/acme.json:/a',
+    'local/s:/s:ro',
+    '/srv/private.txt:/p:ro',
+    '/srv/tls.pem:/k:ro,z',
+  ]);
+  assert.deepEqual(
+    a?.Templates?.map(({ Perms }) => Perms),
+    ['0755'],
+  );
+});
+
+test('closed ports and networks stay closed', () => {
+  const { job, hostNetworks } = convert(`
+services:
+  a: { image: a, ports: ["127.0.0.1:15432:5432", "53:53/tcp", "53:53/udp", "8091:80", "8092:80"] }
+  b: { image: b, networks: [back], ports: ["1:1"] }
+  c: { image: c, network_mode: none }
+  d: { image: d, network_mode: "service:c" }
+networks: { back: { internal: true } }
+`);
+  assert.deepEqual(
+    job.TaskGroups?.map(({ Networks, Tasks }) => [
+      Tasks?.map(({ Name }) => Name).join(),
+      Networks?.[0]?.Mode,
+      (Networks?.[0]?.ReservedPorts ?? []).map(({ Value, HostNetwork }) => `${HostNetwork}:${Value}`),
+    ]),
     [
-      'migrate',
-      'front',
-      'other',
-      'the volume data has driver options (type',
-      'the network proxy of other stacks is not joined',
+      ['a', 'bridge', ['loopback:15432', 'default:53', 'default:8091', 'default:8092']],
+      ['b', 'none', []],
+      ['c,d', 'none', []],
     ],
   );
+  assert.deepEqual([...hostNetworks], [['loopback', '127.0.0.1/32']]);
+  const mixed = `
+services:
+  web: { image: w, networks: [front, back] }
+  db: { image: d, networks: [back], ports: ["5432:5432"] }
+networks: { front: , back: { internal: true } }
+`;
+  assert.throws(() => convert(mixed), /db: only on internal networks.*-open-internal-networks/);
+  assert.doesNotMatch(convert(mixed, {}, { allowEgress: true }).hcl, /5432/);
+  assert.throws(
+    () => convert('services: { a: { image: a, network_mode: "container:vpn" } }'),
+    /cannot be converted/,
+  );
+});
+
+test('host names, DNS, links, scripts and an empty entrypoint are carried over', () => {
+  const { job, remarks } = convert(`
+services:
+  a: { image: a, hostname: mq1, dns: 10.0.0.2, links: ["b:database"], entrypoint: [], command: [sh, -c, "a\\nb\\n"] }
+  b: { image: b, hostname: other }
+`);
+  const [network] = job.TaskGroups?.[0]?.Networks ?? [];
+  assert.deepEqual([network?.Hostname, network?.DNS?.Servers], ['mq1', ['10.0.0.2']]);
+  const [a] = tasksOf(job);
+  assert.deepEqual(a?.Config?.['entrypoint'], ['sh', '-c', 'a\nb\n']);
+  assert.deepEqual(a?.Config?.['extra_hosts'], ['b:127.0.0.1', 'other:127.0.0.1', 'database:127.0.0.1']);
+  assert.match(remarks.join('\n'), /b: "hostname" is mq1/);
+});
+
+test('every key that is not converted is reported, at any depth', () => {
+  const { remarks } = convert(`
+models: { m: { model: x } }
+services:
+  a:
+    image: a
+    x-own: 1
+    platform: linux/arm64
+    future_key: 1
+    deploy: { replicas: 1, placement: { constraints: [x] } }
+    ports: [{ target: 80, mode: host }]
+    networks: { n: { ipv4_address: 10.0.0.9 } }
+networks: { n: { driver: macvlan } }
+`);
+  assert.deepEqual(
+    remarks.flatMap((text) => /"(.*)" is left out$/.exec(text)?.[1] ?? []),
+    [
+      'platform',
+      'future_key',
+      'deploy.placement',
+      'ports.0.mode',
+      'networks.n.ipv4_address',
+      'networks.n.driver',
+      'models',
+    ],
+  );
+});
+
+test('checks restart nothing, a reservation is no limit, and a one-off service may exit', () => {
+  const { job, remarks } = convert(`
+services:
+  db: { image: d, restart: always, mem_reservation: 32m, healthcheck: { test: "true" } }
+  seed: { image: s, restart: "no", depends_on: [db], mem_reservation: 32m, mem_limit: 1g }
+`);
+  const [db, seed] = tasksOf(job);
+  assert.deepEqual(
+    db?.Services?.[0]?.Checks?.map(({ CheckRestart }) => CheckRestart),
+    [null],
+  );
+  assert.deepEqual([db?.Resources?.MemoryMB, seed?.Resources?.MemoryMB], [512, 1024]);
+  assert.deepEqual(
+    [db?.Lifecycle, seed?.Lifecycle?.Hook, seed?.Lifecycle?.Sidecar],
+    [null, 'poststart', false],
+  );
+  assert.match(remarks.join('\n'), /db: is killed above 512 MB/);
 });
 
 test('mistakes name their place, and what is built says how', () => {
@@ -215,7 +393,7 @@ test('variables have defaults, errors and replacements, nested too', () => {
   };
   for (const [text, wanted] of Object.entries(cases)) assert.equal(interpolate(text, scope), wanted, text);
   assert.throws(() => interpolate('${A', scope), /not closed/);
-  assert.throws(() => interpolate('5$', scope), /write \$\$/);
+  assert.equal(interpolate('^a$|$1 5$', scope), '^a$|$1 5$');
 });
 
 test('files of variables as people write them', () => {

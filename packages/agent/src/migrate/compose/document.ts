@@ -38,6 +38,10 @@ export interface ComposeFile {
   readonly networks: YamlMapping;
   /** The services that belong only to other profiles. */
   readonly leftOut: readonly string[];
+  /** The top-level keys that are not part of this object, except `version` and extensions. */
+  readonly otherKeys: readonly string[];
+  /** The variables that were interpolated, with their values. */
+  readonly expanded: readonly (readonly [name: string, value: string])[];
 }
 
 /** The source of a Compose file and what is needed to resolve it. */
@@ -52,7 +56,13 @@ interface ComposeInput {
 }
 
 /** Parses and resolves a Compose file. @throws AppError `invalid` with the location */
-export function readCompose(input: ComposeInput): ComposeFile {
+export function readCompose(source: ComposeInput): ComposeFile {
+  const expanded = new Map<string, string>();
+  const onExpand = (name: string, text: string): void => {
+    if (!expanded.has(name)) charge(sizePerValue + name.length + text.length);
+    expanded.set(name, text);
+  };
+  const input = { ...source, scope: { ...source.scope, onExpand } };
   let left = maxExpandedSize;
   const charge = (size: number): void => {
     left -= size;
@@ -86,6 +96,10 @@ export function readCompose(input: ComposeInput): ComposeFile {
     secrets: mappingOf(top['secrets']),
     networks: mappingOf(top['networks']),
     leftOut: whole.flatMap(([name, service]) => (isWanted(service) ? [] : [name])),
+    otherKeys: Object.keys(top).filter(
+      (key) => !/^(x-.*|version|name|services|volumes|configs|secrets|networks)$/.test(key),
+    ),
+    expanded: [...expanded],
   };
 }
 

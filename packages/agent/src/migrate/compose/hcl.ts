@@ -60,7 +60,10 @@ export function writeHcl(nodes: readonly HclNode[], indent = ''): string {
 function valueText(value: HclValue, indent: string): string {
   if (typeof value === 'string') return textOf(value);
   if (typeof value !== 'object') return String(value);
-  if (Array.isArray(value)) return `[${value.map((item: HclValue) => valueText(item, indent)).join(', ')}]`;
+  // A heredoc's end marker cannot be followed by a comma or bracket.
+  const itemText = (item: HclValue): string =>
+    typeof item === 'string' ? quoteHcl(item) : valueText(item, indent);
+  if (Array.isArray(value)) return `[${value.map(itemText).join(', ')}]`;
   const inner = `${indent}  `;
   const entries = Object.entries(value).map(([key, item]) => {
     const name = /^[A-Za-z_]\w*$/.test(key) ? key : quoteHcl(key);
@@ -72,7 +75,7 @@ function valueText(value: HclValue, indent: string): string {
 const literal = (text: string): string => text.replaceAll('${', () => '$${').replaceAll('%{', '%%{');
 
 /** Quotes a string as an HCL literal, escaping interpolation. */
-export function quoteHcl(text: string): string {
+function quoteHcl(text: string): string {
   // HCL accepts JSON's escapes.
   return literal(JSON.stringify(text));
 }

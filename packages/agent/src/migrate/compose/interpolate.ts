@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compose interpolation: $NAME and ${NAME}, with a default (:-, -), an error (:?, ?) or a replacement (:+, +), which may
-// nest. $$ is a literal dollar sign.
+// nest. $$, or a $ that no name follows, is a literal dollar sign.
 
 import { AppError } from '#base';
 
@@ -14,6 +14,8 @@ export interface Interpolation {
   readonly values: Readonly<Record<string, string | undefined>>;
   /** Called for a variable without a value or default, which expands to an empty string. */
   readonly onMissing: (name: string) => void;
+  /** Called with the text that each variable expands to. */
+  readonly onExpand?: (name: string, text: string) => void;
 }
 
 /** Expands the Compose variables in a string. @throws AppError `invalid` */
@@ -37,13 +39,8 @@ export function interpolate(text: string, scope: Interpolation, depth = 0): stri
       at = end + 1;
     } else {
       const name = /^[A-Za-z_]\w*/.exec(text.slice(at + 1))?.[0];
-      if (name === undefined)
-        throw new AppError(
-          'invalid',
-          `a single $ in ${JSON.stringify(text.slice(0, 100))}: write $$ for a dollar`,
-        );
-      out += textOf(name, scope);
-      at += 1 + name.length;
+      out += name === undefined ? '$' : textOf(name, scope);
+      at += 1 + (name?.length ?? 0);
     }
     if (out.length > maxValueLength)
       throw new AppError(
@@ -70,7 +67,11 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   const value = variable(scope.values, name);
   const isSet = operator.startsWith(':') ? (value ?? '') !== '' : value !== undefined;
   const other = (): string => interpolate(rest, scope, depth + 1);
-  if (operator.endsWith('-')) return isSet ? (value ?? '') : other();
+  if (operator.endsWith('-')) {
+    const text = isSet ? (value ?? '') : other();
+    scope.onExpand?.(name, text);
+    return text;
+  }
   if (operator.endsWith('+')) return isSet ? other() : '';
   if (operator.endsWith('?') && !isSet)
     throw new AppError('invalid', `the variable ${name} is needed: ${other() || 'it has no value'}`);
@@ -82,8 +83,9 @@ function variable(values: Interpolation['values'], name: string): string | undef
   return Object.hasOwn(values, name) ? values[name] : undefined;
 }
 
-function textOf(name: string, { values, onMissing }: Interpolation): string {
+function textOf(name: string, { values, onMissing, onExpand }: Interpolation): string {
   const value = variable(values, name);
   if (value === undefined) onMissing(name);
+  else onExpand?.(name, value);
   return value ?? '';
 }

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task.
 
-import { AppError } from '#base';
+import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
+import { composeRestart } from './lifecycle.ts';
 import type { ServiceContext } from './service-context.ts';
 import {
   commandWords,
   isYamlMapping,
-  keyValuePairs,
+  isYamlTrue,
   mappingOf,
   scalarString,
   sizeInBytes,
   stringList,
+  stringMap,
   type YamlMapping,
 } from './values.ts';
 
@@ -22,19 +24,11 @@ const defaultCpuMhz = 100;
 /** The MHz that one Compose CPU corresponds to. */
 const cpuMhz = 1_000;
 
-/** The service keys that are converted or irrelevant to a job. */
-const known: ReadonlySet<string> = new Set(
-  `image build command entrypoint environment env_file user working_dir hostname container_name ports expose volumes tmpfs
-configs secrets healthcheck depends_on restart deploy scale networks network_mode profiles extra_hosts cap_add cap_drop
-privileged devices sysctls ulimits shm_size init read_only security_opt labels logging stop_signal stop_grace_period tty
-stdin_open pid ipc group_add mem_limit mem_reservation cpus cpu_shares pull_policy platform dns dns_search links
-external_links attach develop annotations pids_limit userns_mode runtime`.split(/\s+/),
-);
-
 /** Converts a Compose service to the HCL of a Docker task. */
 export function convertService(name: string, service: YamlMapping, conversion: ServiceContext): HclNode {
-  for (const key of Object.keys(service))
-    if (!known.has(key) && !key.startsWith('x-')) conversion.remark(`"${key}" is left out`);
+  const environment = new ServiceEnvironment(service, conversion);
+  const container = containerOf(service, conversion, environment);
+  const check = checkOf(name, service, { ...conversion, environment });
   const files = mountedFiles(service, conversion);
   const stop = scalarString(service['stop_grace_period']);
   return block(
@@ -46,47 +40,78 @@ export function convertService(name: string, service: YamlMapping, conversion: S
       ...attribute('kill_signal', scalarString(service['stop_signal'])),
       ...attribute('kill_timeout', stop),
       ...lifecycleOf(conversion.lifecycle),
-      block('config', [], [...containerOf(service, conversion), ...files.config]),
-      ...attribute('env', environmentOf(service, conversion)),
+      block('config', [], [...container, ...files.config]),
+      ...environment.toHcl(),
       ...files.task,
       ...restartOf(service, conversion.lifecycle),
-      ...checkOf(name, service, conversion),
-      block('resources', [], resourcesOf(service)),
+      ...check,
+      block('resources', [], resourcesOf(service, conversion)),
     ],
   );
 }
 
 function lifecycleOf(kind: ServiceContext['lifecycle']): HclNode[] {
   if (kind === undefined) return [];
-  const body = [...attribute('hook', 'prestart'), ...attribute('sidecar', kind === 'beside')];
+  const body = [
+    ...attribute('hook', kind === 'after' ? 'poststart' : 'prestart'),
+    ...attribute('sidecar', kind === 'beside'),
+  ];
   return [block('lifecycle', [], body)];
 }
 
-function containerOf(service: YamlMapping, conversion: ServiceContext): HclNode[] {
-  const [command, ...args] = commandWords(service['command']);
-  const list = (from: string, to = from): readonly HclNode[] => attribute(to, stringList(service[from]));
-  const flag = (from: string, to = from): readonly HclNode[] =>
-    attribute(to, service[from] === true ? true : undefined);
-  const text = (from: string, to = from): readonly HclNode[] => attribute(to, scalarString(service[from]));
-  if (service['pull_policy'] === 'build') conversion.remark('it is not built: see "build"');
+function commandOf(
+  service: YamlMapping,
+  { remark }: ServiceContext,
+  environment: ServiceEnvironment,
+): HclNode[] {
+  const entrypoint = environment.conceal(commandWords(service['entrypoint']));
+  const words = environment.conceal(commandWords(service['command']));
+  const isCleared = (key: string): boolean =>
+    service[key] !== undefined && service[key] !== null && commandWords(service[key]).join('') === '';
+  // The driver cannot clear the image's entrypoint, but the command can replace it.
+  if (isCleared('entrypoint') && words.length > 0) return [...attribute('entrypoint', words)];
+  for (const key of ['entrypoint', 'command'].filter(isCleared))
+    remark(`the empty "${key}" is left out: the image's own applies`);
+  const [command, ...args] = words;
   return [
-    ...attribute('image', scalarString(service['image'])),
-    ...attribute('force_pull', service['pull_policy'] === 'always' ? true : undefined),
-    ...attribute('entrypoint', commandWords(service['entrypoint'])),
+    ...attribute('entrypoint', entrypoint),
     ...attribute('command', command),
     ...attribute('args', args),
+  ];
+}
+
+function containerOf(
+  service: YamlMapping,
+  conversion: ServiceContext,
+  environment: ServiceEnvironment,
+): HclNode[] {
+  const list = (from: string, to = from): readonly HclNode[] => attribute(to, stringList(service[from]));
+  const flag = (from: string, to = from): readonly HclNode[] =>
+    attribute(to, isYamlTrue(service[from]) ? true : undefined);
+  const text = (from: string, to = from): readonly HclNode[] => attribute(to, scalarString(service[from]));
+  const pull = scalarString(service['pull_policy']) ?? 'missing';
+  if (!['always', 'missing', 'if_not_present'].includes(pull))
+    conversion.remark(`"pull_policy" ${pull} is left out`);
+  return [
+    ...attribute('image', scalarString(service['image'])),
+    ...attribute('force_pull', pull === 'always' ? true : undefined),
+    ...commandOf(service, conversion, environment),
     ...text('working_dir', 'work_dir'),
-    // Containers that share a network also share a hostname.
+    // Otherwise the group's network block has the host name and DNS settings.
     ...(conversion.sharesNetwork ? [] : text('hostname')),
     ...attribute('extra_hosts', [...conversion.hosts, ...extraHosts(service['extra_hosts'])]),
-    ...(scalarString(service['network_mode']) === 'host' ? attribute('network_mode', 'host') : []),
+    ...(conversion.sharesNetwork ? [] : attribute('network_mode', 'host')),
     ...list('cap_add'),
     ...list('cap_drop'),
     ...list('group_add'),
     ...list('security_opt'),
     ...(conversion.sharesNetwork
       ? []
-      : [...list('dns', 'dns_servers'), ...list('dns_search', 'dns_search_domains')]),
+      : [
+          ...list('dns', 'dns_servers'),
+          ...list('dns_search', 'dns_search_domains'),
+          ...list('dns_opt', 'dns_options'),
+        ]),
     ...flag('privileged'),
     ...flag('init'),
     ...flag('read_only', 'readonly_rootfs'),
@@ -98,8 +123,8 @@ function containerOf(service: YamlMapping, conversion: ServiceContext): HclNode[
     ...text('runtime'),
     ...attribute('shm_size', sizeInBytes(service['shm_size'], '"shm_size"')),
     ...attribute('pids_limit', numberOf(service['pids_limit'])),
-    ...attribute('labels', given(keyValuePairs(service['labels']))),
-    ...attribute('sysctl', given(keyValuePairs(service['sysctls']))),
+    ...attribute('labels', stringMap(service['labels'])),
+    ...attribute('sysctl', stringMap(service['sysctls'])),
     ...attribute('ulimit', ulimitsOf(service['ulimits'])),
     ...loggingOf(service['logging']),
     ...devicesOf(service['devices']),
@@ -110,9 +135,6 @@ const numberOf = (value: unknown): number | undefined => {
   const text = scalarString(value);
   return text === undefined || !Number.isFinite(Number(text)) ? undefined : Number(text);
 };
-
-const given = (values: Readonly<Record<string, string | undefined>>): Record<string, string> =>
-  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, value ?? '']));
 
 /** Reads `name=address`, `name:address` or a mapping. */
 function extraHosts(value: unknown): string[] {
@@ -136,17 +158,19 @@ function ulimitsOf(value: unknown): Record<string, HclValue> {
 
 function loggingOf(value: unknown): HclNode[] {
   const { driver, options } = mappingOf(value);
-  if (driver === undefined) return [];
+  if (driver === undefined && options === undefined) return [];
   const body = [
-    ...attribute('type', scalarString(driver)),
-    ...attribute('config', given(keyValuePairs(options))),
+    ...attribute('type', scalarString(driver) ?? 'json-file'),
+    ...attribute('config', stringMap(options)),
   ];
   return [block('logging', [], body)];
 }
 
 function devicesOf(value: unknown): HclNode[] {
-  return stringList(value).map((each) => {
-    const [host = '', inside = host, permissions] = each.split(':');
+  return [value ?? []].flat().map((each) => {
+    const [host = '', inside = host, permissions] = isYamlMapping(each)
+      ? ['source', 'target', 'permissions'].map((key) => scalarString(each[key]))
+      : String(each).split(':');
     return block(
       'devices',
       [],
@@ -159,34 +183,6 @@ function devicesOf(value: unknown): HclNode[] {
   });
 }
 
-const secretName = /PASS(WORD|WD)?$|SECRET|TOKEN|PRIVATE|(^|_)KEY$/i;
-
-function environmentOf(service: YamlMapping, conversion: ServiceContext): Record<string, string> {
-  const values: Record<string, string> = {};
-  const files = service['env_file'];
-  for (const entry of Array.isArray(files)
-    ? (files as readonly unknown[])
-    : files === undefined
-      ? []
-      : [files]) {
-    const path = scalarString(entry) ?? scalarString(mappingOf(entry)['path']) ?? '';
-    const read = conversion.envFile(path);
-    if (read) Object.assign(values, read);
-    else if (mappingOf(entry)['required'] !== false)
-      throw new AppError('invalid', `its env_file ${path} does not exist`);
-  }
-  for (const [name, value] of Object.entries(keyValuePairs(service['environment']))) {
-    if (value === undefined) conversion.remark(`its variable ${name} has no value here and is left out`);
-    else values[name] = value;
-  }
-  const secret = Object.keys(values).filter((name) => secretName.test(name) && values[name] !== '');
-  if (secret.length > 0)
-    conversion.remark(
-      `${secret.join(', ')}: these are in the job as plain text, visible to anyone who can read it. Use Compose "secrets", which become variables`,
-    );
-  return values;
-}
-
 /** The restart policy of a task whose dependencies start at the same time and may be slow. */
 const dependencyRestart = [
   ...attribute('attempts', 20),
@@ -196,13 +192,14 @@ const dependencyRestart = [
 ];
 
 function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle']): HclNode[] {
-  if (lifecycle === 'first' && service['depends_on']) return [block('restart', [], dependencyRestart)];
+  const { kind, attempts: count } = composeRestart(service);
+  const runsOnce = lifecycle === 'first' || lifecycle === 'after';
+  if (runsOnce && service['depends_on'] && count === undefined)
+    return [block('restart', [], dependencyRestart)];
+  if (kind === undefined) return [];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
-  const how = scalarString(service['restart']) ?? scalarString(policy['condition']) ?? '';
-  const [kind = '', count = scalarString(policy['max_attempts'])] = how.split(':');
-  if (kind === '') return [];
-  const isEndless = ['always', 'unless-stopped', 'any'].includes(kind);
-  const attempts = isEndless ? 3 : ['no', 'none', 'false'].includes(kind) ? 0 : Number(count ?? 3);
+  const isEndless = kind === 'always';
+  const attempts = kind === 'never' ? 0 : Number(count ?? 3);
   return [
     block(
       'restart',
@@ -217,34 +214,39 @@ function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle'])
   ];
 }
 
-function resourcesOf(service: YamlMapping): HclNode[] {
+function resourcesOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
   const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
-  const { limits, reservations } = {
-    limits: mappingOf(deployed['limits']),
-    reservations: mappingOf(deployed['reservations']),
-  };
-  const cpus = numberOf(limits['cpus'] ?? service['cpus'] ?? reservations['cpus']);
-  const limit = sizeInBytes(limits['memory'] ?? service['mem_limit'], 'its memory');
-  const reserved = sizeInBytes(reservations['memory'] ?? service['mem_reservation'], 'its memory');
-  const megabytes = (size: number): number => Math.max(10, Math.ceil(size / 2 ** 20));
-  return [
-    ...attribute('cpu', cpus === undefined ? defaultCpuMhz : Math.max(1, Math.round(cpus * cpuMhz))),
-    ...attribute('memory', megabytes(reserved ?? limit ?? defaultMemoryMb * 2 ** 20)),
-    ...(reserved !== undefined && limit !== undefined && limit > reserved
-      ? attribute('memory_max', megabytes(limit))
-      : []),
-  ];
+  const limits = mappingOf(deployed['limits']);
+  const reservations = mappingOf(deployed['reservations']);
+  const cpuLimit = numberOf(limits['cpus'] ?? service['cpus']) || undefined;
+  const cpus = cpuLimit ?? numberOf(reservations['cpus']);
+  const cpu = cpus === undefined ? defaultCpuMhz : Math.max(1, Math.round(cpus * cpuMhz));
+  if (cpuLimit !== undefined) remark(`"cpus" reserves ${cpu} MHz and is not a limit`);
+  const megabytes = (value: unknown): number => Math.ceil((sizeInBytes(value, 'its memory') ?? 0) / 2 ** 20);
+  const limit = megabytes(limits['memory'] ?? service['mem_limit']);
+  const reserved = megabytes(reservations['memory'] ?? service['mem_reservation']);
+  // `memory` is the hard limit unless the cluster enables oversubscription, so it cannot be the reservation.
+  const memory = limit > 0 ? Math.max(10, limit) : Math.max(defaultMemoryMb, reserved);
+  if (limit === 0)
+    remark(`is killed above ${memory} MB of memory, where Compose has no limit: set "mem_limit"`);
+  if (reserved > 0 && reserved !== memory) remark(`reserves ${memory} MB of memory, not ${reserved} MB`);
+  return [...attribute('cpu', cpu), ...attribute('memory', memory)];
 }
 
-/** Registers the service for discovery, with its health check. */
-function checkOf(name: string, service: YamlMapping, conversion: ServiceContext): HclNode[] {
+/** Registers the service for discovery, with its health check. As in Compose, a failing check restarts nothing. */
+function checkOf(
+  name: string,
+  service: YamlMapping,
+  conversion: ServiceContext & { readonly environment: ServiceEnvironment },
+): HclNode[] {
   const health = mappingOf(service['healthcheck']);
   const test =
     typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
   const [kind, ...rest] = test;
-  const isOff = health['disable'] === true || kind === undefined || kind === 'NONE';
+  const isOff = isYamlTrue(health['disable']) || kind === undefined || kind === 'NONE';
   if (isOff && conversion.port === undefined) return [];
-  const [command = '', ...args] = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
+  const words = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
+  const [command = '', ...args] = isOff ? [] : conversion.environment.conceal(words);
   const duration = (key: string, fallback: string): readonly HclNode[] =>
     attribute(key, scalarString(health[key]) ?? fallback);
   const check = block(
@@ -256,14 +258,6 @@ function checkOf(name: string, service: YamlMapping, conversion: ServiceContext)
       ...attribute('args', args),
       ...duration('interval', '30s'),
       ...duration('timeout', '30s'),
-      block(
-        'check_restart',
-        [],
-        [
-          ...attribute('limit', Number(scalarString(health['retries']) ?? 3)),
-          ...attribute('grace', scalarString(health['start_period']) ?? '10s'),
-        ],
-      ),
     ],
   );
   return [
@@ -271,7 +265,13 @@ function checkOf(name: string, service: YamlMapping, conversion: ServiceContext)
       'service',
       [],
       [
-        ...attribute('name', `${conversion.job}-${name}`.replace(/[^A-Za-z0-9-]/g, '-')),
+        ...attribute(
+          'name',
+          `${conversion.job}-${name}`
+            .replace(/[^A-Za-z0-9-]/g, '-')
+            .slice(0, 63)
+            .replace(/-$/, '0'),
+        ),
         ...attribute('provider', 'nomad'),
         ...attribute('port', conversion.port),
         ...(isOff ? [] : [check]),

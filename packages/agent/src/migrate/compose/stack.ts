@@ -2,88 +2,136 @@
 // Converts all services of a Compose file to one job. Services that can share a network become tasks of one group and
 // still find each other by name. The others get their own groups.
 
-import { AppError, shellQuote } from '#base';
+import { AppError } from '#base';
 import type { ComposeFile } from './document.ts';
-import { attribute, block, comment, type HclNode, quoteHcl, writeHcl } from './hcl.ts';
+import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
+import { composeLifecycles } from './lifecycle.ts';
+import { applyComposeNetworks, composeGroupNetwork, networkOwnerOf, peerNames } from './network.ts';
+import { ComposeSecrets, containsCredential, isSecretVariable } from './secrets.ts';
 import { convertService } from './service.ts';
-import type { ServiceContext } from './service-context.ts';
-import {
-  isYamlMapping,
-  mappingOf,
-  type PortMapping,
-  portMappings,
-  scalarString,
-  stringList,
-  volumeMounts,
-  type YamlMapping,
-} from './values.ts';
+import type { ComposeFileAccess, ComposeService } from './service-context.ts';
+import { trackKeyReads } from './unread-keys.ts';
+import { mappingOf, portMappings, scalarString, stringList, type YamlMapping } from './values.ts';
 
-/** Access to the local files that a Compose file refers to. */
-export type ComposeFileAccess = Pick<ServiceContext, 'envFile' | 'textFile' | 'absolute'>;
+/** How to convert a Compose file. */
+interface StackOptions {
+  readonly job: string;
+  /** The Compose project name, which prefixes the names of its Docker volumes. */
+  readonly project: string;
+  /** The host name of this machine. Groups that use its volumes or paths are constrained to it. */
+  readonly hostname: string;
+  /** The path that the caller writes `ConvertedStack.secrets` to. */
+  readonly secretsFile: string;
+  /** Lets services of internal networks share a network that has outbound access. */
+  readonly allowEgress: boolean;
+  readonly files: ComposeFileAccess;
+}
 
 /** The job file converted from a Compose file, with notes for the user. */
 export interface ConvertedStack {
   readonly hcl: string;
+  /** The secret values as a file for `var put`, if there are any. */
+  readonly secrets: string | undefined;
   /** What was changed or omitted. */
   readonly remarks: readonly string[];
   /** Commands to run before `job run`. */
   readonly before: readonly string[];
+  /** The CIDR of each `host_network` that the node must define, by name. */
+  readonly hostNetworks: ReadonlyMap<string, string>;
 }
 
-interface Service {
-  readonly name: string;
-  readonly section: YamlMapping;
-  readonly ports: readonly PortMapping[];
-  readonly count: number;
-  readonly onHost: boolean;
+interface StackContext extends StackOptions {
+  readonly file: ComposeFile;
+  /** The services, for reads that do not count as converting a key. */
+  readonly untracked: ComposeFile['services'];
+  readonly secrets: ComposeSecrets;
+  readonly secretVariables: ReadonlyMap<string, string>;
+  readonly remarks: string[];
+  readonly before: Set<string>;
+  readonly hostNetworks: Map<string, string>;
 }
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
-export function convertStack(file: ComposeFile, job: string, files: ComposeFileAccess): ConvertedStack {
-  const services = Object.entries(file.services).map(([name, service]) => serviceOf(name, service));
-  refuseUnbuilt(services);
-  const remarks: string[] = [];
-  const before = new Set<string>();
-  const conversion = { file, job, files, remarks, before };
-  const groups = groupsOf(services, remarks).map((group) => groupBlock(group, conversion));
-  remarks.push(...networkRemarks(file));
+export function convertStack(source: ComposeFile, options: StackOptions): ConvertedStack {
+  const { services: sections, volumes, configs, secrets, networks } = source;
+  const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
+  const context: StackContext = {
+    ...options,
+    file: { ...source, ...tracked.value },
+    untracked: sections,
+    secrets: new ComposeSecrets(options.job),
+    secretVariables: new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value))),
+    remarks: [],
+    before: new Set(),
+    hostNetworks: new Map(),
+  };
+  const { file, remarks } = context;
+  const declared = Object.entries(file.services).map(([name, service]) =>
+    inService(name, () => serviceOf(name, service, sections)),
+  );
+  refuseUnbuilt(declared);
+  const services = applyComposeNetworks(declared, context);
+  const groups = groupsOf(services, remarks).map((group, at) => groupBlock(group, context, at === 0));
+  if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
+    remarks.push('each published port accepts both TCP and UDP');
   for (const name of file.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
-  const body = [...attribute('type', 'service'), ...groups];
+  remarks.push(...unreadRemarks([...tracked.unread(), ...file.otherKeys.map((key) => [key])]));
   const hcl = writeHcl([
     comment(`From a Compose file. Run it with: serai job run <this file>`),
-    block('job', [job], body),
+    block('job', [options.job], [...attribute('type', 'service'), ...groups]),
   ]);
-  return { hcl, remarks, before: [...before] };
+  return {
+    hcl,
+    secrets: context.secrets.fileText(),
+    remarks: [...new Set(remarks)],
+    before: [...context.before, ...context.secrets.commands(options.secretsFile)],
+    hostNetworks: context.hostNetworks,
+  };
 }
 
-function serviceOf(name: string, service: YamlMapping): Service {
-  const replicas = scalarString(mappingOf(service['deploy'])['replicas']) ?? scalarString(service['scale']);
+function unreadRemarks(paths: readonly (readonly string[])[]): string[] {
+  return paths.flatMap((path) => {
+    const [section, name, ...keys] = path;
+    if (section !== 'services') return [`"${path.join('.')}" is left out`];
+    // Profiles were applied when the file was read.
+    return keys[0] === 'profiles' ? [] : [`${name}: "${keys.join('.')}" is left out`];
+  });
+}
+
+/** Runs `work`, and names the service in its errors. */
+function inService<T>(name: string, work: () => T): T {
   try {
-    return {
-      name,
-      section: service,
-      ports: portMappings(service['ports']),
-      count: replicas === undefined ? 1 : Number(replicas),
-      onHost: scalarString(service['network_mode']) === 'host',
-    };
+    return work();
   } catch (error) {
     throw new AppError('invalid', `service "${name}": ${AppError.from(error).message}`, { cause: error });
   }
 }
 
-function networkRemarks({ networks }: ComposeFile): string[] {
-  return Object.entries(networks).flatMap(([name, network]) =>
-    mappingOf(network)['external'] === true
-      ? [
-          `the network ${name} of other stacks is not joined: services there reach these by the machine's address and open ports`,
-        ]
-      : [],
-  );
+function serviceOf(name: string, section: YamlMapping, all: ComposeFile['services']): ComposeService {
+  const replicas = scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']);
+  const mode = scalarString(section['network_mode']) ?? 'bridge';
+  const owner = networkOwnerOf(section);
+  const isKnown =
+    owner === undefined
+      ? ['bridge', 'default', 'host', 'none'].includes(mode)
+      : Object.hasOwn(all, owner) && networkOwnerOf(mappingOf(all[owner])) === undefined;
+  if (!isKnown)
+    throw new AppError(
+      'invalid',
+      `network_mode ${mode} cannot be converted: use bridge, host, none, or service:NAME of a service that has its own network`,
+    );
+  return {
+    name,
+    section,
+    ports: portMappings(section['ports']),
+    count: replicas === undefined ? 1 : Number(replicas),
+    network: mode === 'host' || mode === 'none' ? mode : 'bridge',
+  };
 }
 
 /** Warns about services with the same image and command, which probably listen on the same port. */
-function twinRemarks(services: readonly Service[]): string[] {
+function twinRemarks(services: readonly ComposeService[]): string[] {
   const seen = new Map<string, string>();
   return services.flatMap(({ name, section: service }) => {
     if (service['command'] || service['entrypoint'] || service['network_mode']) return [];
@@ -98,7 +146,7 @@ function twinRemarks(services: readonly Service[]): string[] {
   });
 }
 
-function refuseUnbuilt(services: readonly Service[]): void {
+function refuseUnbuilt(services: readonly ComposeService[]): void {
   const unbuilt = services.filter(({ section: { image } }) => scalarString(image) === undefined);
   if (unbuilt.length === 0) return;
   const lines = unbuilt.map(({ name, section: { build } }) => {
@@ -114,168 +162,95 @@ function refuseUnbuilt(services: readonly Service[]): void {
 }
 
 /** Groups the services. Two that listen on the same port cannot share a network. */
-function groupsOf(services: readonly Service[], remarks: string[]): readonly Service[][] {
-  const shared: Service[] = [];
-  const alone: Service[][] = [];
-  const taken = new Map<number, string>();
-  for (const service of services) {
-    const inside = new Set([
-      ...service.ports.map(({ target }) => target),
-      ...stringList(service.section['expose']).map(Number),
-    ]);
-    const rival = [...inside].map((port) => taken.get(port)).find((name) => name !== undefined);
-    if (service.count === 1 && !service.onHost && rival === undefined) {
-      for (const port of inside) taken.set(port, service.name);
-      shared.push(service);
+function groupsOf(services: readonly ComposeService[], remarks: string[]): ComposeService[][] {
+  const shared = new Map<string, ComposeService[]>();
+  const alone: ComposeService[][] = [];
+  const taken = new Map<string, string>();
+  for (const service of services.filter(({ section }) => networkOwnerOf(section) === undefined)) {
+    const { name, network, count, ports, section } = service;
+    const inside = [
+      ...ports.map(({ target }) => target),
+      ...stringList(section['expose']).map((port) => Number.parseInt(port, 10)),
+    ].map((port) => `${network} ${port}`);
+    const rival = inside.map((port) => taken.get(port)).find((other) => other !== undefined);
+    if (count === 1 && (network === 'bridge' || network === 'internal') && rival === undefined) {
+      for (const port of inside) taken.set(port, name);
+      shared.set(network, [...(shared.get(network) ?? []), service]);
       continue;
     }
     alone.push([service]);
-    const why = service.onHost
-      ? 'it uses the network of the machine'
-      : rival === undefined
-        ? `it runs ${service.count} times`
-        : `it listens on the same port as ${rival}`;
+    if (network === 'none') continue;
+    const why =
+      network === 'host'
+        ? 'it uses the network of the machine'
+        : rival === undefined
+          ? `it runs ${count} times`
+          : `it listens on the same port as ${rival}`;
     remarks.push(
-      `${service.name}: a group of its own, since ${why}. Others find it by a template with nomadService, not by its name`,
+      `${name}: a group of its own, since ${why}. Others find it by a template with nomadService, not by its name`,
     );
   }
-  return shared.length > 0 ? [shared, ...alone] : alone;
+  return [...shared.values(), ...alone].map((group) => [
+    ...group,
+    ...group.flatMap(({ name, network }) =>
+      services
+        .filter(({ section }) => networkOwnerOf(section) === name)
+        .map((each) => ({ ...each, network })),
+    ),
+  ]);
 }
 
-interface StackContext {
-  readonly file: ComposeFile;
-  readonly job: string;
-  readonly files: ComposeFileAccess;
-  readonly remarks: string[];
-  readonly before: Set<string>;
-}
-
-function groupBlock(group: readonly Service[], conversion: StackContext): HclNode {
+function groupBlock(group: readonly ComposeService[], context: StackContext, isFirst: boolean): HclNode {
+  const { remarks, hostname } = context;
   const [first] = group;
-  const onHost = first?.onHost ?? false;
-  const isShared = group.length > 1;
-  const name = isShared ? 'stack' : (first?.name ?? 'stack');
-  const lifecycles = lifecyclesOf(group, conversion.remarks);
-  conversion.remarks.push(...twinRemarks(group));
+  const name = group.length > 1 && isFirst ? 'stack' : (first?.name ?? 'stack');
+  const lifecycles = composeLifecycles(group, remarks);
+  remarks.push(...twinRemarks(group));
+  const network = composeGroupNetwork(group, context);
+  const local = new Set<string>();
   const tasks = group.map((service) => {
-    const hosts = group.filter((each) => each !== service).flatMap(namesOf);
-    const remark = (text: string): void => void conversion.remarks.push(`${service.name}: ${text}`);
-    const [port] = service.ports;
-    try {
-      return convertService(service.name, service.section, {
-        ...conversion.files,
-        job: conversion.job,
-        file: conversion.file,
-        hosts: hosts.map((host) => `${host}:127.0.0.1`),
-        sharesNetwork: !onHost,
+    const remark = (text: string): void => void remarks.push(`${service.name}: ${text}`);
+    const task = inService(service.name, () =>
+      convertService(service.name, service.section, {
+        ...context,
+        ...context.files,
+        hosts: peerNames(service, group, remarks).map((host) => `${host}:127.0.0.1`),
+        sharesNetwork: service.network !== 'host',
         lifecycle: lifecycles.get(service.name),
-        port: port && labelOf(service.name, port),
+        port: network.firstPorts.get(service.name),
         remark,
-        before: (command) => void conversion.before.add(command),
-      });
-    } catch (error) {
-      throw new AppError('invalid', `service "${service.name}": ${AppError.from(error).message}`, {
-        cause: error,
-      });
-    }
+        before: (command) => void context.before.add(command),
+        usesLocalData: () => void local.add(service.name),
+      }),
+    );
+    for (const key of keysWithSecrets(service.name, context))
+      remark(`"${key}" appears to hold a secret, which anyone who can read the job sees`);
+    return task;
   });
+  if (local.size > 0)
+    remarks.push(
+      `group ${name} runs only on ${hostname}, where its data is. Stop the Compose stack first, without removing its volumes`,
+    );
+  const constraint = [...attribute('attribute', '${attr.unique.hostname}'), ...attribute('value', hostname)];
   return block(
     'group',
     [name],
     [
-      ...attribute('count', first && !isShared && first.count !== 1 ? first.count : undefined),
-      networkOf(group, onHost, conversion.remarks),
-      ...volumesOf(group, conversion),
+      ...attribute('count', first?.count === 1 ? undefined : first?.count),
+      ...(local.size > 0 ? [block('constraint', [], constraint)] : []),
+      network.block,
       ...tasks,
     ],
   );
 }
 
-/** Returns the names by which other services reach this one. */
-function namesOf({ name, section: service }: Service): string[] {
-  const networks = mappingOf(service['networks']);
-  const aliases = Object.values(networks).flatMap((network) => stringList(mappingOf(network)['aliases']));
-  const own = [name, scalarString(service['container_name']), scalarString(service['hostname']), ...aliases];
-  return [...new Set(own.filter((each) => each !== undefined))];
-}
-
-const labelOf = (name: string, { target, protocol }: PortMapping): string =>
-  `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');
-
-function networkOf(group: readonly Service[], onHost: boolean, remarks: string[]): HclNode {
-  const seen = new Set<string>();
-  const labels = group.flatMap((service) =>
-    service.ports.flatMap((port) => {
-      const label = labelOf(service.name, port);
-      if (seen.has(label)) return [];
-      seen.add(label);
-      if (port.address !== '' && port.address !== '0.0.0.0' && port.address !== '::')
-        remarks.push(
-          `${service.name}: port ${port.published ?? port.target} is open on all addresses of the machine, not on ${port.address} alone; host_network limits it`,
-        );
-      const inside = onHost ? [] : attribute('to', port.target);
-      return [block('port', [label], [...attribute('static', port.published), ...inside])];
-    }),
-  );
-  return block('network', [], [...attribute('mode', onHost ? 'host' : 'bridge'), ...labels]);
-}
-
-/** Named volumes become dynamic host volumes, which outlive the job. */
-function volumesOf(group: readonly Service[], { file, job, before, remarks }: StackContext): HclNode[] {
-  const names = new Set(
-    group.flatMap(({ section: service }) =>
-      volumeMounts(service['volumes']).flatMap(({ type, source }) =>
-        type === 'volume' && source !== '' ? [source] : [],
-      ),
-    ),
-  );
-  return [...names].map((name) => {
-    const declared = mappingOf(file.volumes[name]);
-    const source =
-      scalarString(declared['name']) ?? (declared['external'] === true ? name : `${job}-${name}`);
-    const options = Object.keys(mappingOf(declared['driver_opts']));
-    if (options.length > 0)
-      remarks.push(
-        `the volume ${name} has driver options (${options.join(', ')}), which are ignored: it is a new directory on the node`,
-      );
-    before.add(
-      `printf 'name = %s\\ntype = "host"\\nplugin_id = "mkdir"\\ncapability {\\n  access_mode = "single-node-multi-writer"\\n  attachment_mode = "file-system"\\n}\\n' ${shellQuote(quoteHcl(source))} | serai volume create -`,
-    );
-    return block('volume', [name], [...attribute('type', 'host'), ...attribute('source', source)]);
+/** Returns the keys of a service that hold a secret that could not be moved to the job's variable. */
+function keysWithSecrets(name: string, { untracked, secretVariables }: StackContext): string[] {
+  const secrets = [...secretVariables.values()];
+  return ['command', 'entrypoint', 'healthcheck', 'labels', 'logging'].filter((key) => {
+    const text = JSON.stringify(untracked[name]?.[key] ?? '');
+    const hasVariable = secrets.some((secret) => text.includes(JSON.stringify(secret).slice(1, -1)));
+    // Variables are replaced in commands.
+    return hasVariable ? ['labels', 'logging'].includes(key) : containsCredential(text);
   });
-}
-
-/** Returns a service's `depends_on` entries with their conditions. */
-const needsOf = ({
-  depends_on: needs,
-}: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
-  isYamlMapping(needs)
-    ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
-    : stringList(needs).map((other) => [other, '']);
-
-/** Turns dependencies into prestart tasks: those that must complete, and sidecars for the rest. */
-function lifecyclesOf(
-  group: readonly Service[],
-  remarks: string[],
-): ReadonlyMap<string, ServiceContext['lifecycle']> {
-  const found = new Map<string, ServiceContext['lifecycle']>();
-  const here = new Set(group.map(({ name }) => name));
-  const needs = group.flatMap(({ name, section: service }) =>
-    needsOf(service).flatMap(([other, condition]) => (here.has(other) ? [{ name, other, condition }] : [])),
-  );
-  for (const { name, other, condition } of needs) {
-    if (condition === 'service_completed_successfully') found.set(other, 'first');
-    else if (!found.has(other)) found.set(other, 'beside');
-    if (condition === 'service_healthy')
-      remarks.push(`${name}: starts once ${other} runs, not once it is healthy; it has to try again`);
-  }
-  // A service that waits for a prestart task to complete cannot be a prestart task itself.
-  for (const { name, other } of needs)
-    if (found.get(other) === 'first' && found.get(name) === 'beside') found.delete(name);
-  // A group needs at least one main task.
-  if (found.size === group.length) found.clear();
-  const together = needs.filter(({ name, other }) => found.has(name) === found.has(other));
-  for (const name of new Set(together.map((each) => each.name)))
-    remarks.push(`${name}: starts together with what it depends on`);
-  return found;
 }

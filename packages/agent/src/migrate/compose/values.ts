@@ -19,6 +19,9 @@ export function scalarString(value: unknown): string | undefined {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : undefined;
 }
 
+/** Whether a Compose boolean is true. An interpolated one is a string. */
+export const isYamlTrue = (value: unknown): boolean => /^(true|yes|on|y)$/i.test(scalarString(value) ?? '');
+
 /** Reads a Compose value that is a string or a list of strings. */
 export function stringList(value: unknown): string[] {
   const list = Array.isArray(value) ? (value as readonly unknown[]) : [value];
@@ -35,6 +38,11 @@ export function keyValuePairs(value: unknown): Record<string, string | undefined
       return at < 0 ? [line, undefined] : [line.slice(0, at), line.slice(at + 1)];
     }),
   );
+}
+
+/** Reads Compose key-value pairs, such as labels, in which a bare name has an empty value. */
+export function stringMap(value: unknown): Record<string, string> {
+  return Object.fromEntries(Object.entries(keyValuePairs(value)).map(([key, item]) => [key, item ?? '']));
 }
 
 /** Reads a Compose command: a list, or a string that is split as a shell would. */
@@ -100,7 +108,7 @@ export function portMappings(value: unknown): PortMapping[] {
     const target = Number(scalarString(item['target']));
     const published = scalarString(item['published']);
     const protocol = scalarString(item['protocol']) ?? 'tcp';
-    const address = scalarString(item['host_ip']) ?? '';
+    const address = (scalarString(item['host_ip']) ?? '').replace(/[[\]]/g, '');
     return [
       { target, published: published ? Number(published.split('-')[0]) : undefined, address, protocol },
     ];
@@ -139,9 +147,14 @@ export interface ComposeMount {
   readonly source: string;
   readonly target: string;
   readonly readOnly: boolean;
+  /** The options of the short syntax other than `ro`, `rw` and `size`. */
+  readonly options: readonly string[];
   /** The size of a tmpfs in bytes; undefined for the host's default. */
   readonly size?: number | undefined;
 }
+
+const otherOptions = (text: string): string[] =>
+  text.split(',').filter((each) => !/^(|ro|rw|size=.*)$/.test(each));
 
 /** Reads a Compose service's `tmpfs` mounts: `/tmp` or `/tmp:size=64m,mode=1777`. */
 export function tmpfsMounts(value: unknown): ComposeMount[] {
@@ -152,7 +165,8 @@ export function tmpfsMounts(value: unknown): ComposeMount[] {
       type: 'tmpfs',
       source: '',
       target,
-      readOnly: false,
+      readOnly: options.split(',').includes('ro'),
+      options: otherOptions(options),
       size: sizeInBytes(size, 'the size of a tmpfs'),
     };
   });
@@ -172,13 +186,21 @@ export function volumeMounts(value: unknown): ComposeMount[] {
         type,
         source,
         target: scalarString(item['target']) ?? '',
-        readOnly: item['read_only'] === true,
+        readOnly: isYamlTrue(item['read_only']),
+        options: type === 'volume' && isYamlTrue(mappingOf(item['volume'])['nocopy']) ? ['nocopy'] : [],
         size,
       };
     }
     const [first = '', second, mode = ''] = (scalarString(item) ?? '').split(':');
-    if (second === undefined) return { type: 'volume', source: '', target: first, readOnly: false };
+    if (second === undefined)
+      return { type: 'volume', source: '', target: first, readOnly: false, options: [] };
     const type = /^[./~]/.test(first) ? 'bind' : 'volume';
-    return { type, source: first, target: second, readOnly: mode.split(',').includes('ro') };
+    return {
+      type,
+      source: first,
+      target: second,
+      readOnly: mode.split(',').includes('ro'),
+      options: otherOptions(mode),
+    };
   });
 }

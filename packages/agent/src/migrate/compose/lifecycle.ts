@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts the `depends_on` and `restart` of Compose services to task lifecycles.
+
+import type { ComposeLifecycle, ComposeService } from './service-context.ts';
+import { isYamlMapping, mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
+
+/** Reads when Compose restarts a service: `kind` is undefined if the file does not say. */
+export function composeRestart(service: YamlMapping): {
+  readonly kind: 'always' | 'never' | 'on-failure' | undefined;
+  readonly attempts: string | undefined;
+} {
+  const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
+  const [how = '', attempts] = (scalarString(service['restart'] ?? policy['condition']) ?? '').split(':');
+  if (how === '') return { kind: undefined, attempts };
+  if (how === 'on-failure') return { kind: how, attempts: attempts ?? scalarString(policy['max_attempts']) };
+  return { kind: ['no', 'none', 'false'].includes(how) ? 'never' : 'always', attempts };
+}
+
+/** Returns a service's `depends_on` entries with their conditions. */
+const needsOf = ({
+  depends_on: needs,
+}: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
+  isYamlMapping(needs)
+    ? Object.entries(needs).map(([other, how]) => [other, scalarString(mappingOf(how)['condition']) ?? ''])
+    : stringList(needs).map((other) => [other, '']);
+
+/** Returns the services that may run once: Compose lets them exit, and they serve no port. */
+function oneOffsOf(group: readonly ComposeService[]): string[] {
+  const othersRestart = group.some(({ section }) => composeRestart(section).kind === 'always');
+  return group.flatMap(({ name, section, ports }) => {
+    const { kind } = composeRestart(section);
+    const mayExit = kind === undefined ? othersRestart : kind !== 'always';
+    return mayExit && ports.length === 0 && !section['healthcheck'] ? [name] : [];
+  });
+}
+
+/** Turns the dependencies in a group of Compose services into prestart tasks, and one-off services into poststart tasks. */
+export function composeLifecycles(
+  group: readonly ComposeService[],
+  remarks: string[],
+): ReadonlyMap<string, ComposeLifecycle> {
+  const found = new Map<string, ComposeLifecycle>();
+  const here = new Set(group.map(({ name }) => name));
+  const all = group.flatMap(({ name, section }) =>
+    needsOf(section).map(([other, condition]) => ({ name, other, condition })),
+  );
+  for (const { name, other, condition } of all)
+    if (!here.has(other)) remarks.push(`${name}: does not wait for ${other}, which is not in its group`);
+    else if (condition === 'service_completed_successfully') found.set(other, 'first');
+    else if (condition === 'service_healthy')
+      remarks.push(`${name}: starts once ${other} runs, not once it is healthy; it has to try again`);
+  const oneOffs = oneOffsOf(group).filter((name) => !found.has(name));
+  // A group needs at least one main task.
+  if (found.size + oneOffs.length < group.length)
+    for (const name of oneOffs) {
+      found.set(name, 'after');
+      remarks.push(`${name}: starts after the others and may exit; if it fails for good, the group stops`);
+    }
+  const needs = all.filter(({ name, other }) => here.has(other) && found.get(name) !== 'after');
+  // A service that waits for a prestart task to complete cannot be a prestart task itself.
+  const waiting = new Set(needs.filter(({ other }) => found.get(other) === 'first').map(({ name }) => name));
+  for (const { other } of needs) if (!found.has(other) && !waiting.has(other)) found.set(other, 'beside');
+  if (found.size === group.length)
+    for (const [name, kind] of found) if (kind === 'beside') found.delete(name);
+  const stage = (name: string): number => (found.get(name) === 'after' ? 2 : found.has(name) ? 0 : 1);
+  for (const name of new Set(
+    needs.filter((each) => stage(each.name) <= stage(each.other)).map((each) => each.name),
+  ))
+    remarks.push(`${name}: starts together with what it depends on`);
+  const restarted = group.filter(
+    ({ name, section }) =>
+      composeRestart(section).kind !== 'always' && (found.get(name) ?? 'beside') === 'beside',
+  );
+  if (restarted.length > 0)
+    remarks.push(
+      `${restarted.map(({ name }) => name).join(', ')}: expected to keep running, so even a clean exit restarts the task or replaces its group. For work that ends, use a batch job or a poststart task`,
+    );
+  return found;
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts the networks, ports, host names and DNS settings of Compose services to a group's `network` block.
+
+import { AppError } from '#base';
+import type { ComposeFile } from './document.ts';
+import { attribute, block, type HclNode } from './hcl.ts';
+import type { ComposeService } from './service-context.ts';
+import {
+  isYamlMapping,
+  isYamlTrue,
+  mappingOf,
+  type PortMapping,
+  scalarString,
+  stringList,
+  type YamlMapping,
+} from './values.ts';
+
+function networkNames({ networks, network_mode: mode }: YamlMapping): string[] {
+  if (mode !== undefined) return [];
+  const names = isYamlMapping(networks) ? Object.keys(networks) : stringList(networks);
+  return names.length > 0 ? names : ['default'];
+}
+
+/**
+ * Keeps Compose services that are only on `internal` networks closed, and reports what else changes about networks.
+ * @throws AppError `invalid` if such a service must share a network that has outbound access, unless `allowEgress`
+ */
+export function applyComposeNetworks(
+  services: readonly ComposeService[],
+  context: { readonly file: ComposeFile; readonly remarks: string[]; readonly allowEgress: boolean },
+): ComposeService[] {
+  const { file, remarks, allowEgress } = context;
+  const namesOf = ({ section }: ComposeService): string[] => networkNames(section);
+  for (const [name, network] of Object.entries(file.networks))
+    if (isYamlTrue(mappingOf(network)['external']) || isYamlMapping(mappingOf(network)['external']))
+      remarks.push(
+        `the network ${name} of other stacks is not joined: services there reach these by the machine's address and open ports`,
+      );
+  const attached = services.filter((service) => namesOf(service).length > 0);
+  if (new Set(attached.map((service) => namesOf(service).sort().join())).size > 1)
+    remarks.push('"networks" do not separate the services of a group: they all reach each other');
+  const internal = new Set(
+    Object.keys(file.networks).filter((name) => isYamlTrue(mappingOf(file.networks[name])['internal'])),
+  );
+  const closed = attached.filter((service) => namesOf(service).every((name) => internal.has(name)));
+  const reachable = new Set(attached.filter((service) => !closed.includes(service)).flatMap(namesOf));
+  const isMixed = closed.some((service) => namesOf(service).some((name) => reachable.has(name)));
+  if (isMixed) {
+    const change = `${closed.map(({ name }) => name).join(', ')}: only on internal networks in Compose, but the group's shared network has outbound access and is reachable from other jobs of the namespace`;
+    if (!allowEgress) throw new AppError('invalid', `${change}. Accept that with -open-internal-networks`);
+    remarks.push(change);
+  }
+  return services.map((service) => {
+    const isClosed = closed.includes(service);
+    if (!isClosed && service.network !== 'none') return service;
+    if (service.ports.length > 0)
+      remarks.push(`${service.name}: its "ports" are not published, because its network is closed`);
+    return { ...service, ports: [], network: isClosed && !isMixed ? 'internal' : service.network };
+  });
+}
+
+/** Returns the names by which a Compose service reaches the others of its group, including the aliases of `links`. */
+export function peerNames(
+  service: ComposeService,
+  group: readonly ComposeService[],
+  remarks: string[],
+): string[] {
+  const names = group.flatMap((peer) => {
+    const { networks, container_name: container, hostname } = peer.section;
+    const aliases = Object.values(mappingOf(networks)).flatMap((each) =>
+      stringList(mappingOf(each)['aliases']),
+    );
+    return peer === service ? [] : [peer.name, ...stringList([container, hostname]), ...aliases];
+  });
+  for (const link of stringList(service.section['links'])) {
+    const [target = '', alias = target] = link.split(':');
+    if (group.some(({ name }) => name === target)) names.push(alias);
+    else remarks.push(`${service.name}: "links" to ${link} is left out, since it is in another group`);
+  }
+  return [...new Set(names)];
+}
+
+/** The `network` block of a group of Compose services. */
+interface GroupNetwork {
+  readonly block: HclNode;
+  /** The label of each service's first port. */
+  readonly firstPorts: ReadonlyMap<string, string>;
+}
+
+/** Where the conversion of a group's network reports. `hostNetworks` maps names to the CIDR that the node must give them. */
+interface NetworkReport {
+  readonly remarks: string[];
+  readonly hostNetworks: Map<string, string>;
+}
+
+/** Builds the `network` block for Compose services that share a group. */
+export function composeGroupNetwork(group: readonly ComposeService[], report: NetworkReport): GroupNetwork {
+  const kind = group[0]?.network ?? 'bridge';
+  const { blocks, firstPorts } = portsOf(group, report);
+  const body = [
+    ...attribute('mode', kind === 'internal' ? 'none' : kind),
+    ...(kind === 'host' ? [] : sharedSettings(group, report.remarks)),
+    ...blocks,
+  ];
+  return { block: block('network', [], body), firstPorts };
+}
+
+/** The tasks of a group have one host name and one resolver. The first service that sets one decides. */
+function sharedSettings(group: readonly ComposeService[], remarks: string[]): HclNode[] {
+  const shared = (key: string): string[] => {
+    const given = group.filter(({ section }) => stringList(section[key]).length > 0);
+    const values = stringList(given[0]?.section[key]);
+    const others = group.filter(({ section }) => stringList(section[key]).join() !== values.join());
+    if (others.length > 0)
+      remarks.push(
+        `${others.map(({ name }) => name).join(', ')}: "${key}" is ${values.join(', ')}, as for ${given[0]?.name}, since a group shares it`,
+      );
+    return values;
+  };
+  const [hostname] = shared('hostname');
+  const isValid = hostname === undefined || /^[a-z\d]([a-z\d.-]{0,61}[a-z\d])?$/i.test(hostname);
+  if (!isValid) remarks.push(`the "hostname" ${hostname} is left out: it is not a valid DNS name`);
+  const dns = [
+    ...attribute('servers', shared('dns')),
+    ...attribute('searches', shared('dns_search')),
+    ...attribute('options', shared('dns_opt')),
+  ];
+  return [
+    ...attribute('hostname', isValid ? hostname : undefined),
+    ...(dns.length > 0 ? [block('dns', [], dns)] : []),
+  ];
+}
+
+/** Returns the `host_network` that limits a port to one address, or undefined for all addresses. */
+function hostNetworkOf({ address }: PortMapping, { hostNetworks }: NetworkReport): string | undefined {
+  if (['', '0.0.0.0', '::'].includes(address)) return undefined;
+  const name = address === '127.0.0.1' ? 'loopback' : `ip-${address.replace(/\W/g, '-')}`;
+  hostNetworks.set(name, `${address}/${address.includes(':') ? 128 : 32}`);
+  return name;
+}
+
+function portsOf(
+  group: readonly ComposeService[],
+  report: NetworkReport,
+): { readonly blocks: readonly HclNode[]; readonly firstPorts: ReadonlyMap<string, string> } {
+  const blocks = new Map<string, HclNode>();
+  const firstPorts = new Map<string, string>();
+  const targets = new Map<string, number>();
+  for (const { name, ports, network } of group)
+    for (const port of ports) {
+      const { target, protocol } = port;
+      const onHost = network === 'host';
+      const published = onHost ? target : port.published || undefined;
+      const hostNetwork = onHost ? undefined : hostNetworkOf(port, report);
+      // One port block publishes both TCP and UDP.
+      const key = `${hostNetwork} ${published ?? `${name} ${target}`}`;
+      const taken = targets.get(key);
+      if (taken !== undefined && taken !== target)
+        report.remarks.push(
+          `${name}: port ${published}:${target}/${protocol} is left out: ${published} already leads to ${taken}, for both TCP and UDP`,
+        );
+      if (taken !== undefined) continue;
+      targets.set(key, target);
+      const base = `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');
+      let label = base;
+      for (let count = 2; blocks.has(label); count++) label = `${base}_${count}`;
+      if (!firstPorts.has(name)) firstPorts.set(name, label);
+      const body = [
+        ...attribute('static', published),
+        ...attribute('to', onHost ? undefined : target),
+        ...attribute('host_network', hostNetwork),
+      ];
+      blocks.set(label, block('port', [label], body));
+    }
+  return { blocks: [...blocks.values()], firstPorts };
+}
+
+/** Returns the name of the Compose service whose network a service joins with `network_mode: service:NAME`. */
+export function networkOwnerOf({ network_mode: mode }: YamlMapping): string | undefined {
+  return /^service:(.+)$/.exec(scalarString(mode) ?? '')?.[1];
+}

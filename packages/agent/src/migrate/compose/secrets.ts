@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps the secrets of a Compose file out of the job file: they become items of the job's variable.
+
+import { shellQuote } from '#base';
+import { attribute, block, type HclNode } from './hcl.ts';
+
+const secretName =
+  /PASS(WORD|WD|PHRASE)|(^|_)(PASS|PWD?|SALT)$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
+const credential =
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@]+@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}\S|requirepass\s/i;
+
+/** Whether text from a Compose project appears to contain a password, token or private key. */
+export const containsCredential = (text: string): boolean => credential.test(text);
+
+/** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
+export function isSecretVariable(name: string, value: string): boolean {
+  const isSetting = /^(|true|false|yes|no|0|1)$/i.test(value) || /_(FILE|PATH|DIR)$/i.test(name);
+  return containsCredential(value) || (secretName.test(name) && !isSetting);
+}
+
+/** Where the value of a secret is: known now, in a file, or in a shell variable that the user must set. */
+type SecretSource = { readonly value: string } | { readonly file: string } | { readonly variable: string };
+
+/** The items of the one variable that holds all secrets of an imported Compose file. */
+export class ComposeSecrets {
+  readonly #path: string;
+  readonly #items = new Map<string, SecretSource>();
+
+  constructor(job: string) {
+    this.#path = `nomad/jobs/${job}`;
+  }
+
+  /** Adds an item and returns its key, which is unique and valid as a field in a template. */
+  add(name: string, source: SecretSource): string {
+    // Names such as `Keys` are methods of a variable in templates.
+    const base = name.replace(/\W/g, '_').replace(/^(?=\d|[A-Z][a-z]|$)/, '_');
+    for (let count = 1; ; count++) {
+      const key = count === 1 ? base : `${base}_${count}`;
+      const taken = this.#items.get(key);
+      if (taken !== undefined && JSON.stringify(taken) !== JSON.stringify(source)) continue;
+      this.#items.set(key, source);
+      return key;
+    }
+  }
+
+  /** Returns a template that renders `body` with the items. The task fails if an item is missing. */
+  template(destination: string, body: string, options: readonly HclNode[] = []): HclNode {
+    // A final line break makes it a heredoc.
+    const data = `{{ with nomadVar "${this.#path}" }}${body}{{ end }}${body.includes('\n') ? '\n' : ''}`;
+    return block(
+      'template',
+      [],
+      [
+        ...attribute('destination', destination),
+        ...attribute('error_on_missing_key', true),
+        ...options,
+        ...attribute('data', data),
+      ],
+    );
+  }
+
+  /** Returns the items whose values are known as a file for `var put`, or undefined if there are none. */
+  fileText(): string | undefined {
+    const known = [...this.#items].flatMap(([key, item]) => ('value' in item ? [[key, item.value]] : []));
+    return known.length === 0
+      ? undefined
+      : `${JSON.stringify({ Items: Object.fromEntries(known) }, null, 2)}\n`;
+  }
+
+  /** Returns the command that stores all items, if there are any. A second `var put` would replace the first. */
+  commands(secretsFile: string): string[] {
+    if (this.#items.size === 0) return [];
+    const file = this.fileText() === undefined ? [] : [shellQuote(`@${secretsFile}`)];
+    const pairs = [...this.#items].flatMap(([key, item]) => {
+      if ('file' in item) return [shellQuote(`${key}=@${item.file}`)];
+      if ('value' in item) return [];
+      const name = /^[A-Za-z_]\w*$/.test(item.variable) ? item.variable : key;
+      return [`${key}="\${${name}:?set it to the secret}"`];
+    });
+    return [['serai var put', shellQuote(this.#path), ...file, ...pairs].join(' ')];
+  }
+}

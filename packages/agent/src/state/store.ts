@@ -103,6 +103,7 @@ export class StateStore {
   #current = new StateSnapshot(0, { tables: emptyTables(), tableIndexes: {} }, this.#nodeChanges);
   /** Counts restores. A blocking query that started before a restore returns immediately. */
   #generation = 0;
+  #restoredIndex = 0;
 
   constructor(options: StateStoreOptions, dependencies: { clock: Clock }) {
     this.freezeRows = options.freezeRows ?? false;
@@ -111,6 +112,11 @@ export class StateStore {
 
   snapshot(): StateSnapshot {
     return this.#current;
+  }
+
+  /** The index at which the tables were last replaced, as by a snapshot restore, or 0 if not since the server started. */
+  get restoredIndex(): number {
+    return this.#restoredIndex;
   }
 
   /** Newest index in the tables. */
@@ -136,6 +142,7 @@ export class StateStore {
     this.#nodeChanges.reset(rows.index);
     this.#current = new StateSnapshot(rows.index, content, this.#nodeChanges);
     this.#generation += 1;
+    if (!first) this.#restoredIndex = rows.index;
     this.#wakeIndexWaiters();
     this.#watches.notifyAll();
     if (!first) this.#notifyListeners([], [], true);

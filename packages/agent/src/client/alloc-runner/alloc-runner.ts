@@ -329,7 +329,8 @@ export class AllocRunner {
   /** Plans and carries out the next steps. */
   #advance(): void {
     if (!this.#ready || this.#detached) return;
-    const wanted = this.#stopRequested || isServerTerminal(this.#alloc);
+    // A stop that has begun is finished, even if a snapshot restore takes it back: the services are already withdrawn.
+    const wanted = this.#stopping || this.#stopRequested || isServerTerminal(this.#alloc);
     if (wanted && !this.#mayKill) {
       this.#beginStop();
       return;

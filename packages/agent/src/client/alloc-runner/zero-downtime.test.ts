@@ -65,3 +65,14 @@ test('a rolling restart happens once, even across an agent restart, and complete
   await bench.until(() => reported() === 'complete');
   assert.equal(bench.tasks.started.length, 2);
 });
+
+test('a stop that has begun is finished even if a snapshot restore takes it back', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const alloc = fakeAlloc([fakeTask('web')], { group: { ShutdownDelay: 10 * second } });
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  bench.server.stop(alloc.ID);
+  await bench.pass(2_000);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'complete');
+});

@@ -151,6 +151,21 @@ async function restore(
 }
 
 describe('snapshots', () => {
+  test('a restored allocation that has stopped since the snapshot is replaced', async (t) => {
+    const cluster = await TestCluster.start(t);
+    const node = await cluster.addNode();
+    await cluster.run(web(1));
+    const saved = cluster.live('web')[0]?.ID ?? '';
+    await restore(cluster, (await save(cluster)).archive);
+    node.force(saved, { status: 'complete' });
+    await cluster.settle();
+    const running = cluster.live('web').filter(({ ClientStatus }) => ClientStatus === 'running');
+    assert.deepEqual(
+      running.map(({ ID }) => ID === saved),
+      [false],
+    );
+  });
+
   test('what was saved comes back, on the same server and on another one', async (t) => {
     const cluster = await TestCluster.start(t);
     await cluster.addNode();

@@ -51,7 +51,7 @@ function setUp(nodes: number): { writes: HeldWrites; queue: ReportQueue; allocs:
     for (const alloc of allocs) tx.put('allocs', alloc);
   });
   const dependencies = { clock: new VirtualClock(), random: seededRandom(1) };
-  const queue = new ReportQueue({ ...dependencies, writes: writes as never });
+  const queue = new ReportQueue({ ...dependencies, store: writes.state.store, writes: writes as never });
   return { writes, queue, allocs };
 }
 

@@ -20,6 +20,12 @@ interface AllocReport {
 /** Maximum number of client-reported allocation statuses per state write. Each takes about 20 us of event loop time. */
 export const reportRowsMax = 256;
 
+/** When reports are applied, and the index of the last snapshot restore. */
+interface ReportTime {
+  readonly stamp: Stamp;
+  readonly restoredIndex: number;
+}
+
 /** A queued write that still accepts reports. */
 interface ReportBatch {
   readonly reports: AllocReport[];
@@ -34,10 +40,10 @@ interface ReportBatch {
 
 /** Combines the allocation status reports of many clients into few writes. */
 export class ReportQueue {
-  readonly #context: Pick<CoreContext, 'writes' | 'clock' | 'random'>;
+  readonly #context: Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random'>;
   #open: ReportBatch | undefined;
 
-  constructor(context: Pick<CoreContext, 'writes' | 'clock' | 'random'>) {
+  constructor(context: Pick<CoreContext, 'store' | 'writes' | 'clock' | 'random'>) {
     this.#context = context;
   }
 
@@ -91,7 +97,10 @@ export class ReportQueue {
     const write = this.#context.writes.write('update allocations', (tx) => {
       // Freeze the list of reports, so that the operation is repeatable if it is retried.
       seal();
-      return applyAllocReports(tx, reports, stamp());
+      return applyAllocReports(tx, reports, {
+        stamp: stamp(),
+        restoredIndex: this.#context.store.restoredIndex,
+      });
     });
     const written = write.then(({ index, result }) => ({ index, rejected: result })).finally(seal);
     const group: ReportBatch = { reports, nodes: new Set(), rows: 0, written };
@@ -110,7 +119,7 @@ async function writtenIndex(batch: ReportBatch, report: AllocReport): Promise<nu
 function applyAllocReports(
   tx: Tx,
   reports: readonly AllocReport[],
-  stamp: Stamp,
+  { stamp, restoredIndex }: ReportTime,
 ): ReadonlyMap<AllocReport, AppError> {
   const rejected = new Map<AllocReport, AppError>();
   const taken: Taken[] = [];
@@ -119,7 +128,7 @@ function applyAllocReports(
     if (rejection) rejected.set(report, rejection);
     else taken.push(...ofItsNode(tx, report));
   }
-  const evals = followUps(tx, taken, stamp);
+  const evals = followUps(tx, taken, { stamp, restoredIndex });
   updateAllocsFromClient(tx, { allocs: taken.map(({ reported }) => reported), evals, nowNs: stamp.nowNs });
   return rejected;
 }
@@ -152,7 +161,11 @@ function reportError(state: StateReader, nodeId: string): AppError | undefined {
 }
 
 /** Creates one evaluation for each job that needs scheduling after these reports. */
-function followUps(state: StateReader, reports: readonly Taken[], stamp: Stamp): Evaluation[] {
+function followUps(
+  state: StateReader,
+  reports: readonly Taken[],
+  { stamp, restoredIndex }: ReportTime,
+): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
   for (const { reported, stored } of reports) {
     const endsSurge = mayEndSurge(stored, reported);
@@ -162,7 +175,7 @@ function followUps(state: StateReader, reports: readonly Taken[], stamp: Stamp):
     const key = `${job.Namespace}\u0000${job.ID}`;
     if (byJob.has(key)) continue;
     const triggeredBy =
-      triggerOf(state, { job, stored, status: reported.ClientStatus }) ??
+      triggerOf(state, { job, stored, status: reported.ClientStatus, restoredIndex }) ??
       (endsSurge ? 'alloc-healthy' : undefined);
     if (triggeredBy) byJob.set(key, jobEvaluation(job, { triggeredBy }, stamp));
   }
@@ -182,9 +195,14 @@ function mayEndSurge(stored: Allocation, reported: Allocation): boolean {
 
 function triggerOf(
   state: StateReader,
-  report: { readonly job: Job; readonly stored: Allocation; readonly status: string },
+  report: {
+    readonly job: Job;
+    readonly stored: Allocation;
+    readonly status: string;
+    readonly restoredIndex: number;
+  },
 ): string | undefined {
-  const { job, stored, status } = report;
+  const { job, stored, status, restoredIndex } = report;
   if (stored.ClientStatus === 'unknown') return status === 'unknown' ? undefined : 'reconnect';
   if (isClientTerminal(stored)) return undefined;
   if (status === 'failed') return maybeRescheduled(job, stored) ? 'alloc-failure' : undefined;
@@ -192,6 +210,9 @@ function triggerOf(
   // servers marked the node down. Nothing else would trigger a replacement.
   const shouldRun = job.Type === 'service' && !job.Stop && stored.DesiredStatus === 'run';
   if (status === 'complete' && shouldRun && stopsWhenDisconnected(job, stored)) return 'alloc-failure';
+  // It may have been stopped after the restored snapshot was taken. Its replacement is newer, so this can't loop.
+  const isRestored = stored.CreateIndex < restoredIndex && stored.DesiredStatus === 'run' && !job.Stop;
+  if (status === 'complete' && isRestored && ['service', 'system'].includes(job.Type)) return 'alloc-failure';
   // A system allocation that a user stopped starts again on its node once the old one is gone.
   const moved = stored.DesiredTransition.Migrate === true && isClientTerminal({ ClientStatus: status });
   const stays = moved && isSystemLike(job.Type) && !state.node(stored.NodeID)?.DrainStrategy;

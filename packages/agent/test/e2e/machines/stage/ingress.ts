@@ -12,7 +12,7 @@ import type { Newcomer } from './newcomer.ts';
 const tools = { clock: systemClock, random: systemRandom };
 
 /** Starts a program on a machine. It ends with the machine. */
-function startOn({ machine }: Newcomer, words: readonly string[]): void {
+export function startOn({ machine }: Newcomer, words: readonly string[]): void {
   const [command = '', ...enter] = machine.enter();
   spawn(command, [...enter, ...words], { stdio: 'ignore' }).unref();
 }
@@ -57,16 +57,20 @@ const dnsHook = `require('http').createServer(async (request, response) => {
 }).listen(8056, '127.0.0.1')`;
 
 /**
- * Starts Pebble on a machine's loopback. Every name resolves to `address` for it. Returns the options of `serai ingress
+ * Starts Pebble on a machine, on its loopback unless it gets a `name`. Every name resolves to `address` for it. Returns the options of `serai ingress
  * configure` that select it, and the path of the root that it issues under.
  */
 export async function startPebble(
   on: Newcomer,
   address: string,
+  name = 'localhost',
 ): Promise<{ readonly options: string[]; readonly root: string }> {
-  const { cert: certificate, key: privateKey, ca } = await writeCertificate(on, 'localhost');
+  const { cert: certificate, key: privateKey, ca } = await writeCertificate(on, name);
   const [config, root] = [join(on.home, 'pebble.json'), join(on.home, 'pebble-root.pem')];
-  const listen = { listenAddress: '127.0.0.1:14000', managementListenAddress: '127.0.0.1:15000' };
+  const listen = {
+    listenAddress: `${name === 'localhost' ? '127.0.0.1' : on.address}:14000`,
+    managementListenAddress: '127.0.0.1:15000',
+  };
   const keyFile = join(on.home, 'binding.key');
   const macKey = Buffer.from(systemRandom.bytes(32)).toString('base64url');
   const binding = { externalAccountBindingRequired: true, externalAccountMACKeys: { ops: macKey } };
@@ -90,11 +94,20 @@ export async function startPebble(
   startOn(on, [...env, 'pebble', '-strict', `-config=${config}`, '-dnsserver=127.0.0.1:8053']);
   await holds(
     'Pebble is up',
-    async () => (await curlOn(on, ['--cacert', ca, '-o', root, 'https://localhost:15000/roots/0'])) === '',
+    async () =>
+      (await curlOn(on, [
+        '--cacert',
+        ca,
+        '-o',
+        root,
+        '--connect-to',
+        '::127.0.0.1:',
+        `https://${name}:15000/roots/0`,
+      ])) === '',
   );
   return {
     options: [
-      '-acme=https://localhost:14000/dir',
+      `-acme=https://${name}:14000/dir`,
       `-acme-roots=${ca}`,
       '-eab-key-id=ops',
       `-eab-key-file=${keyFile}`,
@@ -104,12 +117,12 @@ export async function startPebble(
   };
 }
 
-/** Posts to each address without a pause, on new connections, and logs each response's body or error. */
-const load = `const [log, ca, servername, ...hosts] = process.argv.slice(1);
+/** Sends requests to each address, on new connections, and logs each response's body or error. */
+const load = `const [log, ca, servername, path, pauseMs, ...hosts] = process.argv.slice(1);
 const fs = require('fs');
 const post = (host) => {
-  const done = (text) => { fs.appendFileSync(log, text.trim() + '\\n'); post(host); };
-  const options = { host, servername, ca: fs.readFileSync(ca), agent: false, method: 'POST', path: '/cgi-bin/slow', headers: { host: servername } };
+  const done = (text) => { fs.appendFileSync(log, text.trim() + '\\n'); setTimeout(post, Number(pauseMs), host); };
+  const options = { host, servername, ca: fs.readFileSync(ca), agent: false, method: 'POST', path, headers: { host: servername, 'content-length': 5 } };
   require('https').request(options, (response) => require('stream/consumers').text(response).then(done, (error) => done(error.message)))
     .on('error', (error) => setTimeout(done, 200, error.message)).end('order');
 };
@@ -118,7 +131,13 @@ hosts.forEach(post);`;
 /** Keeps a request in flight to each ingress node, and returns a function that lists the results so far. */
 export function startLoad(
   on: Newcomer,
-  of: { readonly host: string; readonly root: string; readonly nodes: readonly Newcomer[] },
+  of: {
+    readonly host: string;
+    readonly root: string;
+    readonly nodes: readonly Newcomer[];
+    readonly path?: string;
+    readonly pauseMs?: number;
+  },
 ): () => string[] {
   const log = join(on.home, 'load.log');
   writeFileSync(log, '');
@@ -129,6 +148,8 @@ export function startLoad(
     log,
     of.root,
     of.host,
+    of.path ?? '/cgi-bin/slow',
+    String(of.pauseMs ?? 0),
     ...of.nodes.map(({ address }) => address),
   ]);
   return () => readFileSync(log, 'utf8').split('\n').slice(0, -1);

@@ -17,12 +17,13 @@ import type {
 import type { Random } from '#base';
 import type { CsiClaimRow, CsiVolumeRow, NodeUsage, Plan, PlanResult, QuotaUsage } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
+import type { HeldPorts } from './fleet/port-use.ts';
 
 /**
  * The scheduler's read-only snapshot of the cluster state at one index. Rows are immutable: an unchanged row is the
  * same object.
  */
-export interface StateView {
+export interface StateView extends HeldPorts {
   readonly index: number;
   nodes(): Iterable<Node>;
   node(id: string): Node | undefined;

@@ -14,7 +14,7 @@ import {
 } from '#model';
 import type { StateView } from './contract.ts';
 import { isReadyNode } from './fleet/fleet.ts';
-import { forEachPort, hostAddresses, portUseOf } from './fleet/port-use.ts';
+import { forEachPort, hostAddresses, portsWithheldFrom, portUseOf } from './fleet/port-use.ts';
 
 /** Whether a scheduler plan's changes to one node fit on that node, and if not, why. */
 export type NodePlanVerdict =
@@ -27,7 +27,7 @@ function refused(reason: string): NodePlanVerdict {
   return { fits: false, reason };
 }
 
-type NodeState = Pick<StateView, 'node' | 'allocsByNode' | 'alloc' | 'nodeAllocs'>;
+type NodeState = Pick<StateView, 'node' | 'allocsByNode' | 'alloc' | 'nodeAllocs' | 'heldPorts'>;
 type NodeChanges = Pick<Plan, 'nodeUpdate' | 'nodeAllocation' | 'nodePreemptions'>;
 
 /**
@@ -52,7 +52,25 @@ export function evaluateNodePlan(state: NodeState, plan: NodeChanges, nodeId: st
   );
   const updated = planned.filter((alloc) => known.has(alloc.ID) && !isTerminal(alloc));
   const kept = existing.filter((alloc) => !replaced.has(alloc.ID));
-  return allocsFit(node, [...kept, ...updated], added);
+  return heldPortsFit(state, node, added) ?? allocsFit(node, [...kept, ...updated], added);
+}
+
+function heldPortsFit(
+  state: NodeState,
+  node: Node,
+  added: readonly Allocation[],
+): NodePlanVerdict | undefined {
+  const addresses = hostAddresses(node);
+  let verdict: NodePlanVerdict | undefined;
+  for (const alloc of added) {
+    const shared = alloc.AllocatedResources?.Shared.Ports?.filter((port) => port.IgnoreCollision) ?? [];
+    forEachPort(alloc, addresses, (address, port, label) => {
+      if (shared.some(({ Label }) => Label === label)) return;
+      if (portsWithheldFrom(alloc.Namespace, address, state).includes(port))
+        verdict = refused(`reserved port collision ${label}=${port}`);
+    });
+  }
+  return verdict;
 }
 
 /** Whether a plan only adds allocations to a node, with nothing that could collide with existing ones. */

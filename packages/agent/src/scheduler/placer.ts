@@ -10,6 +10,7 @@ import { Eligibility } from './feasible/eligibility.ts';
 import { groupChecks } from './feasible/group-checks.ts';
 import { hostVolumeError, needsVolumeRules, stickyVolumeError } from './feasible/host-volumes.ts';
 import { Fleet } from './fleet/fleet.ts';
+import { portsWithheldFrom } from './fleet/port-use.ts';
 import { groupAsk } from './place/ask.ts';
 import { type Candidates, candidatesFor } from './place/candidates.ts';
 import { GroupFit } from './place/fit.ts';
@@ -85,7 +86,9 @@ export class Placer {
     this.#options = options;
     this.fleet = options.deps.fleet ?? new Fleet();
     this.fleet.sync(options.state);
-    this.proposal = new Proposal(this.fleet);
+    this.proposal = new Proposal(this.fleet, (address) =>
+      portsWithheldFrom(options.namespace, address, options.state),
+    );
     this.quota = QuotaBudget.of(options.state, options.namespace, this.proposal);
     this.#tieSeed = options.deps.random.int(2 ** 31);
     this.#picks = seededRandom(this.#tieSeed);

@@ -232,6 +232,9 @@ export abstract class StateReader {
   allocsByNode(nodeId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'node', nodeId);
   }
+  heldPorts(address: string): readonly TableRows['ingressPorts'][] {
+    return this.byIndex('ingressPorts', 'address', address);
+  }
   nodeAllocs(nodeId: string): NodeAllocSummary {
     return this.tables.allocs.onNode(nodeId);
   }

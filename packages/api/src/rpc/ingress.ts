@@ -89,6 +89,8 @@ export const Ingress_GetView = method('Ingress.GetView', clientOnly('read'), {
     Digest: str,
     KeyPairs: ptr(struct('IngressKeyPairs', { Items: list(IngressKeyPair) })),
     KeysDigest: str,
+    /** The state index at which the view was derived. */
+    RoutesIndex: int,
     /** Null unless a backend is in the service mesh. */
     MeshTrust: ptr(MeshTrust),
     ...queryMeta,
@@ -100,7 +102,14 @@ export const Ingress_GetView = method('Ingress.GetView', clientOnly('read'), {
  * requests to, and which ACME challenges it serves.
  */
 export const Ingress_Report = method('Ingress.Report', repeatable(clientOnly('write')), {
-  request: struct('IngressReportRequest', { NodeID: str, InUse: list(str), Problem: str, ...writeRequest }),
+  request: struct('IngressReportRequest', {
+    NodeID: str,
+    InUse: list(str),
+    Problem: str,
+    /** That of the last view that the proxy has applied. */
+    RoutesIndex: int,
+    ...writeRequest,
+  }),
   reply: GenericResponse,
   actsFor: ownNode,
 });

@@ -29,6 +29,7 @@ import {
   type IngressProxyReport,
   ingressBackendKey,
   isWebUiRoute,
+  maxIngressRouteAgeMs,
   tcpPortOfHost,
 } from '#ingress';
 import { type MeshCredential, meshRenewalMs, obtainMeshCredential } from '#mesh';
@@ -44,6 +45,8 @@ const reportIntervalMs = 5_000;
 const maxViewWaitMs = 60_000;
 /** Minimum pause in milliseconds between two updates of the ingress, and between two reports. */
 const pauseMs = 20;
+/** Interval in milliseconds at which unchanged routes are applied again, which postpones their expiry. */
+const refreshIntervalMs = 3_600_000;
 const retryBackoff = { minMs: 200, maxMs: 3_000 };
 
 /** What a client's ingress needs from the rest of the agent. */
@@ -85,6 +88,8 @@ export class NodeIngress {
   >();
   /** The backends and challenges that the process serves. Undefined until it has confirmed a configuration. */
   #served: readonly string[] | undefined;
+  /** The state index of the routes that the process serves, and when it was last configured. */
+  #applied = { index: 0, atMs: 0 };
   #credential: MeshCredential | undefined;
   #agentCa: string | undefined;
   #failure = '';
@@ -158,12 +163,14 @@ export class NodeIngress {
         const isNew =
           reply.Digest !== digests.Digest ||
           reply.KeyPairs !== null ||
+          Math.abs(clock.nowMs() - this.#applied.atMs) >= refreshIntervalMs ||
           this.#agentCa !== this.#deps.webUi?.()?.ca;
         known = { ...reply, KeyPairs: reply.KeyPairs ?? known?.KeyPairs ?? null };
         // The other routes are applied even if the mesh CA fails.
         const signing = this.#meshDueMs(known) <= clock.nowMs() ? this.#renewMesh(signal) : undefined;
         await signing?.catch(() => {});
         if (isNew || signing) await this.#apply(options, known, signal);
+        this.#applied.index = reply.RoutesIndex;
         await signing;
         [failures, this.#failure] = [0, ''];
       } catch (error) {
@@ -223,12 +230,14 @@ export class NodeIngress {
         port: clash[1],
       });
     const credential = this.#credential;
+    this.#applied.atMs = this.#deps.clock.nowMs();
     const config: IngressProxyConfig = {
       listeners: usable.map(([kind, port]) => ({ kind, port, sockets: grantsOf(port).map(socketGrantName) })),
       ...{
         trustedProxies: options.trustedProxies,
         accessLog: options.accessLog,
         view: { ...view, Routes: routes },
+        backendsExpireAtMs: this.#applied.atMs + maxIngressRouteAgeMs,
         agentTls: ui && { ca: ui.ca, servername: ui.servername },
         keyPairs: KeyPairs?.Items ?? [],
       },
@@ -294,7 +303,12 @@ export class NodeIngress {
             ...[...this.#workers.values()].flatMap(({ draining }) => draining),
           ]),
         ];
-        const args = make(Ingress_Report.request, { ...this.#caller, InUse, Problem });
+        const args = make(Ingress_Report.request, {
+          ...this.#caller,
+          InUse,
+          Problem,
+          RoutesIndex: this.#applied.index,
+        });
         await rpc.call(Ingress_Report, args, { signal, timeoutMs: 2 * reportIntervalMs }).catch(() => {
           waitMs = 1_000;
         });

@@ -19,6 +19,8 @@ export interface IngressProxyConfig {
   readonly trustedProxies: readonly string[];
   readonly accessLog: boolean;
   readonly view: IngressView;
+  /** When backends whose identity is not verified stop getting requests, in Unix milliseconds. */
+  readonly backendsExpireAtMs?: number | undefined;
   readonly keyPairs: readonly IngressKeyPair[];
   /** How the certificate of the agent's web UI port is verified. A task could take that port while the agent is down. */
   readonly agentTls?: { readonly ca: string; readonly servername: string } | undefined;

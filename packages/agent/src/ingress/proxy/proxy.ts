@@ -55,6 +55,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   #accessLog: Record<string, string | number>[] | undefined;
   #dropped = 0;
   #agentTls: IngressProxyConfig['agentTls'];
+  /** The applied configuration, until its backends expire. */
+  #unexpired: IngressProxyConfig | undefined;
   #onDrained: (() => void) | undefined;
 
   constructor(host: KeptWorkerHost<IngressProxyReport>, clock: Clock) {
@@ -75,6 +77,8 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     this.#agentTls = config.agentTls;
     this.#applyKeys(config);
     this.#applyRoutes(config);
+    this.#unexpired = config;
+    this.#expireBackends();
     this.#report();
     return this.#onDrained ? {} : this.#listen(config.listeners);
   }
@@ -137,6 +141,18 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     this.#rules = { routes, challenges: new Map(Object.entries(view.Challenges ?? {})), httpsPort };
     const removed = [...before].flatMap(([key, backend]) => (this.#backends.has(key) ? [] : [backend]));
     for (const backend of removed) if (backend.retire()) this.#retired.add(backend);
+  }
+
+  /** Drops the backends whose ports may belong to another namespace by now. Those behind TLS are verified, and stay. */
+  #expireBackends(): void {
+    const config = this.#unexpired;
+    if (!config?.backendsExpireAtMs || this.#clock.nowMs() < config.backendsExpireAtMs) return;
+    this.#unexpired = undefined;
+    const Routes = (config.view.Routes ?? []).map((route) => ({
+      ...route,
+      Backends: (route.Backends ?? []).filter(({ Mesh, Protocol }) => Mesh || Protocol === 'https'),
+    }));
+    this.#applyRoutes({ ...config, view: { ...config.view, Routes } });
   }
 
   #listen(wanted: readonly IngressListener[]): Record<string, string> {
@@ -275,6 +291,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   }
 
   #tick(): void {
+    this.#expireBackends();
     this.#front.tick(tickMs);
     for (const forwarding of this.#inFlight) forwarding.tick(tickMs);
     this.#report();

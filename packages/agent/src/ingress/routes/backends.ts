@@ -45,3 +45,9 @@ export function ingressAddressProblem(
     return AllowStaticPorts ? undefined : 'its port is static, which the ingress settings do not allow';
   return mapped || inLegacy('DynamicPorts') ? undefined : 'its address is not a port of its allocation';
 }
+
+/**
+ * Maximum age in milliseconds of the routes with which an ingress node serves backends outside the mesh. After it, the
+ * servers may forget the node and give their ports to other namespaces, so requests get 503.
+ */
+export const maxIngressRouteAgeMs = 72 * 3_600_000;

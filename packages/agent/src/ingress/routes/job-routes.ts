@@ -2,7 +2,8 @@
 // The ingress routes that a job declares, and what is wrong with them. Pure.
 
 import type { IngressRoute, IngressSettings, Job, Service, TaskGroup } from '@serai/api';
-import { type IngressPublication, parseIngressTags } from './tags.ts';
+import { sidecarLocalPort } from '#mesh';
+import { type IngressPublication, isIngressTag, parseIngressTags } from './tags.ts';
 
 /** Maximum number of ingress routes (host names times paths) of one namespace. A job that exceeds it is rejected. */
 export const maxIngressRoutes = 2_000;
@@ -71,6 +72,8 @@ export function ingressJobProblems(job: Job, settings: IngressSettings): string[
   for (const { group, service } of servicesOf(job)) {
     const [tags, canary] = [parseIngressTags(service.Tags), parseIngressTags(service.CanaryTags)];
     const found = [...tags.errors, ...canary.errors];
+    if (service.Connect?.SidecarService?.Tags?.some(isIngressTag))
+      found.push("ingress tags have no effect in sidecar_service: move them to the service's own tags");
     if (tags.publication || canary.publication) found.push(...portProblems(service, group, settings));
     if (tags.publication && routes.length <= maxIngressRoutes)
       found.push(...overlapProblems(tags.publication, first));
@@ -99,7 +102,11 @@ function overlapProblems(
 
 function* portProblems(service: Service, group: TaskGroup, settings: IngressSettings): Generator<string> {
   // The ingress connects to the sidecar, which has its own dynamic port.
-  if (service.Connect?.SidecarService) return;
+  if (service.Connect?.SidecarService) {
+    if (sidecarLocalPort(service) === '')
+      yield 'a mesh service without a port accepts no connections: set "port" to the port that the application listens on';
+    return;
+  }
   const why = 'the ingress connects only to ports that were allocated to the job';
   if (service.Address !== '') yield `${why}: remove "address"`;
   if (!['', 'auto', 'host'].includes(service.AddressMode))

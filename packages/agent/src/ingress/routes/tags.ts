@@ -114,8 +114,8 @@ const syntax: ReadonlyMap<string, TagSyntax> = new Map(
 );
 
 const prefix = 'ingress.';
-/** Also matches a misspelled prefix, so that a tag that restricts access is never ignored. */
-const isIngressTag = (tag: string): boolean => /^\s*ingress\s*\./i.test(tag);
+/** Whether a service tag is meant for the ingress. A misspelled prefix counts, so that a restriction is never ignored. */
+export const isIngressTag = (tag: string): boolean => /^\s*ingress\s*\./i.test(tag);
 const none: ParsedIngressTags = { errors: [] };
 const parsed = new WeakMap<readonly string[], ParsedIngressTags>();
 

@@ -118,6 +118,7 @@ function without(state: StateView, leaving: ReadonlySet<string>): StateView {
     schedulerConfig: () => state.schedulerConfig(),
     ...(state.quotaOf ? { quotaOf: (namespace: string) => state.quotaOf?.(namespace) } : {}),
     hostVolume: (id) => state.hostVolume?.(id),
+    heldPorts: (address) => state.heldPorts?.(address) ?? [],
     hostVolumesNamed: (name) => state.hostVolumesNamed?.(name) ?? [],
     volumeClaims: (namespace, id) => state.volumeClaims?.(namespace, id) ?? [],
   };

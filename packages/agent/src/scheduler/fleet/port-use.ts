@@ -125,6 +125,19 @@ export function portUseOf(node: Node, addresses: HostAddresses, allocs: Iterable
   return use;
 }
 
+/** The host ports that are held for one namespace, because an ingress node may route its requests to them. */
+export interface HeldPorts {
+  /** Without this method there are none. */
+  heldPorts?(address: string): readonly { readonly Port: number; readonly Namespace: string }[];
+}
+
+/** Returns the ports of an address that are held for namespaces other than this one. */
+export function portsWithheldFrom(namespace: string, address: string, state: HeldPorts): number[] {
+  return (state.heldPorts?.(address) ?? []).flatMap((held) =>
+    held.Namespace === namespace ? [] : held.Port,
+  );
+}
+
 /** Calls `visit` for every host port of an allocation, with its address and label. */
 export function forEachPort(
   alloc: Pick<Allocation, 'AllocatedResources'>,

@@ -26,11 +26,14 @@ export class Proposal {
   readonly cpuUsed: Float64Array;
   readonly memoryUsed: Float64Array;
   readonly diskUsed: Float64Array;
+  readonly #withheld: (address: string) => readonly number[];
   readonly #ports = new Map<number, PortUse>();
   readonly #changes = new Map<number, RowChanges>();
   readonly #listeners: ProposalListener[] = [];
 
-  constructor(fleet: Fleet) {
+  /** `withheld` returns the ports of an address that this plan must not use, even if they are free. */
+  constructor(fleet: Fleet, withheld: (address: string) => readonly number[] = () => []) {
+    this.#withheld = withheld;
     this.fleet = fleet;
     this.cpuUsed = fleet.cpuUsed.slice();
     this.memoryUsed = fleet.memoryUsed.slice();
@@ -104,15 +107,17 @@ export class Proposal {
     const node = this.fleet.rows[row];
     if (!node) return undefined;
     const changes = this.#changes.get(row);
-    if (!changes) return portsOf(node);
     const addresses = addressesOf(node);
+    const withheld = [...addresses.values()].map((address) => [address, this.#withheld(address)] as const);
+    if (!changes && withheld.every(([, ports]) => ports.length === 0)) return portsOf(node);
     let use: PortUse;
-    if (changes.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.active, changes));
+    if (changes?.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.active, changes));
     else {
       use = portsOf(node).over();
-      for (const alloc of changes.placed ?? [])
+      for (const alloc of changes?.placed ?? [])
         forEachPort(alloc, addresses, (address, port) => use.take(address, port));
     }
+    for (const [address, ports] of withheld) for (const port of ports) use.take(address, port);
     this.#ports.set(row, use);
     return use;
   }

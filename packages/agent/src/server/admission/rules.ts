@@ -15,6 +15,7 @@ import { regionRule } from './rules/region.ts';
 import { reservedServiceRule } from './rules/reserved-service.ts';
 import { sentinelRule } from './rules/sentinel.ts';
 import { specificationRule } from './rules/specification.ts';
+import { surgeRule } from './rules/surge.ts';
 import { totalCountRule } from './rules/total-count.ts';
 import { unchangedTypeRule } from './rules/unchanged-type.ts';
 import { vaultRule } from './rules/vault.ts';
@@ -35,6 +36,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   reservedServiceRule,
   meshRule,
   ingressRule,
+  surgeRule,
   identityRule,
   sentinelRule,
   vaultRule,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Helpers for reads: blocking queries, paging, and a response cache shared by all callers.
 
+import { createHash } from 'node:crypto';
 import type { QueryMeta, QueryOptions } from '@serai/api';
 import { AppError } from '#base';
 import type { Page } from '#model';
@@ -56,6 +57,26 @@ export async function query<T extends object>(
             throw context.stopping.aborted ? AppError.from(context.stopping.reason) : error;
           });
   return Object.assign(queryMetaAt(index, context.isLeader()), found.value);
+}
+
+/** Returns the digest by which a client and a server tell whether they have the same value. See `digestQuery`. */
+export const digestOf = (value: unknown): string =>
+  createHash('sha256').update(JSON.stringify(value)).digest('base64');
+
+/**
+ * Runs a read as a blocking query that waits for a value that the caller doesn't have yet, instead of a higher index. It
+ * suits values that are derived from busy tables but rarely change. A caller without a digest gets the value at once.
+ */
+export function digestQuery<T extends object>(
+  context: CoreContext,
+  { args, rpc }: { readonly args: QueryOptions & { readonly Digest: string }; readonly rpc: RpcContext },
+  run: (snapshot: StateSnapshot, watch: WatchSet) => { readonly value: T; readonly isKnown: boolean },
+): Promise<T & QueryMeta> {
+  const call = { args: { ...args, MinQueryIndex: args.Digest === '' ? 0 : 1 }, rpc };
+  return query(context, call, (snapshot, watch) => {
+    const { value, isKnown } = run(snapshot, watch);
+    return { index: isKnown ? 1 : Math.max(2, snapshot.index), value };
+  });
 }
 
 function waitMs(context: CoreContext, args: QueryOptions): number {

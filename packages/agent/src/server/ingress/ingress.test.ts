@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import {
+  ConsulConnect,
+  ConsulSidecarService,
   Ingress_AwaitDrained,
   Ingress_Configure,
   Ingress_GetView,
@@ -13,6 +15,9 @@ import {
   Ingress_Status,
   type IngressSettingsChange,
   type Job,
+  Job_Plan,
+  Mesh_GetNodeView,
+  Mesh_InitializeCA,
   make,
   Namespace,
   Namespace_UpsertNamespaces,
@@ -21,6 +26,7 @@ import {
   Port,
   type Service,
   ServiceRegistration_Upsert,
+  UpdateStrategy,
 } from '@serai/api';
 import { must, systemRandom } from '#base';
 import { createIngressAuthority, ingressAddressProblem, issueLocalCertificate } from '#ingress';
@@ -34,8 +40,22 @@ import {
   until,
 } from '#testing';
 
+const defaultUpdateStrategy = {
+  MaxParallel: 1,
+  HealthCheck: 'checks',
+  Stagger: 30e9,
+  MinHealthyTime: 1e9,
+  HealthyDeadline: 300e9,
+  ProgressDeadline: 600e9,
+} as const;
 const dayMs = 86_400_000;
 const tagsOf = (text: string): string[] => text.split(' ').map((tag) => `ingress.${tag}`);
+
+const meshed = (Tags: string[] = []): Partial<Service> => ({
+  Provider: 'consul',
+  PortLabel: '8080',
+  Connect: make(ConsulConnect, { SidecarService: make(ConsulSidecarService, { Tags }) }),
+});
 
 function jobWith(
   tags: string,
@@ -54,7 +74,7 @@ function jobWith(
 }
 
 async function start(t: TestContext) {
-  const cluster = await TestCluster.start(t);
+  const cluster = await TestCluster.start(t, { options: { catalog: true } });
   await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'blue' })] });
   const { id } = await cluster.addNode({ Attributes: { ...mockNode().Attributes, 'serai.ingress': 'true' } });
   const eventually = (condition: () => boolean | Promise<boolean>): Promise<void> =>
@@ -91,6 +111,10 @@ test('invalid ingress tags and ports are rejected with their fix', async (t) => 
     ['host=a.test', /is static/, { PortLabel: 'fixed' }],
     ['', /in lowercase/, { Tags: ['ingress.host=a.test', 'Ingress.allow=192.0.2.0/24'] }],
     ['', /without spaces/, { Tags: ['ingress.host=a.test', ' ingress.allow=192.0.2.0/24'] }],
+    ['', /in lowercase/, { Tags: ['Ingress.host=a.test'] }],
+    ['', /no effect in sidecar_service/, { ...meshed(tagsOf('host=a.test')), Tags: [] }],
+    ['host=a.test', /no effect in sidecar_service/, meshed(tagsOf('allow=10.0.0.1'))],
+    ['host=a.test', /mesh service without a port/, { ...meshed(), PortLabel: '' }],
     ['host=a.test', /no such option/, { CanaryTags: ['ingress.sticky=true'] }],
   ];
   for (const [tags, message, service = {}] of cases)
@@ -144,6 +168,54 @@ test("an instance's allow list holds after a newer job version has dropped it", 
   const Services = [mockRegistration(must(cluster.live('app')[0], 'alloc'), { Tags })];
   await cluster.call(ServiceRegistration_Upsert, { Services });
   assert.deepEqual((await view()).View.Routes?.[0]?.Policy.Allow, ['192.0.2.0/24']);
+});
+
+test('the ingress may call a published mesh service until its last instance under the old name stops', async (t) => {
+  const { cluster } = await start(t);
+  const { NodeResources, Attributes } = mockNode();
+  const bridge = make(NetworkResource, { Mode: 'bridge' });
+  const { id: NodeID } = await cluster.addNode({
+    Attributes: { ...Attributes, 'mesh.builtin': 'true', 'consul.version': '1.16.0' },
+    NodeResources: NodeResources && {
+      ...NodeResources,
+      Networks: [...(NodeResources.Networks ?? []), bridge],
+    },
+  });
+  const version = (Name: string): Job => {
+    const Services = [mockService({ ...meshed(), Name, Tags: tagsOf('host=a.test') })];
+    const Update = make(UpdateStrategy, { ...defaultUpdateStrategy, Canary: 1 });
+    return mockJob({
+      ID: 'app',
+      TaskGroups: [mockTaskGroup({ Count: 1, Networks: [bridge], Services, Update })],
+    });
+  };
+  await cluster.call(Mesh_InitializeCA, {});
+  await cluster.run(version('old'));
+  const AllocIDs = [must(cluster.live('app')[0], 'alloc').ID];
+  const callers = async (): Promise<string> =>
+    JSON.stringify(
+      (await cluster.call(Mesh_GetNodeView, { NodeID, AllocIDs })).View.Sources,
+    );
+  assert.match(await callers(), /_serai\/ingress/);
+  await cluster.run(version('new'));
+  assert.equal(cluster.live('app').length, 2);
+  assert.match(await callers(), /_serai\/ingress/);
+});
+
+test('the plan warns that surge does not cover a renamed group', async (t) => {
+  const { cluster } = await start(t);
+  const version = (Surge: number, ...names: string[]): Job => {
+    const Update = make(UpdateStrategy, { ...defaultUpdateStrategy, Surge });
+    return mockJob({ ID: 'app', TaskGroups: names.map((Name) => mockTaskGroup({ Name, Update })) });
+  };
+  const warns = async (Job: Job): Promise<boolean> =>
+    /group "old" is removed.*renamed group/.test((await cluster.call(Job_Plan, { Job })).Warnings);
+  await cluster.run(version(0, 'old'));
+  assert.deepEqual([await warns(version(0, 'new')), await warns(version(1, 'new'))], [false, true]);
+  await cluster.run(version(1, 'old', 'other'));
+  assert.equal(await warns(version(0, 'new', 'other')), true);
+  assert.equal(await warns(version(1, 'old', 'new', 'other')), false);
+  assert.equal(await warns(version(1, 'other')), false);
 });
 
 test('only healthy instances on their own allocated ports become backends', async (t) => {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The RPCs with which ingress nodes get their routes and keys, and with which clients wait for a backend to drain.
 
-import { createHash } from 'node:crypto';
 import {
   Ingress_AwaitDrained,
   Ingress_GetView,
@@ -17,16 +16,13 @@ import { ingressBackendKey, isLoopbackBackend, wildcardOfHost } from '#ingress';
 import { ingressMeshIdentity } from '#mesh';
 import { type IngressCertificateRow, ingressSettingsRow, type StateReader, type WatchSet } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { maxBlockMs, query, queryMetaAt } from '../core/query.ts';
+import { digestOf, digestQuery, maxBlockMs, queryMetaAt } from '../core/query.ts';
 import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { ingressRoutes } from './routes.ts';
-
-const digestOf = (value: unknown): string =>
-  createHash('sha256').update(JSON.stringify(value)).digest('base64');
 
 function ingressNode(state: StateReader, nodeId: string): Node {
   const node = state.node(nodeId);
@@ -39,13 +35,10 @@ function ingressNode(state: StateReader, nodeId: string): Node {
 export function ingressNodeEndpoints(context: IngressContext): readonly Endpoint[] {
   const { store, ingressNodes } = context;
   return [
-    // The view depends on busy tables, so the query waits for different digests, not for a higher index.
     endpoint(Ingress_GetView, async (args, rpc) => {
-      const call = { args: { ...args, MinQueryIndex: args.Digest === '' ? 0 : 1 }, rpc };
-      const { certificates, ...reply } = await query(context, call, (state, watch) => {
+      const { certificates, ...reply } = await digestQuery(context, { args, rpc }, (state, watch) => {
         const value = nodeView(context, args, { state, watch });
-        const isSame = value.Digest === args.Digest && value.KeysDigest === args.KeysDigest;
-        return { index: isSame ? 1 : Math.max(2, state.index), value };
+        return { value, isKnown: value.Digest === args.Digest && value.KeysDigest === args.KeysDigest };
       });
       await context.keyring.settled();
       return {
@@ -53,9 +46,9 @@ export function ingressNodeEndpoints(context: IngressContext): readonly Endpoint
         KeyPairs: reply.KeysDigest === args.KeysDigest ? null : { Items: keyPairsOf(context, certificates) },
       };
     }),
-    endpoint(Ingress_Report, ({ NodeID, InUse, Problem }) => {
-      ingressNode(store.snapshot(), NodeID);
-      ingressNodes.record(NodeID, InUse ?? [], Problem);
+    endpoint(Ingress_Report, (args) => {
+      ingressNode(store.snapshot(), args.NodeID);
+      ingressNodes.record(args);
       return { Index: store.index };
     }),
     endpoint(Ingress_AwaitDrained, async ({ NodeID, AllocID, Ports, MaxQueryTime }, rpc) => {
@@ -110,7 +103,7 @@ function nodeView(
   const KeysDigest = digestOf(
     certificates.map(([name, { Serial, NotAfterMs }]) => [name, Serial, NotAfterMs]),
   );
-  return { ...shown, Digest: digestOf(shown), KeysDigest, certificates };
+  return { ...shown, Digest: digestOf(shown), KeysDigest, certificates, RoutesIndex: state.index };
 }
 
 /** Returns empty routes for unpublished names that are reserved for one namespace but match another one's wildcard. */

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // What the leader knows about the ingress nodes. It is not stored: each node repeats its report every few seconds.
 
-import type { Node } from '@serai/api';
+import type { Ingress_Report, Node } from '@serai/api';
 import { type Clock, Notifier } from '#base';
 import { ingressNodeAttribute, ingressSettingsRow, type StateReader } from '#state';
+import type { Args } from '../core/endpoint.ts';
 
 /** Maximum age in milliseconds of an ingress node's report. After it, the node counts as not reporting. */
 const maxReportAgeMs = 30_000;
@@ -14,6 +15,8 @@ interface Report {
   /** The keys of the backends that the node may still send to, and of the challenges that it serves. */
   readonly inUse: ReadonlySet<string>;
   readonly problem: string;
+  /** The state index of the routes that the node serves, or 0. */
+  readonly routesIndex: number;
   readonly atMs: number;
 }
 
@@ -43,11 +46,12 @@ export class IngressNodes {
     this.#clock = clock;
   }
 
-  record(nodeId: string, inUse: readonly string[], problem: string): void {
+  record({ NodeID, InUse, Problem, RoutesIndex }: Args<typeof Ingress_Report>): void {
     for (const id of this.#reports.keys()) if (!this.get(id)) this.#reports.delete(id);
-    this.#reports.set(nodeId, {
-      inUse: new Set(inUse),
-      problem: problem.slice(0, 1_000),
+    this.#reports.set(NodeID, {
+      inUse: new Set(InUse),
+      routesIndex: RoutesIndex,
+      problem: Problem.slice(0, 1_000),
       atMs: this.#clock.monotonicMs(),
     });
     this.#changed.notify();

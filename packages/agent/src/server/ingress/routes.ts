@@ -14,7 +14,8 @@ import {
   routesOfPublication,
   webUiRoutes,
 } from '#ingress';
-import { type IngressHostRow, ingressSettingsRow, type StateReader, type WatchSet } from '#state';
+import { isTerminal } from '#model';
+import { type IngressHostRow, ingressPortKey, ingressSettingsRow, type StateReader, WatchSet } from '#state';
 import { withServiceHealth } from '../services/service-instances.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
@@ -75,9 +76,26 @@ export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
 const listBytes = ({ Allow, BasicAuth }: IngressPolicy): number =>
   50 * (Allow?.length ?? 0) + 130 * (BasicAuth?.length ?? 0);
 
-/** Returns all ingress routes with all their backends. Those that must not be used have a `Problem`. */
-export function ingressRoutes(state: StateReader, watch?: WatchSet): IngressRoute[] {
-  if (watch) watchIngress(watch);
+/** The routes of each snapshot, which all ingress nodes and the controller share, and the rows that they depend on. */
+const derived = new WeakMap<
+  StateReader,
+  { readonly routes: readonly IngressRoute[]; readonly read: WatchSet }
+>();
+
+/** Returns all ingress routes of a snapshot with all their backends. Those that must not be used have a `Problem`. */
+export function ingressRoutes(snapshot: StateReader, watch?: WatchSet): readonly IngressRoute[] {
+  let known = derived.get(snapshot);
+  if (!known) {
+    const read = new WatchSet();
+    known = { routes: deriveRoutes(snapshot, read), read };
+    derived.set(snapshot, known);
+  }
+  if (watch) for (const [key, group] of known.read.keys) watch.keys.set(key, group);
+  return known.routes;
+}
+
+function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
+  watchIngress(watch);
   const settings = ingressSettingsRow(state).Settings;
   const routes = new Map<string, GrowingRoute>();
   const served = new Map<string, string>();
@@ -135,10 +153,10 @@ function withRestrictionsOf(instance: IngressPolicy, route: IngressPolicy): Ingr
 function backendOf(
   state: StateReader,
   service: ServiceRegistration,
-  { publication, watch }: { readonly publication: IngressPublication; readonly watch: WatchSet | undefined },
+  { publication, watch }: { readonly publication: IngressPublication; readonly watch: WatchSet },
 ): IngressBackend {
   const { AllocID, NodeID, Namespace, ID } = service;
-  watch?.index('services', 'alloc', AllocID);
+  watch.index('services', 'alloc', AllocID);
   const target = state.servicesByAlloc(AllocID).find(({ Mesh }) => Mesh?.ServiceID === ID) ?? service;
   const { Address, Port, Mesh } = target;
   const alloc = state.alloc(AllocID);
@@ -146,10 +164,11 @@ function backendOf(
     .map((each) => withServiceHealth(state, each, watch))
     .find(({ Status }) => Status !== 'passing');
   const check = sick?.Checks.find(({ Status }) => Status !== 'passing');
+  const isHeld = Mesh !== undefined || state.get('ingressPorts', ingressPortKey(target)) !== undefined;
   const Problem =
-    (alloc
+    (alloc && (isHeld || !isTerminal(alloc))
       ? ingressAddressProblem(target, alloc, ingressSettingsRow(state).Settings)
-      : 'its allocation is gone') ??
+      : 'its allocation has stopped') ??
     (sick ? `check "${check?.Name.slice(0, 100)}" is ${check?.Pending ? 'pending' : sick.Status}` : '');
   return {
     ...{ AllocID, NodeID, Address, Port, Problem },

@@ -120,6 +120,7 @@ function viewWith(snapshot: StateSnapshot, job: Job): StateView {
     jobVersion: (namespace, id, version) =>
       isIt(namespace, id) && version === job.Version ? job : snapshot.jobVersion(namespace, id, version),
     latestDeployment: (namespace, id) => snapshot.latestDeployment(namespace, id),
+    heldPorts: (address) => snapshot.heldPorts(address),
     nodePool: (name) => snapshot.nodePool(name),
     schedulerConfig: () => snapshot.schedulerConfig(),
   };

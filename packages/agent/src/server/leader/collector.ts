@@ -3,6 +3,7 @@
 // come back.
 
 import { ClockJumpDetector, runCooperatively } from '#base';
+import { maxIngressRouteAgeMs } from '#ingress';
 import { isClientTerminal, isTerminal } from '#model';
 import {
   deleteAllocs,
@@ -75,7 +76,9 @@ export class GarbageCollector {
   async #round(force: boolean): Promise<void> {
     const { log } = this.#context;
     this.tick();
-    const found = await this.#find(force ? everything : this.#cutoffs());
+    // Ports stay held for an ingress node that is down, until its proxy has stopped using them.
+    const ingressNodesMs = this.#context.clock.nowMs() - maxIngressRouteAgeMs;
+    const found = await this.#find({ ...(force ? everything : this.#cutoffs()), ingressNodesMs });
     await this.#loseStrays(found.stray.map(({ ID }) => ID));
     for (const part of writesOf(found.jobs)) await this.#deleteJobs(part);
     await this.#inSteps('collect allocs', found.allocs, deleteEndedAllocs);

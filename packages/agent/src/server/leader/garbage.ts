@@ -11,7 +11,7 @@ import {
   isTerminal,
   isTerminalEval,
 } from '#model';
-import { isTerminalDeployment, type StateReader } from '#state';
+import { ingressNodeAttribute, isTerminalDeployment, type StateReader } from '#state';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
@@ -22,6 +22,8 @@ export interface GcCutoffs {
   readonly jobs: number;
   readonly deployments: number;
   readonly nodes: number;
+  /** Ingress nodes are kept unless they went down before this time, in Unix milliseconds. */
+  readonly ingressNodesMs?: number;
 }
 
 /** A dead job that may be garbage collected, with the IDs of its evaluations and allocations. */
@@ -67,7 +69,7 @@ export function* gatherGarbage(state: StateReader, cutoffs: GcCutoffs): SlicedWo
   yield* collectEvals(state, cutoffs, found);
   yield* collectOrphans(state, cutoffs, found);
   const deployments = yield* oldDeployments(state, cutoffs.deployments, found);
-  const nodes = yield* goneNodes(state, cutoffs.nodes, found);
+  const nodes = yield* goneNodes(state, cutoffs, found);
   const stray = yield* strays(state, found);
   return { jobs, evals: [...found.evals], allocs: [...found.allocs], deployments, nodes, stray };
 }
@@ -210,12 +212,14 @@ function decides(state: StateReader, deployment: Deployment): boolean {
   return job.Version === deployment.JobVersion;
 }
 
-function* goneNodes(state: StateReader, cutoff: number, found: Found): SlicedWork<string[]> {
+function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<string[]> {
   const ids: string[] = [];
   for (const node of state.nodes()) {
     if (ids.length >= maxCollected) break;
     if (found.look()) yield;
-    if (node.Status !== 'down' || node.ModifyIndex > cutoff) continue;
+    if (node.Status !== 'down' || node.ModifyIndex > cutoffs.nodes) continue;
+    const isIngress = node.Attributes?.[ingressNodeAttribute] === 'true';
+    if (isIngress && node.StatusUpdatedAt * 1_000 >= (cutoffs.ingressNodesMs ?? 0)) continue;
     if (state.allocsByNode(node.ID).some((a) => !isTerminal(a) && !found.gone.has(a.ID))) continue;
     ids.push(node.ID);
   }

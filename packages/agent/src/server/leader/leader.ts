@@ -25,6 +25,7 @@ import { stampFor } from '../core/stamp.ts';
 import { DeploymentWatcher } from '../deployments/deployment-watcher.ts';
 import { RestartWatcher } from '../deployments/restart-watcher.ts';
 import { IngressController } from '../ingress/controller.ts';
+import { releaseIngressPorts } from '../ingress/port-holds.ts';
 import { PeriodicDispatcher } from '../jobs/launch/periodic.ts';
 import { Drainer } from '../nodes/drain/drainer.ts';
 import type { LiveNode } from '../nodes/heartbeats.ts';
@@ -122,6 +123,7 @@ export class Leader {
     term.vaultKeys.start(tasks);
     this.#startTimers(term);
     tasks.run('global ACLs', (signal) => replicateFromAuthoritativeRegion(this.#context, signal));
+    tasks.run('ingress ports', (signal) => releaseIngressPorts(this.#context, signal));
     tasks.run('ingress', (signal) => new IngressController(this.#context, tasks).run(signal));
     this.#leading = true;
     log.info('cluster leadership acquired', { index: store.index });
@@ -305,6 +307,7 @@ export class Leader {
         this.#context.blocked.unblockAll(at.index);
         return;
       case 'csiClaims':
+      case 'ingressPorts':
         if (!change.after) this.#context.blocked.unblockAll(at.index);
         return;
       case 'quotaSpecs':

@@ -2,7 +2,6 @@
 // The RPCs with which a client feeds its mesh proxy. A node gets certificates, rules and endpoints only for its own
 // allocations.
 
-import { createHash } from 'node:crypto';
 import { Mesh_GetNodeView, Mesh_SignAlloc, type MeshNodeView, type Service } from '@serai/api';
 import { AppError } from '#base';
 import {
@@ -18,7 +17,7 @@ import {
 import { isClientTerminal } from '#model';
 import type { StateReader, WatchSet } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
-import { query } from '../core/query.ts';
+import { digestOf, digestQuery } from '../core/query.ts';
 import { issueMeshLeaf, meshTrust } from './authority.ts';
 import type { MeshContext } from './context.ts';
 import { intentionsFor, meshInstances } from './lookups.ts';
@@ -46,17 +45,12 @@ export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
         Index: state.index,
       };
     }),
-    // The view depends on busy tables, so the query waits for a different digest, not for a higher index.
     endpoint(Mesh_GetNodeView, (args, rpc) =>
-      query(
-        context,
-        { args: { ...args, MinQueryIndex: args.Digest === '' ? 0 : 1 }, rpc },
-        (snapshot, watch) => {
-          const View = nodeView(context, args, { state: snapshot, watch });
-          const Digest = createHash('sha256').update(JSON.stringify(View)).digest('base64');
-          return { index: Digest === args.Digest ? 1 : Math.max(2, snapshot.index), value: { View, Digest } };
-        },
-      ),
+      digestQuery(context, { args, rpc }, (state, watch) => {
+        const View = nodeView(context, args, { state, watch });
+        const Digest = digestOf(View);
+        return { value: { View, Digest }, isKnown: Digest === args.Digest };
+      }),
     ),
   ];
 }

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // State operations of the built-in ingress.
 
-import { IngressSettings, make } from '@serai/api';
+import { type Allocation, IngressSettings, make, type ServiceRegistration } from '@serai/api';
+import { isTerminal } from '#model';
 import type { StateReader } from '../reader.ts';
 import {
+  hasIngressTag,
   type IngressCertificateRow,
   type IngressHostRow,
   type IngressSecretRow,
   type IngressSettingsRow,
+  ingressPortKey,
   ingressSettingsKey,
 } from '../tables/ingress-rows.ts';
 import type { Tx } from '../tx.ts';
@@ -44,6 +47,30 @@ export function replaceIngressHosts(tx: Tx, hosts: ReadonlyMap<string, Unindexed
     if (before?.Namespace !== host.Namespace || before.JobID !== host.JobID)
       tx.put('ingressHosts', { ...host, ...indexes(tx, before) });
   }
+}
+
+/**
+ * Holds a published instance's host port for its namespace, in the same write that makes it an ingress backend. Mesh
+ * services need no hold, because the ingress verifies their identity.
+ */
+export function holdIngressPort(
+  tx: Tx,
+  { Address, Port, Namespace, Tags, Mesh }: Omit<ServiceRegistration, 'Checks' | 'Status'>,
+  alloc: Allocation,
+): void {
+  if (!hasIngressTag(Tags) || Mesh) return;
+  const { Shared, Tasks } = alloc.AllocatedResources ?? {};
+  const isOwn =
+    Shared?.Ports?.some(({ HostIP, Value }) => HostIP === Address && Value === Port) ||
+    Object.values(Tasks ?? {})
+      .flatMap(({ Networks }) => Networks ?? [])
+      .filter(({ IP }) => IP === Address)
+      .flatMap(({ DynamicPorts, ReservedPorts }) => [...(DynamicPorts ?? []), ...(ReservedPorts ?? [])])
+      .some(({ Value }) => Value === Port);
+  const port = { Address, Port, Namespace };
+  const before = tx.get('ingressPorts', ingressPortKey(port));
+  // The port of a stopping allocation may already have been given to another one.
+  if (isOwn && (before || !isTerminal(alloc))) tx.put('ingressPorts', { ...port, ...indexes(tx, before) });
 }
 
 /** Stores an encrypted secret of the ingress. */

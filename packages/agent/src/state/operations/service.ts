@@ -6,6 +6,7 @@ import type { ServiceCheckState, ServiceRegistration } from '@serai/api';
 import { AppError } from '#base';
 import { equalObjects, isClientTerminal } from '#model';
 import type { Tx } from '../tx.ts';
+import { holdIngressPort } from './ingress.ts';
 
 const indexFields: ReadonlySet<string> = new Set(['CreateIndex', 'ModifyIndex']);
 
@@ -25,6 +26,7 @@ export function upsertServiceRegistrations(tx: Tx, registrations: readonly Servi
       );
     putChecks(tx, registration.ID, checks ?? []);
     if (existing && equalObjects(existing, registration, indexFields)) continue;
+    holdIngressPort(tx, registration, alloc);
     tx.put('services', {
       ...registration,
       CreateIndex: existing?.CreateIndex ?? tx.index,

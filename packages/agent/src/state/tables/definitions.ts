@@ -37,7 +37,9 @@ import type {
 import {
   hasIngressService,
   hasIngressTag,
+  type IngressPortRow,
   ingressNodeAttribute,
+  ingressPortKey,
   ingressSettingsKey,
 } from './ingress-rows.ts';
 import {
@@ -342,6 +344,7 @@ const tableDefinitions = {
   },
   ingressSettings: { key: () => ingressSettingsKey, indexes: {} },
   ingressHosts: named,
+  ingressPorts: { key: ingressPortKey, indexes: { address: (row: IngressPortRow) => row.Address } },
   ingressSecrets: named,
   ingressCertificates: { key: (row) => row.ID, indexes: {} },
   meshAuthority: { key: () => meshAuthorityKey, indexes: {} },

@@ -32,6 +32,17 @@ export interface IngressHostRow extends Indexed {
   readonly JobID: string;
 }
 
+/** A host port that ingress nodes route to, or may still route to. The scheduler gives it to no other namespace. */
+export interface IngressPortRow extends Indexed {
+  readonly Address: string;
+  readonly Port: number;
+  readonly Namespace: string;
+}
+
+/** Returns the key of a host port that is held for the ingress. Nodes can share an address, such as loopback. */
+export const ingressPortKey = ({ Address, Port, Namespace }: Omit<IngressPortRow, keyof Indexed>): string =>
+  `${Address} ${Port} ${Namespace}`;
+
 /** An encrypted secret of the ingress: its CA's key, an ACME account key, or a credential from its settings. */
 export interface IngressSecretRow extends Indexed {
   readonly Name: string;

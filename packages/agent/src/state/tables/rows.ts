@@ -46,6 +46,7 @@ import type {
 import type {
   IngressCertificateRow,
   IngressHostRow,
+  IngressPortRow,
   IngressSecretRow,
   IngressSettingsRow,
 } from './ingress-rows.ts';
@@ -192,6 +193,7 @@ export interface TableRows {
   meshIntentions: MeshIntention;
   ingressSettings: IngressSettingsRow;
   ingressHosts: IngressHostRow;
+  ingressPorts: IngressPortRow;
   ingressSecrets: IngressSecretRow;
   ingressCertificates: IngressCertificateRow;
 }
@@ -260,6 +262,7 @@ export const tableNames = [
   'meshIntentions',
   'ingressSettings',
   'ingressHosts',
+  'ingressPorts',
   'ingressSecrets',
   'ingressCertificates',
 ] as const satisfies readonly TableName[];

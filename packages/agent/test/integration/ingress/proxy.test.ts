@@ -335,3 +335,16 @@ test('WebSockets and TCP ports carry data both ways, under the same access rules
   socket.close();
   await once(socket, 'close');
 });
+
+test('backends outside the mesh get no requests once their routes have expired', async (t) => {
+  const routes = routesOf('host=shop.test', [await serve(t, echo('web'))]);
+  const ingress = await TestIngress.start(t);
+  ingress.set(routes, { backendsExpireAtMs: ingress.clock.nowMs() + 2_000 });
+  assert.equal((await ingress.get('/')).status, 200);
+  await ingress.clock.advance(3_000);
+  assert.equal((await ingress.get('/')).status, 503);
+  ingress.set(routes, { backendsExpireAtMs: ingress.clock.nowMs() - 1 });
+  assert.equal((await ingress.get('/')).status, 503);
+  ingress.set(routes, { backendsExpireAtMs: ingress.clock.nowMs() + 2_000 });
+  assert.equal((await ingress.get('/')).status, 200);
+});

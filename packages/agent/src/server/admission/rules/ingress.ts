@@ -18,13 +18,14 @@ export const ingressRule: AdmissionRule = {
   name: 'ingress',
   skipForDerivedJobs: true,
   check: (job, { state }) => {
-    if (!hasIngressService(job)) return {};
     const settings = ingressSettingsRow(state).Settings;
+    const problems = ingressJobProblems(job, settings);
+    if (!hasIngressService(job)) return { errors: problems.slice(0, maxIngressErrors) };
     const taken = [...new Set(ingressRoutesOfJob(job).map(({ Host }) => Host))].flatMap((host) => {
       const holder = state.get('ingressHosts', host)?.Namespace;
       return ingressHostProblem(host, { namespace: job.Namespace, holder, settings }) ?? [];
     });
-    const errors = [...ingressJobProblems(job, settings), ...taken, ...siblingProblems(state, job)];
+    const errors = [...problems, ...taken, ...siblingProblems(state, job)];
     const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
     const unserved =
       'the job has ingress tags, but no node serves the ingress: add "ingress { enabled = true }" to a client\'s configuration';

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+import type { Job } from '@serai/api';
+import { findTaskGroup, groupSurge } from '#model';
+import type { AdmissionRule } from '../rule.ts';
+
+const groupsMissingFrom = (other: Job, { TaskGroups }: Job) =>
+  (TaskGroups ?? []).filter(({ Name, Count }) => Count > 0 && !findTaskGroup(other, Name));
+
+/** Job admission rule: warns when an update renames a group with `surge`, which pairs allocations by their group's name. */
+export const surgeRule: AdmissionRule = {
+  name: 'surge',
+  skipForDerivedJobs: true,
+  check: (job, { state }) => {
+    const before = state.job(job.Namespace, job.ID);
+    if (!before || before.Stop) return {};
+    const [removed, added] = [groupsMissingFrom(job, before), groupsMissingFrom(before, job)];
+    if (added.length === 0) return {};
+    const addsSurge = added.some((group) => groupSurge(group) > 0);
+    return {
+      warnings: removed
+        .filter((group) => addsSurge || groupSurge(group) > 0)
+        .map(
+          ({ Name }) =>
+            `group "${Name}" is removed, so it stops at once: surge does not apply to a renamed group. To avoid downtime, add the new group first, and remove "${Name}" in a second update`,
+        ),
+    };
+  },
+};

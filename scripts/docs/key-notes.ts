@@ -38,7 +38,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'How new nodes are admitted. `strict`: require an introduction token or a `tls.auto` certificate. `warn`: log nodes that have neither a token nor a certificate. `none`: no check. `auto`: `warn` if ACLs are enabled.',
   'server.client_introduction.default_identity_ttl': 'Default lifetime of an introduction token.',
   'server.client_introduction.max_identity_ttl': 'Maximum lifetime of an introduction token.',
-  'server.node_gc_threshold': 'Remove nodes that have been down for this long. Ingress nodes stay for at least 72 hours.',
+  'server.node_gc_threshold':
+    'Remove nodes that have been down for this long. Ingress nodes stay for at least 72 hours.',
   'server.job_gc_interval': 'Interval between garbage collections.',
   'server.csi_volume_claim_gc_interval':
     'Interval between checks for CSI volume claims that a node should have released.',

@@ -86,6 +86,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
   ],
   Ingress: [
     'maxIngressRoutes',
+    'maxIngressRouteAgeMs',
+    'maxHeldPortsPerNamespace',
     'maxTagValues',
     'maxIngressHeaderBytes',
     'maxIngressConnections',

@@ -193,9 +193,7 @@ test('the ingress may call a published mesh service until its last instance unde
   await cluster.run(version('old'));
   const AllocIDs = [must(cluster.live('app')[0], 'alloc').ID];
   const callers = async (): Promise<string> =>
-    JSON.stringify(
-      (await cluster.call(Mesh_GetNodeView, { NodeID, AllocIDs })).View.Sources,
-    );
+    JSON.stringify((await cluster.call(Mesh_GetNodeView, { NodeID, AllocIDs })).View.Sources);
   assert.match(await callers(), /_serai\/ingress/);
   await cluster.run(version('new'));
   assert.equal(cluster.live('app').length, 2);

@@ -180,4 +180,28 @@ test('published services on two machines get certificates and lose no request', 
     assert.doesNotMatch((await blue.serai('attention', '-namespace=*')).stdout, /shop/);
     await serves(shop, pebble.root, /^red-v2$/m);
   });
+
+  await t.test("a node without its agent doesn't send one tenant's requests to another's task", async () => {
+    const { Routes }: IngressStatus = JSON.parse(await blue.ok('ingress', 'status', '-json'));
+    const port = Routes?.find(({ Host }) => Host === 'blue.internal')?.Backends?.[0]?.Port;
+    client.killAgent();
+    await blue.ok('job', 'stop', '-detach', 'app');
+    await holds('the port is free', async () =>
+      /web +\d+ +stop +complete/.test(await blue.ok('job', 'allocs', 'app')),
+    );
+    await red.run([
+      publishedGroup({ tags: [], node: 'server' }).replace('"http" {}', `"http" { static = ${port} }`),
+    ]);
+    await holds('the port is withheld', async () =>
+      /reserved port collision/.test(await red.ok('job', 'status', 'app')),
+    );
+    const stale = ['--insecure', '--connect-to', `::${client.address}:`, 'https://blue.internal'];
+    assert.match(await curlOn(visitor, stale), /^502/);
+    await client.ok(['up', `-data-dir=${client.data}`]);
+    await holds(
+      'the port is released',
+      async () => (await curlOn(visitor, [`http://${server.address}:${port}`])) === 'red-v1\n',
+    );
+    assert.match(await curlOn(visitor, stale), /^404/);
+  });
 });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // The programs that tests run beside Serai: installed where that can be done, else those tests are skipped.
+// `npm test` runs this script while the checks that need none of them run.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
@@ -65,11 +66,6 @@ function withoutDaemons(): Disposable {
 
 const found = (name: string): boolean => spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
 
-export function installPrograms(root: string): void {
-  installPackages();
-  installPeers(join(root, '.cache/peers'));
-}
-
 function installPeers(directory: string): void {
   if (!found('micromamba')) return;
   for (const [name, version] of Object.entries(peers)) {
@@ -101,3 +97,6 @@ function installPackages(): void {
   if (without.length > 0)
     console.log(`not installed: ${without.join(' ')}; the tests that need it are skipped`);
 }
+
+installPackages();
+installPeers(join(import.meta.dirname, '../.cache/peers'));

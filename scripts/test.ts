@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm test`: bundle, types, lint, then every test. With arguments it runs only the tests that they select.
 
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
@@ -11,9 +12,8 @@ import { lcov, spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { coverageTable } from './test/coverage.ts';
 import { writeEntry } from './test/entries.ts';
-import { batches, filesByPhase, type Phase, phaseNames, selects } from './test/phases.ts';
+import { batches, filesByPhase, longFiles, type Phase, phaseNames, selects } from './test/phases.ts';
 import { type Job, runJobs } from './test/pool.ts';
-import { installPrograms } from './test-programs.ts';
 
 const usage = `Usage: npm test -- [options] [file | directory | glob]...
 
@@ -62,7 +62,7 @@ function noteFailure(name: string, error: unknown): void {
   failures.push([`✖ ${name}`, ...text.split('\n').slice(0, maxRepeatedLines)].join('\n  '));
 }
 
-async function timed(name: string, work: () => Promise<void> | void): Promise<void> {
+async function timed(name: string, work: () => Promise<void>): Promise<void> {
   const start = performance.now();
   await work();
   durations.push({ name, seconds: Math.round((performance.now() - start) / 1000) });
@@ -77,6 +77,14 @@ function runScript(script: string): Promise<void> {
       done();
     });
   });
+}
+
+async function installPrograms(): Promise<void> {
+  const script = 'scripts/test-programs.ts';
+  const [code, signal] = await once(spawn(process.execPath, [script], { stdio: 'inherit' }), 'exit');
+  if (code === 0) return;
+  totals.failed += 1;
+  noteFailure(script, `exited with ${signal ?? code}`);
 }
 
 /** Starts a test process for each entry point and counts the results. */
@@ -154,10 +162,11 @@ const unmatched = paths.find((path) => !selected.some(({ files }) => files.some(
 if (unmatched !== undefined) fail(`no test file matches ${unmatched}`);
 
 const isWholeSuite = paths.length === 0 && !namePatterns && !options.phase;
-const needsPrograms = selected.some(({ phase }) => phase.needsPrograms);
+const needsPrograms = selected.some(({ phase }) => phase.programs === 'required');
 // End-to-end tests run the bundle, which must not be older than the sources.
 if (needsPrograms) await timed('bundle', () => runScript('scripts/bundle.mjs'));
-if (needsPrograms && options.install) await timed('system packages and peers', () => installPrograms(root));
+const installed =
+  needsPrograms && options.install ? timed('system packages and peers', installPrograms) : undefined;
 
 const passedBefore = totals.passed;
 mkdirSync('.cache', { recursive: true });
@@ -167,6 +176,7 @@ const processes = selected.flatMap(({ phase, files }) =>
     phase,
     name: batch.length === 1 ? `${batch[0]}` : `${batch[0]} and ${batch.length - 1} more`,
     entry: writeEntry(batch, entryDirectory),
+    rank: Math.min(longFiles.length, ...batch.map((file) => longFiles.indexOf(file)).filter((i) => i >= 0)),
   })),
 );
 const jobs: Job[] = [];
@@ -176,15 +186,22 @@ if (isWholeSuite)
     run: () => timed('types, lint and format', () => runScript('scripts/check.ts')),
   });
 if (options.coverage) {
+  await installed;
   for (const [phase, own] of Map.groupBy(processes, ({ phase }) => phase)) {
     const entries = own.map(({ entry }) => entry);
     await timed(phase.name, () => runWithCoverage(phase, entries));
   }
 } else {
-  for (const { phase, name, entry } of processes)
-    jobs.push({ kind: phase.kind, run: () => timed(name, () => runProcess(entry, processes.length === 1)) });
+  for (const { phase, name, entry } of processes.toSorted((a, b) => a.rank - b.rank))
+    jobs.push({
+      kind: phase.kind,
+      run: async () => {
+        if (phase.programs !== 'none') await installed;
+        await timed(name, () => runProcess(entry, processes.length === 1));
+      },
+    });
 }
-await runJobs(jobs);
+await runJobs(jobs, installed);
 report.end();
 await reported;
 rmSync(entryDirectory, { recursive: true });

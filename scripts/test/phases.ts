@@ -8,30 +8,42 @@ import type { JobKind } from './pool.ts';
 /** A group of test files with similar needs. All phases share one pool of workers. */
 export interface Phase {
   readonly name: string;
-  /** Files start in the order of these globs. Long ones come first, so that none runs alone at the end. */
+  /** Files start in the order of these globs, after `longFiles`. */
   readonly globs: readonly string[];
   readonly kind: JobKind;
-  /** Number of files that share one process. Loading the sources takes longer than most test files. */
+  /** Maximum number of files that share one process. Loading the sources takes longer than most test files. */
   readonly filesPerProcess: number;
-  /** Whether the tests run the bundle, system packages or peers, such as Docker or Vault. */
-  readonly needsPrograms: boolean;
+  /**
+   * Whether the tests run the bundle, system packages or peers, such as Docker or Vault. `required` builds and installs
+   * them first. `optional` waits for an installation that another phase started. `none` runs during it.
+   */
+  readonly programs: 'required' | 'optional' | 'none';
 }
 
 const tests = 'packages/agent/test';
+
+/** These files take minutes. They start first, in this order, so that none runs alone at the end. */
+export const longFiles: readonly string[] = [
+  'e2e/web-ui',
+  'e2e/machines/year',
+  'e2e/machines/upgrade',
+  'e2e/machines/pages',
+  'e2e/machines/packages',
+  'e2e/up',
+].map((name) => `${tests}/${name}.test.ts`);
 
 /** In the order in which they start. A file belongs to the first phase that lists it. */
 const phases: readonly Phase[] = [
   {
     name: 'several machines',
-    globs: [`${tests}/e2e/machines/{pages,upgrade,year}.test.ts`, `${tests}/e2e/machines/*.test.ts`],
+    globs: [`${tests}/e2e/machines/*.test.ts`],
     kind: 'waiting',
     filesPerProcess: 1,
-    needsPrograms: true,
+    programs: 'required',
   },
   {
     name: 'end to end',
     globs: [
-      `${tests}/e2e/web-ui.test.ts`,
       `${tests}/conformance/{csi,drivers,nomad}/*.test.ts`,
       `${tests}/integration/{docker,network}/*.test.ts`,
       `${tests}/e2e/*.test.ts`,
@@ -39,42 +51,42 @@ const phases: readonly Phase[] = [
     kind: 'waiting',
     // Some of these files run themselves again inside namespaces, so they can't share a process.
     filesPerProcess: 1,
-    needsPrograms: true,
+    programs: 'required',
   },
   {
     name: 'integration',
     globs: [`${tests}/integration/{engine,client}/*.test.ts`, `${tests}/integration/**/*.test.ts`],
     kind: 'waiting',
     filesPerProcess: 5,
-    needsPrograms: true,
+    programs: 'required',
   },
   {
     name: 'architecture',
     globs: [`${tests}/arch/**/*.test.ts`],
     kind: 'compute',
     filesPerProcess: 20,
-    needsPrograms: false,
-  },
-  {
-    name: 'unit',
-    globs: [`${tests}/golden/**/*.test.ts`, 'packages/*/src/**/*.test.ts'],
-    kind: 'compute',
-    filesPerProcess: 80,
-    needsPrograms: false,
+    programs: 'none',
   },
   {
     name: 'simulation',
     globs: [`${tests}/sim/**/*.test.ts`],
     kind: 'compute',
     filesPerProcess: 1,
-    needsPrograms: false,
+    programs: 'none',
+  },
+  {
+    name: 'unit',
+    globs: [`${tests}/golden/**/*.test.ts`, 'packages/*/src/**/*.test.ts'],
+    kind: 'compute',
+    filesPerProcess: 120,
+    programs: 'optional',
   },
   {
     name: 'conformance and fuzz',
     globs: [`${tests}/conformance/**/*.test.ts`, `${tests}/fuzz/**/*.test.ts`],
     kind: 'compute',
-    filesPerProcess: 10,
-    needsPrograms: false,
+    filesPerProcess: 15,
+    programs: 'optional',
   },
 ];
 
@@ -96,9 +108,9 @@ export function selects(argument: string, file: string): boolean {
   return path === '.' || file === path || file.startsWith(`${path}/`) || matchesGlob(file, path);
 }
 
-/** Splits a list into consecutive batches of at most `size` items. */
+/** Splits a list into consecutive batches of at most `size` items, all of about the same length. */
 export function batches<T>(items: readonly T[], size: number): T[][] {
-  return Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
-    items.slice(index * size, (index + 1) * size),
-  );
+  const count = Math.ceil(items.length / size);
+  const start = (index: number): number => Math.ceil((index * items.length) / count);
+  return Array.from({ length: count }, (_, index) => items.slice(start(index), start(index + 1)));
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs jobs side by side so that two cores stay busy without starving tests that have timeouts.
 
+import { cpus } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+
 /** `compute` jobs keep a core busy. `waiting` jobs spend about half their time on timers and other processes. */
 export type JobKind = 'compute' | 'waiting';
 
@@ -17,15 +20,50 @@ const workers: readonly (readonly JobKind[])[] = [
   ['waiting'],
 ];
 
-/** Jobs of one kind start in the given order. */
-export async function runJobs(jobs: readonly Job[]): Promise<void> {
+/** Number of additional jobs that may run. Each starts only while the workers leave CPU time unused. */
+const maxExtraJobs = 2;
+/** An additional job starts after at least this many cores were idle, on average, for `idleWindowMs`. */
+const minIdleCores = 0.4;
+const idleWindowMs = 3_000;
+
+const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+
+/** Starts additional jobs whenever the CPU is idle, until `signal` aborts. Resolves when they have ended. */
+async function fillIdleTime(next: () => Job | undefined, signal: AbortSignal): Promise<void> {
+  const running = new Set<Promise<void>>();
+  while (!signal.aborted) {
+    const [idleBeforeMs, startMs] = [idleMs(), performance.now()];
+    await sleep(idleWindowMs, undefined, { signal }).catch(() => {});
+    const idleCores = (idleMs() - idleBeforeMs) / (performance.now() - startMs);
+    const job = idleCores >= minIdleCores && running.size < maxExtraJobs ? next() : undefined;
+    if (!job) continue;
+    const ended: Promise<void> = job.run().finally(() => running.delete(ended));
+    running.add(ended);
+  }
+  await Promise.all(running);
+}
+
+/**
+ * Jobs of one kind start in the given order.
+ * @param prepared no additional job starts before this resolves: until then, the CPU is idle because jobs wait for it
+ */
+export async function runJobs(
+  jobs: readonly Job[],
+  prepared: Promise<void> = Promise.resolve(),
+): Promise<void> {
   const queues = Map.groupBy(jobs, ({ kind }) => kind);
-  await Promise.all(
-    workers.map(async (kinds) => {
-      for (const kind of kinds) {
-        const queue = queues.get(kind) ?? [];
-        for (let job = queue.shift(); job; job = queue.shift()) await job.run();
-      }
-    }),
-  );
+  const next = (kinds: readonly JobKind[]): Job | undefined =>
+    kinds
+      .map((kind) => queues.get(kind))
+      .find((queue) => queue?.length)
+      ?.shift();
+  const workersEnded = new AbortController();
+  await Promise.all([
+    Promise.all(
+      workers.map(async (kinds) => {
+        for (let job = next(kinds); job; job = next(kinds)) await job.run();
+      }),
+    ).finally(() => workersEnded.abort()),
+    prepared.then(() => fillIdleTime(() => next(['waiting', 'compute']), workersEnded.signal)),
+  ]);
 }

@@ -3,23 +3,23 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copySources } from './copied-sources.ts';
+import { changeSources } from './changed-sources.ts';
 
-test('a rule that jobs must keep', async (t) => {
-  const copy = copySources(t);
-  copy.add(
+test('a rule that jobs must keep', async () => {
+  const sources = changeSources();
+  sources.add(
     'server/admission/rules/owner.ts',
     `export const owner = {
       name: 'owner',
       check: (job) => (job.Meta?.owner ? { warnings: ['owned'] } : { errors: ['a job needs an owner'] }),
     };`,
   );
-  copy.addLine('server/admission/rules.ts', {
+  sources.addLine('server/admission/rules.ts', {
     entry: 'owner',
     before: '  multiregionRule,',
     from: './rules/owner.ts',
   });
-  const found = await copy.run(`
+  const found = await sources.run(`
     import { memoryServer, mockJob } from './testing/index.ts';
     import { checkJob } from './server/admission/admission.ts';
     const server = memoryServer();
@@ -35,9 +35,9 @@ test('a rule that jobs must keep', async (t) => {
   ]);
 });
 
-test('an API with a dialect, on a port of its own', async (t) => {
-  const copy = copySources(t);
-  copy.add(
+test('an API with a dialect, on a port of its own', async () => {
+  const sources = changeSources();
+  sources.add(
     'agent/build/catalog-port.ts',
     `import { routes } from '@serai/api';
     const leader = { ...routes.status.leader, name: 'catalog.leader', path: '/v1/catalog/leader' };
@@ -55,12 +55,12 @@ test('an API with a dialect, on a port of its own', async (t) => {
       options: ({ http }) => http,
     };`,
   );
-  copy.addLine('agent/build/http-ports.ts', {
+  sources.addLine('agent/build/http-ports.ts', {
     entry: 'catalogPort',
     before: '];',
     from: './catalog-port.ts',
   });
-  const found = await copy.run(`
+  const found = await sources.run(`
     import { noAuditor } from '#audit';
     import { nullLogger, nullMetrics, systemClock } from '#base';
     import { FakeAgentInfo, FakeRpc } from './testing/index.ts';

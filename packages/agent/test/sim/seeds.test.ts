@@ -2,19 +2,30 @@
 // Some seeds on every run of the tests; `npm run nightly` runs a thousand.
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { once } from 'node:events';
+import { after, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { repetitions } from '#testing';
 import { optionsFor, type SimOverrides } from './options.ts';
-import { report } from './report.ts';
-import { simulate } from './simulation.ts';
+import type { SeedOutcome } from './seed-worker.ts';
 
 /** Short runs: what they find is found in a second or two. */
 const short: SimOverrides = { minutes: 2 };
 
+const worker = new Worker(new URL('seed-worker.ts', import.meta.url));
+// While a test waits for a message, its listener keeps the process alive.
+worker.unref();
+after(() => worker.terminate());
+
+async function simulate(seed: number, overrides: SimOverrides): Promise<SeedOutcome> {
+  worker.postMessage(optionsFor(seed, overrides));
+  const [outcome] = await once(worker, 'message');
+  return outcome;
+}
+
 async function holds(seed: number, overrides: SimOverrides): Promise<void> {
-  const options = optionsFor(seed, overrides);
-  const result = await simulate(options);
-  assert.equal(result.violations.length, 0, `seed ${seed}\n${report(options, result)}`);
+  const { violations, report } = await simulate(seed, overrides);
+  assert.equal(violations, 0, `seed ${seed}\n${report}`);
 }
 
 const lastSeed = 100 + repetitions({ quick: 4, full: 20 });
@@ -47,7 +58,7 @@ test('hundreds of clients come to rest', () =>
 
 test('the same seed gives the same run, another seed another one', async () => {
   const run = async (seed: number): Promise<string> =>
-    (await simulate(optionsFor(seed, { minutes: 2, faults: ['network', 'server', 'client', 'disk'] }))).hash;
+    (await simulate(seed, { minutes: 2, faults: ['network', 'server', 'client', 'disk'] })).hash;
   const first = await run(3);
   assert.equal(await run(3), first);
   assert.notEqual(await run(13), first);

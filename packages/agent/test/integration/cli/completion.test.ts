@@ -68,7 +68,11 @@ function inBash(of: { script: string; line: string; word: string; address: strin
 COMP_LINE=$1; COMP_POINT=\${#1}; _serai_complete serai "$2" x; printf '%s\\n' "\${COMPREPLY[@]}"`;
   return new Promise((resolve, reject) => {
     const child = spawn('bash', ['--norc', '-c', code, 'bash', of.line, of.word], {
-      env: { PATH: process.env['PATH'], NOMAD_ADDR: of.address },
+      env: {
+        PATH: process.env['PATH'],
+        NOMAD_ADDR: of.address,
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+      },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let out = '';
@@ -197,7 +201,7 @@ test('-autocomplete-install and -uninstall from the command line', async (t) => 
   const run = (flag: string) =>
     spawnSync(process.execPath, [main, flag], {
       encoding: 'utf8',
-      env: { HOME: home, PATH: process.env['PATH'] },
+      env: { HOME: home, PATH: process.env['PATH'], NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
     });
   assert.match(run('-autocomplete-install').stdout, /^bash: completion installed \(.*\.bashrc\)\n$/);
   assert.match(run('-autocomplete-install').stdout, /^bash: completion is already installed/);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Secret } from '#base';
+import { anyUnicodeCharacter } from '#testing';
 import type { AuditedCall } from './call.ts';
 import { emptyChain, HashChain, readLink } from './chain.ts';
 import { formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
@@ -56,7 +57,7 @@ test("the line has the fields of Nomad's audit log", () => {
 });
 
 test('whatever callers send, a call is one whole line', () => {
-  const text = fc.string({ unit: 'binary', maxLength: 600 });
+  const text = fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 600 });
   fc.assert(
     fc.property(text, text, text, (object, endpoint, userAgent) => {
       const call = { ...plain, object, endpoint, caller: { ...plain.caller, userAgent } };

@@ -3,16 +3,16 @@
 
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** Maximum number of steps before giving up. */
-const maxSteps = 20_000;
+/** Default number of steps before giving up. */
+const defaultMaxSteps = 20_000;
 
 /** Advances a virtual clock in small steps until the condition holds. @throws if it never does */
 export async function advanceUntil(
   clock: VirtualClock,
   condition: () => boolean,
-  options: { readonly stepMs?: number; readonly what?: string } = {},
+  options: { readonly stepMs?: number; readonly maxSteps?: number; readonly what?: string } = {},
 ): Promise<void> {
-  const stepMs = options.stepMs ?? 1;
+  const { stepMs = 1, maxSteps = defaultMaxSteps } = options;
   for (let step = 0; step < maxSteps; step++) {
     if (condition()) return;
     await clock.advance(stepMs);

@@ -40,5 +40,6 @@ export * from './test-cluster.ts';
 export * from './test-config.ts';
 export * from './test-http.ts';
 export * from './test-state.ts';
+export * from './unicode-character.ts';
 export * from './until.ts';
 export * from './virtual-clock.ts';

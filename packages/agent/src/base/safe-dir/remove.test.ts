@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -45,14 +45,12 @@ test('names that are no UTF-8 go, too', async (t) => {
 test('a tree deeper than any path can be long goes without an open file per level', async (t) => {
   const { root, dir } = makeRoot(t);
   mkdirSync(join(root, 'tree'));
-  // 600 levels of 9 characters: longer than PATH_MAX (4096)
-  execFileSync(
-    'sh',
-    ['-c', 'i=0; while [ $i -lt 600 ]; do mkdir dddddddd && cd -P dddddddd || exit 1; i=$((i+1)); done'],
-    {
-      cwd: join(root, 'tree'),
-    },
-  );
+  // 600 levels of 9 characters: longer than PATH_MAX (4096), so the tree is built from the inside out
+  for (let level = 0; level < 600; level++) {
+    mkdirSync(join(root, 'parent'));
+    renameSync(join(root, 'tree'), join(root, 'parent/dddddddd'));
+    renameSync(join(root, 'parent'), join(root, 'tree'));
+  }
   await dir.remove('tree', { recursive: true });
   assert.deepEqual(readdirSync(root), []);
 });

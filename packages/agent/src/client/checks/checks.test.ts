@@ -13,6 +13,7 @@ import {
 } from '@serai/api';
 import type { FakeExec } from '#testing';
 import {
+  advanceUntil,
   ClientHarness,
   fakeAlloc,
   fakeTask,
@@ -72,10 +73,15 @@ class Answers {
   }
   /** Until the condition holds, answering meanwhile. */
   until(condition: () => boolean, what?: string): Promise<void> {
-    return this.#bench.until(() => {
+    const holds = (): boolean => {
       this.give();
       return condition();
-    }, what);
+    };
+    return advanceUntil(this.#bench.clock, holds, {
+      stepMs: 20,
+      maxSteps: 1_000,
+      what: what ?? condition.toString(),
+    });
   }
 }
 

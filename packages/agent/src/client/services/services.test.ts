@@ -12,7 +12,7 @@ import {
   type ServiceRegistration,
 } from '@serai/api';
 import { AppError } from '#base';
-import { ClientHarness, fakeAlloc, fakeTask, mockCheck, mockService } from '#testing';
+import { advanceUntil, ClientHarness, fakeAlloc, fakeTask, mockCheck, mockService } from '#testing';
 
 const second = 1_000_000_000;
 const hook = (Hook: string, Sidecar = false) => ({ Lifecycle: { Hook, Sidecar } });
@@ -178,7 +178,7 @@ test('servers that lost sight of the node are told everything again', async (t) 
   await bench.pass(12_000);
   assert.deepEqual(names(bench), [], 'a heartbeat in time is no reason');
   bench.server.heartbeatIndex = 9;
-  await bench.until(() => names(bench).length === 1);
+  await advanceUntil(bench.clock, () => names(bench).length === 1, { stepMs: 20, maxSteps: 1_000 });
 });
 
 test('a node that was purged registers again, and its services as well', async (t) => {
@@ -187,7 +187,7 @@ test('a node that was purged registers again, and its services as well', async (
   await bench.until(() => names(bench).length === 1);
   bench.server.services.clear();
   bench.server.failures.set('Node.UpdateStatus', [new AppError('not-found', 'node not found')]);
-  await bench.until(() => names(bench).length === 1);
+  await advanceUntil(bench.clock, () => names(bench).length === 1, { stepMs: 20, maxSteps: 1_000 });
 });
 
 test('a failed registration is tried again; one that is refused does not stop the others', async (t) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { nullLogger, seededRandom } from '#base';
-import { advanceUntil, VirtualClock } from '#testing';
+import { advanceUntil, repetitions, VirtualClock } from '#testing';
 import { type InstanceSpec, MemoryCatalog } from './fixture.ts';
 import { DnsResponder, type ResponderOptions } from './respond.ts';
 import { defaultDnsSettings } from './settings.ts';
@@ -171,7 +171,7 @@ test('bytes of any kind are read, or refused with a WireError, and answered with
       assert.ok(answer === undefined || answer.length <= 512);
       if (answer && answer.length > 12) decodeMessage(answer);
     }),
-    { numRuns: 3_000 },
+    { numRuns: repetitions({ quick: 1_000, full: 3_000 }) },
   );
 });
 

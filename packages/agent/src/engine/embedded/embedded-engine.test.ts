@@ -5,6 +5,7 @@ import { chmod, cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } 
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { nullLogger } from '#base';
 import { FaultyDisk } from '#testing';
 import type { CommitOutcome, Engine } from '../contract.ts';
@@ -232,7 +233,10 @@ test('a large checkpoint is written in a thread, and everything is there', async
   for (let i = 0; i < 12; i++) await put(engine, `key${i % 11}`, `${i} ${filler}`);
   const checkpoint = async (): Promise<boolean> =>
     (await readdir(directory)).some((name) => /^checkpoint-\d+\.rows$/.test(name));
-  for (let i = 0; i < 100_000 && !(await checkpoint()); i++) await put(engine, 'last', String(i));
+  for (let i = 0; i < 10_000 && !(await checkpoint()); i++) {
+    await put(engine, 'last', String(i));
+    await sleep(20);
+  }
   assert.ok(await checkpoint());
   const before = await rowsOf(engine);
   await engine.close();

@@ -52,10 +52,7 @@ test('batches of any size are read back, while space is written ahead between th
   for (const [i, { changes }] of batches.entries()) {
     const value = changes[0]?.value ?? Buffer.alloc(0);
     assert.equal(value.length, sizes[i]);
-    assert.ok(
-      value.every((byte) => byte === (i + 1) % 251),
-      `batch ${i + 1} is whole`,
-    );
+    assert.ok(Buffer.alloc(value.length, (i + 1) % 251).equals(value), `batch ${i + 1} is whole`);
   }
 });
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { seededRandom } from '#base';
+import { repetitions } from '#testing';
 import { pagesBelow } from './pages.ts';
 
 /** Reads as etcd answers: by the bytes of keys, and after a walk through the whole range. */
@@ -46,6 +47,7 @@ test('each key below the prefix comes once and in order, whatever its characters
         assert.deepEqual(found, wanted);
       },
     ),
+    { numRuns: repetitions({ quick: 30, full: 100 }) },
   );
 });
 

@@ -18,9 +18,11 @@ const scope: EventScope = {
 };
 const everything = eventFilter(null, scope);
 
+const node = mockNode();
+
 function registration(...ids: readonly string[]): CommittedOperation[] {
   const changes = new Map<string, RowChange>(
-    ids.map((key) => [key, { table: 'nodes', key, before: undefined, after: mockNode({ ID: key }) }]),
+    ids.map((key) => [key, { table: 'nodes', key, before: undefined, after: { ...node, ID: key } }]),
   );
   return [{ name: 'register node', changes }];
 }

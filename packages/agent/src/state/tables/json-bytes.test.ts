@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { repetitions } from '#testing';
+import { anyUnicodeCharacter, repetitions } from '#testing';
 import { JsonByteWriter } from './json-bytes.ts';
 
 test('writes what is read as that of JSON.stringify, whatever came before', () => {
   const out = new JsonByteWriter();
   const text = fc.oneof(
     fc.string(),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyUnicodeCharacter(fc) }),
     fc.constantFrom('\ud800', ',', 'x'.repeat(40_000)),
   );
   fc.assert(
@@ -60,6 +60,6 @@ test('times in nanoseconds come back exactly', () => {
       out.number(high * 1e9 + low);
       assert.deepEqual(JSON.parse(String(out.finish())), [high * 1e9 + low]);
     }),
-    { numRuns: repetitions({ quick: 1_250, full: 5_000 }) },
+    { numRuns: repetitions({ quick: 500, full: 5_000 }) },
   );
 });

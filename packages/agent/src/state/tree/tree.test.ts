@@ -97,7 +97,7 @@ describe('tree', () => {
         }
         for (const { tree, model } of versions) assert.deepEqual([...tree.entries()], sorted(model));
       }),
-      { numRuns: 30 },
+      { numRuns: repetitions({ quick: 8, full: 30 }) },
     );
   });
 

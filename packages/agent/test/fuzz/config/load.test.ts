@@ -14,7 +14,7 @@ import {
   type Shape,
 } from '#config';
 import { formatDiagnostics } from '#hcl';
-import { repetitions } from '#testing';
+import { anyUnicodeCharacter, repetitions } from '#testing';
 
 const network: NetworkInfo = {
   hostName: 'h',
@@ -111,7 +111,7 @@ test('any JSON is a configuration or messages', () => {
 
 test('any text is a configuration or messages', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), (text) => exercise(text)),
+    fc.property(fc.string({ unit: anyUnicodeCharacter(fc) }), (text) => exercise(text)),
     { numRuns: repetitions({ quick: 50, full: 200 }) },
   );
 });

@@ -24,7 +24,7 @@ import {
   standardFunctions,
   type Value,
 } from '#hcl';
-import { repetitions } from '#testing';
+import { anyUnicodeCharacter, repetitions } from '#testing';
 
 const limits: HclLimits = { ...inlineLimits, steps: 20_000, stringLength: 20_000, collectionLength: 2000 };
 const functions = standardFunctions({ random: seededRandom(1) });
@@ -140,7 +140,7 @@ const tokenSoup = fc.array(pieces, { maxLength: 60 }).map((parts) => parts.join(
 
 test('any text ends in diagnostics', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (text) => exercise(text)),
+    fc.property(fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 200 }), (text) => exercise(text)),
     runs,
   );
 });

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { allRoutes } from '@serai/api';
 import fc from 'fast-check';
 import type { LogFields, Logger } from '#base';
-import { repetitions, testHttp } from '#testing';
+import { anyUnicodeCharacter, repetitions, testHttp } from '#testing';
 
 const paths = allRoutes.map((route) => route.path.replace(/:\w+/, 'x1'));
 const names = [
@@ -40,7 +40,7 @@ const names = [
 ];
 const text = fc.oneof(
   fc.string({ maxLength: 12 }),
-  fc.string({ unit: 'binary', maxLength: 8 }),
+  fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 8 }),
   fc.constantFrom(
     '',
     '0',
@@ -103,7 +103,7 @@ const body = fc.oneof(
     .record({ JobID: json, DeploymentID: json, EvalIDs: json, DrainSpec: json, Signal: json })
     .map((v) => JSON.stringify(v)),
   job.map((value) => JSON.stringify({ Job: value }).slice(0, -3)),
-  fc.string({ unit: 'binary', maxLength: 50 }),
+  fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 50 }),
 );
 const request = fc.record({
   method: fc.constantFrom('GET', 'PUT', 'POST', 'DELETE', 'HEAD', 'PATCH', 'OPTIONS'),

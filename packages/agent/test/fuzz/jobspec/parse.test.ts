@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import { AppError, seededRandom } from '#base';
 import { formatHcl, parseJob, toApiJob } from '#jobspec';
 import { canonicalizeJob } from '#model';
+import { anyUnicodeCharacter } from '#testing';
 import { arbitraryInput } from '../arbitrary-object.ts';
 
 const runs = { numRuns: 200 };
@@ -88,7 +89,7 @@ test('any sequence of words and brackets gives an answer', () => {
 
 test('any text gives an answer', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (text) => void outcome(text)),
+    fc.property(fc.string({ unit: anyUnicodeCharacter(fc), maxLength: 200 }), (text) => void outcome(text)),
     runs,
   );
 });

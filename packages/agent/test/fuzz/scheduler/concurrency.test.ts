@@ -105,6 +105,6 @@ test('plans made at the same time never oversubscribe a node together', () => {
         }
       },
     ),
-    { numRuns: 150 },
+    { numRuns: repetitions({ quick: 60, full: 150 }) },
   );
 });

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Constraint, make, Resources } from '@serai/api';
 import fc from 'fast-check';
-import { mockJob, mockNode, mockTask, mockTaskGroup, SchedulerHarness } from '#testing';
+import { mockJob, mockNode, mockTask, mockTaskGroup, repetitions, SchedulerHarness } from '#testing';
 
 const operators = [
   '=',
@@ -69,7 +69,7 @@ test('any constraint gets an answer that adds up', () => {
         assert.equal(counted, metric?.NodesFiltered ?? 0);
       },
     ),
-    { numRuns: 400 },
+    { numRuns: repetitions({ quick: 150, full: 400 }) },
   );
 });
 
@@ -108,6 +108,6 @@ test('any affinity and spread leaves the count reachable', () => {
         }
       },
     ),
-    { numRuns: 200 },
+    { numRuns: repetitions({ quick: 80, full: 200 }) },
   );
 });

@@ -167,7 +167,7 @@ test('it comes to an end: nobody is evicted for ever', () => {
       }
       assert.fail('still moving');
     }),
-    { numRuns: 150 },
+    { numRuns: repetitions({ quick: 60, full: 150 }) },
   );
 });
 

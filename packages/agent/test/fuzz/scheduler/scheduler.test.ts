@@ -77,7 +77,7 @@ test('the count is reached when a plain job has room', () => {
       evaluate(harness, 'web');
       assert.equal(harness.allocs.length, Math.min(count, nodeCount * 8));
     }),
-    { numRuns: 60 },
+    { numRuns: repetitions({ quick: 30, full: 60 }) },
   );
 });
 
@@ -129,7 +129,7 @@ test('the same seed gives the same plan, whatever the fleet remembers', () => {
       });
       assert.deepEqual(used, fresh);
     }),
-    { numRuns: 100 },
+    { numRuns: repetitions({ quick: 40, full: 100 }) },
   );
 });
 
@@ -156,7 +156,7 @@ test('a second pass over the result changes nothing', () => {
         assert.deepEqual(again?.plans, []);
       }
     }),
-    { numRuns: 100 },
+    { numRuns: repetitions({ quick: 40, full: 100 }) },
   );
 });
 

@@ -4,7 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Job, make, Resources } from '@serai/api';
 import fc from 'fast-check';
-import { mockSysbatchJob, mockSystemJob, mockTask, mockTaskGroup, SchedulerHarness } from '#testing';
+import {
+  mockSysbatchJob,
+  mockSystemJob,
+  mockTask,
+  mockTaskGroup,
+  repetitions,
+  SchedulerHarness,
+} from '#testing';
 import { assertFits } from './invariants.ts';
 import { nodeOf, nodeSpec } from './worlds.ts';
 
@@ -53,7 +60,7 @@ test('every node that will do and has room runs it once', () => {
       assert.equal(outcome.evaluation.QueuedAllocations?.['web'], full);
       assert.deepEqual(harness.evaluate(job).plans, []);
     }),
-    { numRuns: 150 },
+    { numRuns: repetitions({ quick: 60, full: 150 }) },
   );
 });
 
@@ -89,6 +96,6 @@ test('through updates, failures and nodes that come and go it settles', () => {
         assert.deepEqual(harness.evaluate(job).plans, []);
       }
     }),
-    { numRuns: 100 },
+    { numRuns: repetitions({ quick: 40, full: 100 }) },
   );
 });

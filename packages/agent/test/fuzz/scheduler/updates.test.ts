@@ -239,6 +239,6 @@ test('while canaries wait, what ran before goes on as it was', () => {
       assert.ok(before.every((id) => now.has(id)));
       assert.equal(now.size - before.length, first.count === 0 ? 0 : 1 + (second.canary % 3));
     }),
-    { numRuns: 150 },
+    { numRuns: repetitions({ quick: 60, full: 150 }) },
   );
 });

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { anyUnicodeCharacter, repetitions } from '#testing';
 import { GoTemplate, TemplateError, toTemplateValue, type Value } from '../../../src/template/index.ts';
 
 const words = [
@@ -84,7 +85,7 @@ test('words of the language in any order', () => {
     fc.property(fc.array(fc.constantFrom(...words), { maxLength: 25 }), (parts) => {
       seen.add(outcome(parts.join('')));
     }),
-    { numRuns: 3000 },
+    { numRuns: repetitions({ quick: 1000, full: 3000 }) },
   );
   assert.deepEqual([...seen].sort(), ['error', 'text']);
 });
@@ -97,7 +98,7 @@ test('actions of words in any order', () => {
     fc.property(fc.array(fc.oneof(action, fc.string()), { maxLength: 6 }), (parts) => {
       outcome(parts.join(''));
     }),
-    { numRuns: 3000 },
+    { numRuns: repetitions({ quick: 1000, full: 3000 }) },
   );
 });
 
@@ -127,14 +128,14 @@ test('printf with any format and any values', () => {
         assert.equal(typeof GoTemplate.parse('f', text).run(toTemplateValue(values)), 'string');
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: repetitions({ quick: 700, full: 2000 }) },
   );
 });
 
 test('text without braces comes out as it is', () => {
   fc.assert(
     fc.property(
-      fc.string({ unit: 'binary' }).filter((text) => !text.includes('{{')),
+      fc.string({ unit: anyUnicodeCharacter(fc) }).filter((text) => !text.includes('{{')),
       (text) => {
         assert.equal(GoTemplate.parse('f', text).run(null), text);
       },

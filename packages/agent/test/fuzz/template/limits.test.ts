@@ -7,11 +7,14 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError, systemClock } from '#base';
 import { EvaluatorPool } from '#template';
+import { repetitions } from '#testing';
 import { maxRenderedBytes } from '../../../src/template/evaluator/limits.ts';
 import { evaluatorEntry, requestOf } from '../../fixtures/template/evaluator.ts';
 
 /** A tenth of the requested inputs, because many templates run until the time limit. */
-const numRuns = Math.ceil(Number(process.env['SERAI_FUZZ_INPUTS'] ?? 100) / 10);
+const numRuns = Math.ceil(
+  Number(process.env['SERAI_FUZZ_INPUTS'] ?? repetitions({ quick: 50, full: 100 })) / 10,
+);
 const seed = process.env['SERAI_FUZZ_SEED'];
 const timeoutMs = 1_000;
 /** Generous, because a request may include the start of a process on a busy machine. */

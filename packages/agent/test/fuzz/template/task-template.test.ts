@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { repetitions } from '#testing';
 import { TaskTemplate, TemplateError, taskTemplateFunctionNames } from '../../../src/template/index.ts';
 
 const canary = 'canary-5ecre7';
@@ -62,6 +63,6 @@ test('any pipeline ends', () => {
         !failureOf(`{{ range $i, $x := (${steps.join(' | ')}) }}{{ $x }}{{ end }}`).includes('canary'),
       );
     }),
-    { numRuns: 1_000 },
+    { numRuns: repetitions({ quick: 400, full: 1_000 }) },
   );
 });

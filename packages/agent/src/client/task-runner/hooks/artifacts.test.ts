@@ -17,7 +17,7 @@ import { type TestContext, test } from 'node:test';
 import { decode, make, Node, TaskArtifact } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { emptyTaskSetup } from '#drivers';
-import { FakeDriver, mockTask, VirtualClock } from '#testing';
+import { FakeDriver, mockTask, repetitions, VirtualClock } from '#testing';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../../task/task-events.ts';
@@ -285,12 +285,12 @@ test('of a long download the task tells now and then', async (t) => {
   assert.equal(told[1], 'https://x.test/large: 9 of 300 MiB after 10 s');
 });
 
-test('a hundred downloads at once each end in the folder of their own task', async (t) => {
+test('many downloads at once each end in the folder of their own task', async (t) => {
   const { start, read } = await scene(t, async (order, place) => {
     await new Promise((resolve) => setImmediate(resolve));
     await pretend(order, place);
   });
-  const numbers = Array.from({ length: 100 }, (_, index) => index);
+  const numbers = Array.from({ length: repetitions({ quick: 25, full: 100 }) }, (_, index) => index);
   await start(...numbers.map((n) => ({ GetterSource: `https://x.test/${n}`, RelativeDest: `local/${n}` })));
   for (const n of numbers) assert.equal(read(`web/local/${n}/file`), `https://x.test/${n}`);
 });

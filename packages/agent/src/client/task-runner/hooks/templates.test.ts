@@ -176,7 +176,6 @@ async function scene(t: TestContext, options: Options) {
         .catch(() => {}),
     until: (condition: () => boolean) => advanceUntil(clock, condition),
     /** Long enough for everything that might still come. */
-    calm: () => advanceUntil(clock, () => false, { stepMs: 100 }).catch(() => {}),
     pass: async (ms: number): Promise<void> => {
       const endMs = clock.monotonicMs() + ms;
       await advanceUntil(clock, () => clock.monotonicMs() >= endMs, { stepMs: Math.max(1, ms / 200) });

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { AppError } from '#base';
+import { anyUnicodeCharacter } from '#testing';
 import { parseEnvText } from './env-file.ts';
 
 const read = (text: string): Readonly<Record<string, string>> => parseEnvText(text, 't');
@@ -41,7 +42,7 @@ test('what is no variable is refused with its line, and without its text', () =>
 
 test('any text that went through toJSON comes back as it was', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), (value) => {
+    fc.property(fc.string({ unit: anyUnicodeCharacter(fc) }), (value) => {
       // as the function of templates writes it
       const json = JSON.stringify(value).replace(/[<>&]/g, (c) => `\\u00${c.charCodeAt(0).toString(16)}`);
       assert.deepEqual(read(`A=${json}`), { A: value });

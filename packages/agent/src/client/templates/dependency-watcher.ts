@@ -83,6 +83,11 @@ export class DependencyWatcher {
     return this.#watched.values().some(({ isUsable }) => isUsable?.() === false);
   }
 
+  /** Whether a dependency's value has a limited lifetime, such as a Vault lease or a certificate. */
+  expires(key: string): boolean {
+    return this.#watched.get(key)?.isUsable !== undefined;
+  }
+
   recall(key: string): StoredValue | undefined {
     return this.#watched.get(key)?.known;
   }

@@ -28,7 +28,7 @@ export interface Rendering {
   readonly name: string;
   /** Renders the template with the given data. */
   readonly render: (data: RenderRequest['data'], signal: AbortSignal) => Promise<RenderResult>;
-  /** True if the template is rendered only once. */
+  /** True if the template is rendered only once. It is ignored if the template reads a secret that expires. */
   readonly once: boolean;
 }
 
@@ -46,6 +46,8 @@ interface Entry {
   /** Consecutive renderings that ended with missing data. */
   incomplete: number;
 }
+
+const isFinal = ({ of, bytes, used }: Entry): boolean => of.once && bytes !== undefined && used.size === 0;
 
 /**
  * Whether a task template that failed to render with this error may succeed later, because this node lacked time or
@@ -95,7 +97,12 @@ export class TaskRenderer {
 
   /** Marks all templates for rendering, except `once` templates that have been rendered. */
   refresh(): void {
-    for (const entry of this.#entries) if (!entry.of.once || !entry.bytes) entry.isDirty = true;
+    for (const entry of this.#entries) if (!isFinal(entry)) entry.isDirty = true;
+  }
+
+  /** Whether a `once` template has been rendered and no longer follows its data. */
+  isFinal(name: string): boolean {
+    return this.#entries.some((entry) => entry.of.name === name && isFinal(entry));
   }
 
   /** True once every template has output. */
@@ -193,7 +200,8 @@ export class TaskRenderer {
     const references = [...used.keys()].reduce((sum, key) => sum + 3 * key.length + referenceBytes, 0);
     const output = isComplete ? bytes.length : (entry.bytes?.length ?? 0);
     forTemplate(entry.of.name, () => this.#budget.hold(entry, references + output));
-    entry.used = isComplete && entry.of.once ? new Map() : used;
+    const isDone = isComplete && entry.of.once && !used.keys().some((key) => this.#watcher.expires(key));
+    entry.used = isDone ? new Map() : used;
     entry.missing = missing;
     entry.incomplete = isComplete ? 0 : entry.incomplete + 1;
     if (!isComplete || entry.bytes?.equals(bytes)) return;

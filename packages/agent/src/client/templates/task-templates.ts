@@ -185,6 +185,8 @@ export class TaskTemplates {
         );
       if (file.of.Envvars) env = { ...env, ...parseEnvText(textOfBytes(bytes), file.name) };
       digests[file.name] = this.#notified.digest(bytes);
+      if (file.of.Once && !this.#renderer.isFinal(file.name))
+        context.emit(taskEvents.template(`${file.name} is kept up to date despite "once", because it reads a secret that expires`));
     }
     await this.#notified.record(digests);
     this.#unwritten = undefined;
@@ -246,7 +248,10 @@ export class TaskTemplates {
   /** Applies new output to a running task. Files that can't be written are retried later. */
   async #applyChanged(context: TaskContext, run: TaskRun): Promise<void> {
     const changed = this.#renderer.takeChanged();
-    const files = this.#all.filter((file) => changed.has(file.name) || this.#unwritten?.files.includes(file));
+    // A restarted agent renders `once` templates again, but the task keeps what it was started with.
+    const files = this.#all.filter(
+      (file) => (changed.has(file.name) && !this.#renderer.isFinal(file.name)) || this.#unwritten?.files.includes(file),
+    );
     try {
       await this.#apply(files, context, run);
       this.#unwritten = undefined;

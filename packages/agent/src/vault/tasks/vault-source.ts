@@ -87,7 +87,7 @@ export class VaultSource implements TemplateSource {
     const policy = 'a policy of the task must allow it';
     if (kind !== 'vault.read') return policy;
     const allowed = mount ? secretApiPath(mountKey(path), mount, 'data') : mountKey(path);
-    return `${policy}; for all tasks: serai vault setup -read ${shellQuote(allowed)}`;
+    return `${policy}; to allow it for all tasks of all namespaces: serai vault setup -read ${shellQuote(allowed)}`;
   }
 
   /** Yields a listing, and returns when it is time to read it again. */

@@ -47,6 +47,7 @@ class FakeVault implements TemplateSource {
   #index = 0;
   failure: AppError | undefined;
   readonly expired = new Set<string>();
+  hasLeases = true;
 
   set(path: string, value: string): void {
     this.#values.set(path, value);
@@ -67,7 +68,7 @@ class FakeVault implements TemplateSource {
         yield {
           index: this.#index,
           value: { LeaseID: '', Data: { value } },
-          isUsable: () => !this.expired.has(value),
+          ...(this.hasLeases && { isUsable: () => !this.expired.has(value) }),
         };
       await next;
     }
@@ -529,6 +530,7 @@ test('a file that is mounted by itself is changed in place', async (t) => {
       { EmbeddedTmpl: password, DestPath: 'local/b', Once: true },
     ],
   });
+  vault.hasLeases = false;
   vault.set('db', 'one');
   await prestart();
   const { ino } = await stat(path('local/a'));
@@ -538,6 +540,19 @@ test('a file that is mounted by itself is changed in place', async (t) => {
   assert.equal((await stat(path('local/a'))).ino, ino);
   assert.equal(await read('local/a'), 'two');
   assert.equal(await read('local/b'), 'one', 'rendered once');
+});
+
+test('a template with once still follows a secret that expires, and says so', async (t) => {
+  const { vault, told, events, prestart, run, read, until } = await scene(t, {
+    templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', Once: true }],
+  });
+  vault.set('db', 'one');
+  await prestart();
+  assert.match(events.join(), /local\/a is kept up to date despite "once"/);
+  run();
+  vault.set('db', 'two');
+  await until(() => told.length > 0);
+  assert.equal(await read('local/a'), 'two');
 });
 
 type Scene = Awaited<ReturnType<typeof scene>>;

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocatedTaskResources, make } from '@serai/api';
 import { boundingSet, defaultCapabilities, sandboxCapabilities } from './capabilities.ts';
+import { parentsFirst } from './mount-points.ts';
 import { maskedPaths, resolverTargetMount, withMountsBelow } from './root-mounts.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
@@ -115,4 +116,9 @@ test('a limit on memory is the most a task may have; what it asked for is what i
     memoryReservationBytes: 64 * megabyte,
   });
   assert.equal(of(1_000_000, 64, 0).cpuShares, 262_144);
+});
+
+test('a mount is made after those that contain it, whatever their order in the job', () => {
+  const targets = ['/data/wal', 'data//', '/alloc'].map((target) => ({ target }));
+  assert.deepEqual(parentsFirst(targets).map(({ target }) => target), ['data//', '/alloc', '/data/wal']);
 });

@@ -3,7 +3,7 @@
 // directory and its volumes, and can leave symbolic links there that would redirect a mount of its next start.
 
 import { lstat, unlink } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { join, posix, relative } from 'node:path';
 import { AppError } from '#base';
 import type { Mount } from '../contract.ts';
 
@@ -68,4 +68,10 @@ function denied(target: string, reason: string): AppError {
     'denied',
     `can't mount at ${JSON.stringify(target)}: ${reason}; use another destination`,
   );
+}
+
+/** Orders a container's mounts so that none hides another that lies below it, as Docker does. */
+export function parentsFirst<T extends { readonly target: string }>(mounts: readonly T[]): T[] {
+  const depth = ({ target }: T): number => posix.resolve('/', target).split('/').length;
+  return mounts.toSorted((a, b) => depth(a) - depth(b));
 }

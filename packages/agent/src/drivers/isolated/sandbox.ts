@@ -19,7 +19,7 @@ import {
   readSeccompFilter,
   removeContainer,
 } from './container-runtime.ts';
-import { checkMountPoints } from './mount-points.ts';
+import { checkMountPoints, parentsFirst } from './mount-points.ts';
 import { type ContainerDevice, ociConfig } from './oci-config.ts';
 import { type HostMounts, maskedPaths } from './root-mounts.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
@@ -95,7 +95,7 @@ export class Sandbox {
       readOnly: false,
       propagation: 'private',
     };
-    const mounts = { host: directories.mounts, task: [shared, ...task.mounts] };
+    const mounts = { host: directories.mounts, task: parentsFirst([shared, ...task.mounts]) };
     const [runtime, own] = await Promise.all([
       this.#findRuntime(),
       this.#deps.supervisor.forRuntime(spec.cgroup),

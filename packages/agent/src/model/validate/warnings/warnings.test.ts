@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, Service } from '@serai/api';
+import { make, Service, VolumeMount } from '@serai/api';
 import { runToCompletion } from '#base';
-import { mockJob, mockTaskGroup } from '#testing';
+import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { jobWarnings } from './warnings.ts';
 
 test('a service that is registered nowhere is named', () => {
@@ -13,4 +13,14 @@ test('a service that is registered nowhere is named', () => {
   };
   assert.match(warnings('consul').join(), /Service "web" is not registered.*Write provider = "nomad"/);
   assert.deepEqual(warnings('nomad'), []);
+});
+
+test('two volume mounts with one destination are reported', () => {
+  const warnings = (...destinations: string[]): string => {
+    const VolumeMounts = destinations.map((Destination) => make(VolumeMount, { Destination }));
+    const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ VolumeMounts })] })];
+    return runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
+  };
+  assert.match(warnings('/data', '/data/'), /several volumes are mounted at "\/data"/);
+  assert.equal(warnings('/data', '/data/wal'), '');
 });

@@ -74,7 +74,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   if ((group.Tasks?.length ?? 0) === 0 && isGatewayGroup(group))
     warnings.push('no task runs for it: Consul gateways are not supported');
   for (const task of group.Tasks ?? []) {
-    warnings.push(...unusedParts(task));
+    warnings.push(...unusedParts(task), ...hiddenMounts(task));
     if ((task.Resources?.IOPS ?? 0) > 0)
       warnings.push(
         `Task ${quote(task.Name)}: IOPS has been deprecated as of Nomad 0.9.0. Please remove IOPS from resource block`,
@@ -89,6 +89,13 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
       );
   }
   return warnings;
+}
+
+function hiddenMounts({ Name, VolumeMounts }: Task): string[] {
+  const byTarget = Map.groupBy(VolumeMounts ?? [], ({ Destination }) => Destination.split('/').filter(Boolean).join('/'));
+  return [...byTarget]
+    .filter(([, mounts]) => mounts.length > 1)
+    .map(([target]) => `Task ${quote(Name)}: several volumes are mounted at ${quote(`/${target}`)}, and only one can be used. Give each its own destination`);
 }
 
 function unusedParts(task: Task): string[] {

@@ -9,6 +9,8 @@ export interface PlannedCheck {
   readonly id: string;
   readonly check: ServiceCheck;
   readonly service: string;
+  /** The service's provider, `nomad` or `consul`. */
+  readonly provider: string;
   /** The allocation's name, such as `job.group[0]`, which Nomad's API reports as the group. */
   readonly group: string;
   /** The task that declares the service. Empty for a group service. */

@@ -4,6 +4,7 @@
 import { AppError, type Clock } from '#base';
 import {
   type CheckOutcome,
+  consulConventions,
   nomadConventions,
   type ProbeContext,
   probeGrpc,
@@ -34,7 +35,13 @@ export function probe(
   { clock, runScript }: ProbeDependencies,
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
-  const options = { conventions: nomadConventions, clock, signal, timeoutMs: planned.check.Timeout / 1e6 };
+  const { warningStatuses } = planned.provider === 'consul' ? consulConventions : nomadConventions;
+  const options = {
+    conventions: { ...nomadConventions, warningStatuses },
+    clock,
+    signal,
+    timeoutMs: planned.check.Timeout / 1e6,
+  };
   return runProbe((context) => probeByType(planned, runScript, context), options);
 }
 

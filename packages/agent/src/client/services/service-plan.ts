@@ -232,7 +232,14 @@ function planCheck(
           driverNetwork,
           nodeAddress: addressOfNode(node),
         });
-  return { id: checkId({ alloc: alloc.ID, ...place, check, at }), check, ...place, ...at, target };
+  return {
+    id: checkId({ alloc: alloc.ID, ...place, check, at }),
+    check,
+    ...place,
+    ...at,
+    target,
+    provider: service.Provider,
+  };
 }
 
 /** The default address mode of a check: the host, or the service's explicit address. */

@@ -186,7 +186,11 @@ export class TaskTemplates {
       if (file.of.Envvars) env = { ...env, ...parseEnvText(textOfBytes(bytes), file.name) };
       digests[file.name] = this.#notified.digest(bytes);
       if (file.of.Once && !this.#renderer.isFinal(file.name))
-        context.emit(taskEvents.template(`${file.name} is kept up to date despite "once", because it reads a secret that expires`));
+        context.emit(
+          taskEvents.template(
+            `${file.name} is kept up to date despite "once", because it reads a secret that expires`,
+          ),
+        );
     }
     await this.#notified.record(digests);
     this.#unwritten = undefined;
@@ -250,7 +254,9 @@ export class TaskTemplates {
     const changed = this.#renderer.takeChanged();
     // A restarted agent renders `once` templates again, but the task keeps what it was started with.
     const files = this.#all.filter(
-      (file) => (changed.has(file.name) && !this.#renderer.isFinal(file.name)) || this.#unwritten?.files.includes(file),
+      (file) =>
+        (changed.has(file.name) && !this.#renderer.isFinal(file.name)) ||
+        this.#unwritten?.files.includes(file),
     );
     try {
       await this.#apply(files, context, run);

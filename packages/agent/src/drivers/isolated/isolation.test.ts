@@ -120,5 +120,8 @@ test('a limit on memory is the most a task may have; what it asked for is what i
 
 test('a mount is made after those that contain it, whatever their order in the job', () => {
   const targets = ['/data/wal', 'data//', '/alloc'].map((target) => ({ target }));
-  assert.deepEqual(parentsFirst(targets).map(({ target }) => target), ['data//', '/alloc', '/data/wal']);
+  assert.deepEqual(
+    parentsFirst(targets).map(({ target }) => target),
+    ['data//', '/alloc', '/data/wal'],
+  );
 });

@@ -55,8 +55,28 @@ async function upsert(
   args: Args<typeof Namespace_UpsertNamespaces>,
 ): Promise<Reply<typeof Namespace_UpsertNamespaces>> {
   const namespaces = requireBatch(args.Namespaces ?? [], 'namespace', 'upsert').map(admitted);
-  const { index } = await context.writes.write('upsert namespaces', (tx) => upsertNamespaces(tx, namespaces));
+  const { index } = await context.writes.write('upsert namespaces', (tx) => {
+    requireDistinctNames(
+      [...tx.namespaces('')].map(({ Name }) => Name),
+      namespaces,
+    );
+    upsertNamespaces(tx, namespaces);
+  });
   return { Index: index };
+}
+
+/** DNS ignores case, so a new namespace must not differ from another one in case alone. */
+function requireDistinctNames(existing: readonly string[], namespaces: readonly Namespace[]): void {
+  const byLowerCase = new Map(existing.map((name) => [name.toLowerCase(), name]));
+  for (const { Name } of namespaces.filter(({ Name }) => !existing.includes(Name))) {
+    const other = byLowerCase.get(Name.toLowerCase()) ?? Name;
+    if (other !== Name)
+      throw new AppError(
+        'invalid',
+        `namespace "${Name}" differs from "${other}" only in case, which DNS names can't tell apart: choose another name`,
+      );
+    byLowerCase.set(Name.toLowerCase(), Name);
+  }
 }
 
 function admitted(namespace: Namespace): Namespace {

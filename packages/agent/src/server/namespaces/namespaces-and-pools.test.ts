@@ -31,6 +31,16 @@ const job = (ID: string, fields: object = {}) =>
   });
 
 describe('namespaces', () => {
+  test('cannot differ only in case', async (t) => {
+    const cluster = await TestCluster.start(t);
+    const put = (...names: string[]) =>
+      cluster.call(Namespace_UpsertNamespaces, { Namespaces: names.map((Name) => dev({ Name })) });
+    await put('Prod');
+    await assert.rejects(put('prod'), /"prod" differs from "Prod" only in case/);
+    await assert.rejects(put('qa', 'QA'), /only in case/);
+    await put('Prod');
+  });
+
   test('are created and changed; the hash follows what they say', async (t) => {
     const cluster = await TestCluster.start(t);
     const read = async () => (await cluster.call(Namespace_GetNamespace, { Name: 'dev' })).Namespace;

@@ -55,13 +55,18 @@ async function catalogCheck(fields: Partial<CheckDefinition>): Promise<string> {
   return result;
 }
 
-/** The result of a job's gRPC check, as `status: output`. */
-async function jobCheck(port: number, fields: Partial<ServiceCheck> = {}): Promise<string> {
+/** The result of a job's check, by default over gRPC, as `status: output`. */
+async function jobCheck(
+  port: number,
+  fields: Partial<ServiceCheck> = {},
+  provider = 'nomad',
+): Promise<string> {
   const check = mockCheck({ Type: 'grpc', Timeout: 10 * second, ...fields });
   const planned = {
     id: 'c',
     check,
     service: 'api',
+    provider,
     group: 'g',
     task: '',
     address: '127.0.0.1',
@@ -195,6 +200,15 @@ test('catalog http: 429 is a warning, redirects may leave the origin, and output
   assert.equal(await get('/loop'), 'critical: stopped after 10 redirects');
   assert.equal((await get('/500')).length, 'critical: '.length + 4096);
   assert.equal(await get('/500', { OutputMaxSize: 8 }), 'critical: HTTP GET');
+});
+
+test("a job's http check: 429 is a warning with the provider consul only", async (t) => {
+  const { port } = await listen(
+    t,
+    createServer((_, response) => response.writeHead(429).end()),
+  );
+  assert.match(await jobCheck(port, { Type: 'http', Path: '/' }, 'consul'), /^warning/);
+  assert.match(await jobCheck(port, { Type: 'http', Path: '/' }, 'nomad'), /^critical/);
 });
 
 test('catalog tcp and udp: an open port passes and a closed TCP port is critical', async (t) => {

@@ -92,10 +92,15 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
 }
 
 function hiddenMounts({ Name, VolumeMounts }: Task): string[] {
-  const byTarget = Map.groupBy(VolumeMounts ?? [], ({ Destination }) => Destination.split('/').filter(Boolean).join('/'));
+  const byTarget = Map.groupBy(VolumeMounts ?? [], ({ Destination }) =>
+    Destination.split('/').filter(Boolean).join('/'),
+  );
   return [...byTarget]
     .filter(([, mounts]) => mounts.length > 1)
-    .map(([target]) => `Task ${quote(Name)}: several volumes are mounted at ${quote(`/${target}`)}, and only one can be used. Give each its own destination`);
+    .map(
+      ([target]) =>
+        `Task ${quote(Name)}: several volumes are mounted at ${quote(`/${target}`)}, and only one can be used. Give each its own destination`,
+    );
 }
 
 function unusedParts(task: Task): string[] {

@@ -175,6 +175,10 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'consul.verify_ssl': "Verify Consul's certificate.",
   'catalog.ui':
     "Serve a read-only page with the services, nodes and checks at `/ui/` of the catalog's HTTP ports.",
+  'catalog.connect.enabled':
+    'On servers: allow the service mesh. If false, jobs with `connect` blocks are rejected and no mesh certificate is issued or renewed.',
+  'catalog.connect.cluster_id':
+    'On servers: a UUID that makes the trust domain of the service mesh `<cluster_id>.consul` instead of a random one. It applies only when the mesh CA is first created.',
   'catalog.enable_local_script_checks':
     'Allow script checks from the configuration, but not those registered through the API.',
   'catalog.http_config.block_endpoints':

@@ -202,6 +202,7 @@ function serverOptions(
       csiClaimThresholdMs: server.csiVolumeClaimGcThresholdMs,
     },
     catalog: config.catalog.enabled,
+    mesh: config.catalog.connect,
     catalogAcl: {
       enabled: config.catalog.acl.enabled,
       allowByDefault: config.catalog.acl.defaultPolicy === 'allow',

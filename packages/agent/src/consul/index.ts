@@ -43,3 +43,4 @@ export { DnsProxy } from './dns/tasks/dns-proxy.ts';
 export { readHostResolvers } from './dns/tasks/host-resolvers.ts';
 export type { DnsProxyConfig, DnsProxyQuery, DnsProxyReply } from './dns/tasks/protocol.ts';
 export { taskResponder, taskResponderOptions } from './dns/tasks/task-responder.ts';
+export { meshVirtualAddress } from './dns/virtual-address.ts';

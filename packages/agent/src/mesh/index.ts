@@ -11,6 +11,7 @@ export * from './intentions.ts';
 export * from './job/alloc-plan.ts';
 export * from './job/defaults.ts';
 export * from './job/services.ts';
+export * from './job/transparent.ts';
 export * from './job/validate.ts';
 export * from './proxy/config.ts';
 export * from './proxy/dial.ts';

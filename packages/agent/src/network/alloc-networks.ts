@@ -16,6 +16,7 @@ import { cniPluginDirectories } from './cni/plugin-directories.ts';
 import { KeyedMutex, settleAll, WarmUpSemaphore } from './concurrency.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall } from './firewall/firewall.ts';
+import { interceptTraffic, type TrafficInterception } from './firewall/interception.ts';
 import { UdpFlows } from './firewall/udp-flows.ts';
 import {
   isClientNamespace,
@@ -156,6 +157,11 @@ export class AllocNetworks {
         throw error;
       }
     });
+  }
+
+  /** Gives an allocation's network namespace the rules of a transparent proxy. @throws AppError */
+  async intercept(netns: string, interception: TrafficInterception): Promise<void> {
+    await interceptTraffic(this.#deps.machine, netns, interception);
   }
 
   /** Restores the firewall rules if another program has removed them. Call it periodically. */

@@ -89,6 +89,8 @@ export const MeshNodeView = struct('MeshNodeView', {
   Sources: map(map(bool)),
   /** By `namespace/name`. */
   Endpoints: map(list(MeshEndpoint)),
+  /** The services that the node's transparent proxies may call, by virtual address. Absent if it has none. */
+  VirtualAddresses: opt(map(list(str))),
 });
 /** What the servers send a node's service mesh proxy: trusted roots, allowed sources and service endpoints. */
 export interface MeshNodeView extends Static<typeof MeshNodeView> {}

@@ -122,12 +122,15 @@ export class NodeMesh {
     await this.#proxy.stop();
   }
 
-  /** Starts serving an allocation's sidecars. Returns false if they are served already. */
-  add(allocId: string, alloc: MeshAlloc): boolean {
-    if (JSON.stringify(this.#state.allocs.get(allocId)) === JSON.stringify(alloc)) return false;
+  /** Whether exactly these sidecars of an allocation are served already, as after a restart of the agent. */
+  serves(allocId: string, alloc: MeshAlloc): boolean {
+    return JSON.stringify(this.#state.allocs.get(allocId)) === JSON.stringify(alloc);
+  }
+
+  /** Starts serving an allocation's sidecars. */
+  add(allocId: string, alloc: MeshAlloc): void {
     this.#state.allocs.set(allocId, alloc);
     this.#onAllocsChanged();
-    return true;
   }
 
   /**

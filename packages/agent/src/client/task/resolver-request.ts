@@ -3,6 +3,7 @@
 
 import type { Allocation, Node, Task, TaskGroup } from '@serai/api';
 import type { TaskDriver } from '#drivers';
+import { transparentProxyOf } from '#mesh';
 import type { TaskEnv } from './env-builder.ts';
 import type { ResolverRequest } from './task-resolvers.ts';
 
@@ -12,7 +13,7 @@ import type { ResolverRequest } from './task-resolvers.ts';
  */
 export interface ResolverInput {
   readonly alloc: Pick<Allocation, 'AllocatedResources'>;
-  readonly group: Pick<TaskGroup, 'Networks'>;
+  readonly group: Pick<TaskGroup, 'Networks'> & Partial<Pick<TaskGroup, 'Services'>>;
   readonly task: Pick<Task, 'Config' | 'VolumeMounts'>;
   readonly node: Pick<Node, 'Attributes'>;
   readonly driver: Pick<TaskDriver, 'name' | 'capabilities'>;
@@ -39,6 +40,7 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
     return Array.isArray(own) && own.length > 0 ? own.map(String) : (ofGroup ?? []);
   };
   if (setting('dns_servers', network?.DNS?.Servers).length > 0) return undefined;
+  if (group.Services?.some((service) => transparentProxyOf(service)?.NoDNS)) return undefined;
   if (mountsOwnFile(input, config) || servesDns(input)) return undefined;
   const dns = {
     Searches: setting('dns_search_domains', network?.DNS?.Searches),

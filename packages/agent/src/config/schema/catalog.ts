@@ -43,4 +43,13 @@ export const catalog = {
   recursors: stringList(),
   dns_config: block(catalogDns),
   acl: block(catalogAcl),
+  /** The service mesh. Only servers read it. */
+  connect: block({
+    enabled: flag(true),
+    /** Sets the trust domain, `<cluster_id>.consul`, of a mesh CA that does not exist yet. */
+    cluster_id: text('', {
+      check: (id) =>
+        /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$/.test(id) ? undefined : 'must be a UUID in lowercase',
+    }),
+  }),
 } satisfies Shape;

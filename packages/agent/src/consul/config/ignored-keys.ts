@@ -48,7 +48,6 @@ export const ignoredKeys: Readonly<Record<string, string>> = {
   auto_config: 'give each agent its own configuration',
   auto_encrypt: 'give each agent its own certificate: "consul tls cert create -client"',
   config_entries: mesh,
-  connect: mesh,
   enable_central_service_config: '',
   peering: mesh,
   primary_gateways: mesh,

@@ -47,6 +47,7 @@ const used = [
   'check',
   'checks',
   'client_addr',
+  'connect',
   'data_dir',
   'datacenter',
   'dns_config',
@@ -144,6 +145,7 @@ export function translateConsul(config: PlainObject): TranslatedConfig {
   errors.push(...tlsMistakes(current['tls']));
   const from = new Reader(current);
   const isServer = from.flag('server');
+  warnings.push(...ignoredConnectKeys(from));
   if (from.flag('ui_config.enabled'))
     warnings.push("The UI at /ui/ is a read-only page with services, nodes and checks, not Consul's UI.");
   if (!isServer && needsCertificate(from))
@@ -196,6 +198,15 @@ export function translateConsul(config: PlainObject): TranslatedConfig {
     catalog: catalogOf(from, port),
   });
   return { config: result, warnings, errors };
+}
+
+function ignoredConnectKeys(from: Reader): string[] {
+  const keys = ['connect', 'connect.ca_config'].flatMap((block) =>
+    Object.keys(from.object(block)).map((key) => `${block}.${key}`),
+  );
+  return keys
+    .filter((key) => !['connect.enabled', 'connect.ca_config', 'connect.ca_config.cluster_id'].includes(key))
+    .map((key) => `${key} has no effect: the built-in mesh has no such setting.`);
 }
 
 /** Derives Serai's API port from Consul's HTTP port, so that several agents can share a machine. */
@@ -293,6 +304,10 @@ function catalogOf(from: Reader, port: (name: keyof typeof ports) => number): Pl
       allow_write_http_from: from.list('http_config.allow_write_http_from'),
     }),
     dns_config: dns,
+    connect: given({
+      ...(from.flag('connect.enabled', true) ? {} : { enabled: false }),
+      cluster_id: from.text('connect.ca_config.cluster_id'),
+    }),
     // Consul's defaults.
     acl: { enabled: false, default_policy: 'allow', ...acl },
   });

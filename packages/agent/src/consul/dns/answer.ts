@@ -21,6 +21,7 @@ import {
 } from './records.ts';
 import type { ReverseNames } from './reverse-names.ts';
 import { type DnsSettings, serviceTtl } from './settings.ts';
+import { meshVirtualAddress } from './virtual-address.ts';
 import {
   type DnsRecord,
   type DnsReply,
@@ -39,6 +40,8 @@ export interface ResolveDependencies {
   readonly settings: DnsSettings;
   /** The secret of the agent's `default` token, or '' for the anonymous token. */
   readonly token: string;
+  /** The namespace of the task that sent the query, if a task did. */
+  readonly namespace?: string | undefined;
   readonly reverse: Pick<ReverseNames, 'find'>;
   readonly random: Pick<Random, 'float'>;
   readonly nowMs: () => number;
@@ -127,7 +130,6 @@ class QueryResolver {
 
   /** Returns undefined if the name does not exist. */
   async #find(lookup: Exclude<Lookup, { kind: 'foreign' }>): Promise<LookupResult | 'foreign' | undefined> {
-    const { name } = this.#question;
     switch (lookup.kind) {
       case 'none':
         return undefined;
@@ -137,9 +139,11 @@ class QueryResolver {
         return await this.#datacenter(lookup.datacenter);
       case 'domain':
         return await this.#ofDomain();
-      case 'address': {
-        const record = addressRecord(name, lookup.address, this.#deps.settings.nodeTtl);
-        return this.#wants(record.type) ? { answers: [record] } : { answers: [], additional: [record] };
+      case 'address':
+        return this.#address(lookup.address);
+      case 'virtual': {
+        const { service, namespace = this.#deps.namespace ?? 'default' } = lookup;
+        return this.#address(meshVirtualAddress({ namespace, name: service }));
       }
       case 'reverse':
         return await this.#reverse(lookup.address);
@@ -150,6 +154,11 @@ class QueryResolver {
       case 'query':
         return lookup.query === '_tcp' ? { answers: [] } : await this.#query(lookup);
     }
+  }
+
+  #address(address: Uint8Array): LookupResult {
+    const record = addressRecord(this.#question.name, address, this.#deps.settings.nodeTtl);
+    return this.#wants(record.type) ? { answers: [record] } : { answers: [], additional: [record] };
   }
 
   /** Returns undefined if there is no such datacenter. */

@@ -17,6 +17,8 @@ export type Lookup =
       /** Absent if the name has none. */
       readonly namespace?: string;
     }
+  /** A mesh service's virtual address. The namespace is absent if the name has none. */
+  | { readonly kind: 'virtual'; readonly service: string; readonly namespace?: string }
   | { readonly kind: 'query'; readonly query: string; readonly datacenter: string }
   | { readonly kind: 'address'; readonly address: Uint8Array }
   /** The domain itself. */
@@ -72,7 +74,8 @@ function inDomain(labels: readonly string[], type: number): Lookup {
   if (labels[at] !== 'ns') return inNamespace(labels, type);
   const rest = labels.toSpliced(Math.max(0, at - 1), 2);
   const lookup = at < 2 ? ({ kind: 'empty' } as const) : inNamespace(rest, type);
-  if (lookup.kind === 'service') return { ...lookup, namespace: labels[at - 1] ?? '' };
+  if (lookup.kind === 'service' || lookup.kind === 'virtual')
+    return { ...lookup, namespace: labels[at - 1] ?? '' };
   return lookup.kind === 'empty' ? lookup : none;
 }
 
@@ -124,6 +127,8 @@ function ofKind(
       return service(parts, datacenter, true);
     case 'query':
       return { kind: 'query', query: queryName(parts), datacenter };
+    case 'virtual':
+      return parts.length === 1 && datacenter === '' ? { kind: 'virtual', service: parts[0] ?? '' } : none;
     case 'addr':
       return address(parts);
     default:

@@ -35,7 +35,11 @@ export interface ResponderDependencies {
   /** Is told of a service that has no instance which the token may read. */
   readonly onMissing?: (service: string) => void;
   /** Set if all queries are one task's. Its denied lookups are reported, and its cache is smaller. */
-  readonly task?: { readonly onDenied: (message: string) => void; readonly limits: ReadCacheLimits };
+  readonly task?: {
+    readonly namespace: string;
+    readonly onDenied: (message: string) => void;
+    readonly limits: ReadCacheLimits;
+  };
 }
 
 const thisMachine = new Networks(['127.0.0.0/8', '::1']);
@@ -163,6 +167,7 @@ export class DnsResponder {
         settings,
         token: token(),
         onDenied: this.#deps.task?.onDenied,
+        namespace: this.#deps.task?.namespace,
         onMissing: this.#deps.onMissing,
         reverse: this.#reverse,
         random,

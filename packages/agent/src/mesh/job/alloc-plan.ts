@@ -6,6 +6,7 @@ import type { AllocatedPortMapping, Allocation, ConsulUpstream, Service, TaskGro
 import { AppError } from '#base';
 import { meshKey } from '../identity.ts';
 import { sidecarPortLabel, upstreamIdentity, upstreamsOf } from './services.ts';
+import { transparentOpenPorts, transparentOutboundPort, transparentProxyOf } from './transparent.ts';
 
 /**
  * An address and port in an allocation's network namespace, on which the service mesh proxy listens or to which it
@@ -25,6 +26,15 @@ export interface SidecarPlan {
   /** Absent for a service without a port, which only calls others. */
   readonly inbound?: { readonly listen: MeshAddress; readonly local: MeshAddress };
   readonly upstreams: readonly { readonly destination: string; readonly listen: MeshAddress }[];
+  /** Present with `transparent_proxy`. */
+  readonly transparent?: {
+    readonly listen: MeshAddress;
+    /** The destinations of all `upstreams` blocks, which it reaches besides the services of its own namespace. */
+    readonly destinations: readonly string[];
+    readonly excludedUids: readonly number[];
+    /** The ports in the allocation's network that accept connections from outside. */
+    readonly openPorts: readonly number[];
+  };
   readonly exposed: readonly (Pick<ExposedPath, 'path' | 'http2'> & {
     readonly listen: MeshAddress;
     readonly local: MeshAddress;
@@ -87,15 +97,25 @@ export function planSidecars(alloc: Allocation, group: TaskGroup): SidecarPlan[]
         return { address: isIPv6(port.HostIP) ? '::' : '0.0.0.0', port: insidePort(port) };
       };
       const localPort = sidecarLocalPort(service);
+      const transparent = transparentProxyOf(service);
+      const upstreams = upstreamsOf(service).map((upstream) => ({
+        destination: meshKey(upstreamIdentity(upstream, alloc.Namespace)),
+        listen: { address: upstream.LocalBindAddress || '127.0.0.1', port: upstream.LocalBindPort },
+      }));
       return {
         identity: meshKey({ namespace: alloc.Namespace, name: service.Name }),
         ...(localPort !== '' && {
           inbound: { listen: listen(sidecarPortLabel(service)), local: local(localPort) },
         }),
-        upstreams: upstreamsOf(service).map((upstream) => ({
-          destination: meshKey(upstreamIdentity(upstream, alloc.Namespace)),
-          listen: { address: upstream.LocalBindAddress || '127.0.0.1', port: upstream.LocalBindPort },
-        })),
+        upstreams: upstreams.filter((upstream) => upstream.listen.port > 0),
+        ...(transparent && {
+          transparent: {
+            listen: { address: '0.0.0.0', port: transparentOutboundPort(transparent) },
+            destinations: upstreams.map(({ destination }) => destination),
+            excludedUids: (transparent.ExcludeUIDs ?? []).map(Number),
+            openPorts: transparentOpenPorts(group, service).map((port) => local(port).port),
+          },
+        }),
         exposed: exposedPathsOf(service).map(({ path, http2, listenerPort, localPort: port }) => ({
           path,
           http2,

@@ -38,7 +38,21 @@ test("a submitted job gets Nomad's ports, loses its Envoy task, and is unchanged
 test('what would have no effect is rejected or warned about', () => {
   const cases: readonly (readonly [object, 'errors' | 'warnings', RegExp])[] = [
     [{ Connect: { Gateway: {} } }, 'errors', /gateways are not supported/],
-    [proxy({ TransparentProxy: {} }), 'errors', /transparent_proxy/],
+    [proxy({ TransparentProxy: { OutboundPort: 9001 } }), 'errors', /both use port 9001/],
+    [proxy({ TransparentProxy: { OutboundPort: 70_000 } }), 'errors', /outbound_port .* needs a port/],
+    [proxy({ TransparentProxy: { ExcludeInboundPorts: ['http'] } }), 'errors', /"http" is not a port number/],
+    [proxy({ TransparentProxy: { ExcludeUIDs: ['nobody'] } }), 'errors', /not a numeric user ID/],
+    [proxy({ TransparentProxy: { UID: '101' } }), 'warnings', /uid of transparent_proxy has no effect/],
+    [
+      proxy({ TransparentProxy: { ExcludeOutboundPorts: [443] } }),
+      'warnings',
+      /exclude_outbound_ports has no effect/,
+    ],
+    [
+      proxy({ TransparentProxy: { ExcludeOutboundCIDRs: ['10.0.0.0/8'] } }),
+      'warnings',
+      /exclude_outbound_cidrs has no/,
+    ],
     [{ Name: 'api-${node.unique.name}' }, 'errors', /lowercase name/],
     [{ Meta: { mesh_allow: 'web, */db' } }, 'errors', /"\*\/db" is not a mesh service/],
     [{ PortLabel: 'http' }, 'errors', /"http" is not a number or a label/],
@@ -75,6 +89,31 @@ test("upstreams with equal names keep separate variables, and the job's namespac
       'group "g": NOMAD_UPSTREAM_ADDR_db is the address of the upstream a/db; for team-b/db, use NOMAD_UPSTREAM_ADDR_team_b_db',
     ]);
   }
+});
+
+test('a transparent proxy closes dynamic ports, and needs one identity and the DNS proxy', () => {
+  const Networks = [
+    {
+      Mode: 'bridge',
+      DynamicPorts: [{ Label: 'http', To: 9001 }],
+      ReservedPorts: [{ Label: 'ssh', Value: 22 }],
+    },
+  ];
+  const closed = jobWith(proxy({ TransparentProxy: {} }), { Networks });
+  assert.match(checkMeshJob(closed).warnings.join(), /closes these ports .*: "http";/);
+  assert.deepEqual(meshBypasses(closed), []);
+  for (const port of ['http', '9001']) {
+    const open = jobWith(proxy({ TransparentProxy: { ExcludeInboundPorts: [port] } }), { Networks });
+    assert.deepEqual(checkMeshJob(open), { errors: [], warnings: [] });
+    assert.equal(meshBypasses(open).length, 1);
+  }
+  const errorsWith = (TransparentProxy: object, group: object) =>
+    checkMeshJob(jobWith(proxy({ TransparentProxy }), group)).errors.join();
+  const ownDns = { Networks: [{ Mode: 'bridge', DNS: { Servers: ['10.0.0.53'] } }] };
+  assert.match(errorsWith({}, ownDns), /set no_dns = true/);
+  assert.equal(errorsWith({ NoDNS: true }, ownDns), '');
+  const Tasks = [{ Name: 't', Services: [{ Name: 'other', Connect: { Native: true } }] }];
+  assert.match(errorsWith({}, { Tasks }), /only one connect block/);
 });
 
 test('changing the path of an exposed check replaces the allocation, whose proxy listeners are fixed', () => {

@@ -14,6 +14,13 @@ import {
   upstreamIdentity,
   upstreamsOf,
 } from './services.ts';
+import {
+  checkTransparentProxy,
+  groupNetworkPorts,
+  transparentClosedPorts,
+  transparentOutboundPort,
+  transparentProxyOf,
+} from './transparent.ts';
 
 /** Maximum number of sidecars, upstreams and exposed paths of one task group together. A job with more is rejected. */
 const maxGroupListeners = 128;
@@ -143,8 +150,7 @@ function checkSidecar(place: Place): void {
     );
   if (service.Connect?.SidecarTask)
     warn("sidecar_task is ignored: the node's mesh proxy serves this service, and reserves no resources");
-  if (proxy?.TransparentProxy)
-    error('transparent_proxy is not supported; list the services that it calls in upstreams blocks');
+  checkTransparentProxy(place);
   if (proxy?.LocalServiceAddress && isIP(proxy.LocalServiceAddress) === 0)
     error(`local_service_address ${quote(proxy.LocalServiceAddress)} is not an IP address`);
   warnOfConfig('proxy config', proxy?.Config, warn);
@@ -200,7 +206,7 @@ function checkUpstream({ job, error, warn }: Place, upstream: ConsulUpstream): v
 
 /** Checks that the sidecar's ports exist, and that no two listeners in the group's network namespace share one. */
 function checkPorts({ group, service, error }: Place, taken: Map<string, string>): void {
-  const ports = groupPorts(group);
+  const ports = groupNetworkPorts(group);
   const claim = (port: string, user: string, { mustBeLabel = false, address = '' } = {}): void => {
     const declared = ports.find(({ Label }) => Label === port);
     if (!declared && (mustBeLabel || !/^\d+$/.test(port) || Number(port) < 1 || Number(port) > 65_535)) {
@@ -218,6 +224,9 @@ function checkPorts({ group, service, error }: Place, taken: Map<string, string>
   const local = { address: service.Connect?.SidecarService?.Proxy?.LocalServiceAddress ?? '' };
   if (sidecarLocalPort(service) !== '') claim(sidecarLocalPort(service), 'the application', local);
   claim(sidecarPortLabel(service), `the sidecar of ${quote(service.Name)}`, { mustBeLabel: true });
+  const transparent = transparentProxyOf(service);
+  if (transparent)
+    claim(String(transparentOutboundPort(transparent)), 'the outbound_port of transparent_proxy');
   for (const [i, { DestinationName, LocalBindPort, LocalBindAddress: address }] of upstreamsOf(
     service,
   ).entries())
@@ -235,12 +244,6 @@ function checkPorts({ group, service, error }: Place, taken: Map<string, string>
     error('another mesh service in the group has the same name');
 }
 
-const groupPorts = ({ Networks }: TaskGroup): Port[] =>
-  (Networks ?? []).flatMap(({ ReservedPorts, DynamicPorts }) => [
-    ...(ReservedPorts ?? []),
-    ...(DynamicPorts ?? []),
-  ]);
-
 /** Returns the published ports through which a job's sidecar services can be reached without mTLS or intentions. */
 export function meshBypasses(job: Job): { readonly service: string; readonly label: string }[] {
   return (job.TaskGroups ?? []).flatMap((group) =>
@@ -250,13 +253,16 @@ export function meshBypasses(job: Job): { readonly service: string; readonly lab
         const local = sidecarLocalPort(service);
         const isLocal = ({ Label, To, Value }: Port): boolean =>
           Label === local || String(To > 0 ? To : Value) === local;
-        const labels = groupPorts(group)
+        const labels = groupNetworkPorts(group)
           .filter(isLocal)
           .map(({ Label }) => Label);
         // Other allocations on the bridge may reach a port that is advertised on the allocation's own address.
         if (labels.length === 0 && service.AddressMode === 'alloc' && local === service.PortLabel)
           labels.push(local);
-        return labels.filter((label) => label !== '').map((label) => ({ service: service.Name, label }));
+        const closed = transparentClosedPorts(group, service);
+        return labels
+          .filter((label) => label !== '' && !closed.includes(label))
+          .map((label) => ({ service: service.Name, label }));
       }),
   );
 }

@@ -18,7 +18,7 @@ export interface ExposedRoute {
 }
 
 /**
- * The configuration of one port that the mesh proxy serves for an allocation: inbound, upstream or exposed paths.
+ * The configuration of one port that the mesh proxy serves for an allocation: inbound, upstream, transparent or exposed paths.
  * `socket` and `local` name sockets that the agent provides, and identities are `namespace/name`.
  */
 export type ProxyListener = {
@@ -28,6 +28,7 @@ export type ProxyListener = {
 } & (
   | { readonly kind: 'inbound'; readonly local: string }
   | { readonly kind: 'upstream'; readonly destination: string }
+  | { readonly kind: 'transparent'; readonly destinations: readonly string[] }
   | { readonly kind: 'exposed'; readonly http2: boolean; readonly routes: readonly ExposedRoute[] }
 );
 
@@ -42,6 +43,8 @@ export interface MeshProxyConfig {
   /** Keyed by `meshInstanceKey` instead. */
   readonly sources: Readonly<Record<string, MeshSources | null>>;
   readonly endpoints: Readonly<Record<string, readonly MeshEndpoint[] | null>>;
+  /** The services that transparent proxies may call, keyed by their virtual address instead. */
+  readonly virtual?: Readonly<Record<string, readonly string[] | null>>;
 }
 
 /** An allocation that the node's mesh proxy serves. */
@@ -73,6 +76,7 @@ export function meshProxySetup(
       ),
       sources: view.Sources ?? {},
       endpoints: view.Endpoints ?? {},
+      virtual: view.VirtualAddresses ?? {},
     },
   };
 }
@@ -94,12 +98,18 @@ function listenersOf(allocId: string, alloc: MeshAlloc): AllocListeners {
     made.sockets.push(socket);
     return socketGrantName(socket);
   };
-  for (const { identity, inbound, upstreams, exposed } of alloc.sidecars) {
+  for (const { identity, inbound, upstreams, transparent, exposed } of alloc.sidecars) {
     const on = (at: MeshAddress) => ({ socket: grant('listen', at), allocId, identity });
     if (inbound)
       made.listeners.push({ ...on(inbound.listen), kind: 'inbound', local: grant('connect', inbound.local) });
     for (const { destination, listen } of upstreams)
       made.listeners.push({ ...on(listen), kind: 'upstream', destination });
+    if (transparent)
+      made.listeners.push({
+        ...on(transparent.listen),
+        kind: 'transparent',
+        destinations: transparent.destinations,
+      });
     for (const [first, ...others] of Map.groupBy(exposed, ({ listen }) => listen.port).values()) {
       if (!first) continue;
       const routes = [first, ...others].map(({ path, local }) => ({ path, local: grant('connect', local) }));

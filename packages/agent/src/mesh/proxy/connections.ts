@@ -17,6 +17,8 @@ const maxNodeConnections = 49_152;
 
 const tlsRecordBytes = 16_384;
 
+const isOutbound = ({ kind }: ProxyListener): boolean => kind === 'upstream' || kind === 'transparent';
+
 /** A mesh connection whose bytes are being copied. */
 export interface MeshConnection {
   readonly listener: ProxyListener;
@@ -59,7 +61,11 @@ export class ConnectionTable {
   /** Counts a socket until it closes. Returns the limit that it exceeds instead, if any. */
   admit(listener: ProxyListener, socket: Socket): string | undefined {
     const limits = [
-      { key: `${listener.allocId} ${listener.kind}`, limit: maxAllocConnections, of: 'the allocation' },
+      {
+        key: `${listener.allocId} ${isOutbound(listener) ? 'outbound' : listener.kind}`,
+        limit: maxAllocConnections,
+        of: 'the allocation',
+      },
       {
         key: splitMeshKey(listener.identity).namespace,
         limit: maxNamespaceConnections,
@@ -141,8 +147,9 @@ export class ConnectionTable {
     this.#hadOpen = this.#open.size > 0;
   }
 
-  #countersOf({ listener: { kind, identity }, peer }: Pick<MeshConnection, 'listener' | 'peer'>) {
-    return kind === 'upstream'
+  #countersOf({ listener, peer }: Pick<MeshConnection, 'listener' | 'peer'>) {
+    const { identity } = listener;
+    return isOutbound(listener)
       ? this.#traffic.of('outbound', identity, peer)
       : this.#traffic.of('inbound', peer, identity);
   }
@@ -152,7 +159,7 @@ export class ConnectionTable {
     if (!counted) return;
     const { bytesRead: read, bytesWritten: written } = connection.plain;
     const counters = this.#countersOf(connection);
-    const isCaller = connection.listener.kind === 'upstream';
+    const isCaller = isOutbound(connection.listener);
     counters[isCaller ? 'BytesSent' : 'BytesReceived'] += read - counted.read;
     counters[isCaller ? 'BytesReceived' : 'BytesSent'] += written - counted.written;
     Object.assign(counted, { read, written });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What the mesh proxy's three kinds of listener share.
+// What the mesh proxy's kinds of listener share.
 
 import { type Server, Socket } from 'node:net';
 import { AppError, type Clock } from '#base';

@@ -82,4 +82,6 @@ export interface CoreOptions {
   readonly gossipKeyRotationMs?: number;
   /** Whether nodes, servers and job services appear in the catalog automatically. */
   readonly catalog?: boolean;
+  /** Whether the service mesh may be used (by default it may), and the ID in a new CA's trust domain, or '' for a random one. */
+  readonly mesh?: { readonly enabled: boolean; readonly clusterId: string };
 }

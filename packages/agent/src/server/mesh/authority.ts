@@ -20,7 +20,7 @@ import type { MeshContext } from './context.ts';
 /** Maximum number of roots that the mesh trusts at once. Until one retires, a further rotation must be forced. */
 const maxMeshRoots = 5;
 
-type Context = Pick<MeshContext, 'store' | 'writes' | 'keyring' | 'clock' | 'random' | 'log'>;
+type Context = Pick<MeshContext, 'store' | 'writes' | 'keyring' | 'clock' | 'random' | 'log' | 'options'>;
 type Change = Omit<MeshAuthorityRow, 'CreateIndex' | 'ModifyIndex'>;
 
 const noTrust = make(MeshTrust, { Roots: [], LeafTTL: defaultMeshLeafMs * 1e6 });
@@ -38,11 +38,26 @@ export function meshTrust(state: StateReader, nowMs: number, watch?: WatchSet): 
   };
 }
 
+/** Rejects a request if the servers' configuration disables the service mesh. @throws AppError `invalid` */
+export function requireMeshEnabled({ options }: Pick<Context, 'options'>): void {
+  // Consul's clients look for the first sentence.
+  if (options.mesh?.enabled === false)
+    throw new AppError(
+      'invalid',
+      'Connect must be enabled in order to use this endpoint. The servers have catalog.connect.enabled = false',
+    );
+}
+
+/** Returns the trust domain that the servers' configuration sets for a new service mesh CA, or ''. */
+export const configuredTrustDomain = ({ options }: Pick<Context, 'options'>): string =>
+  options.mesh?.clusterId ? `${options.mesh.clusterId}.consul` : '';
+
 const stored = ({ store }: Context): MeshAuthorityRow | undefined =>
   store.snapshot().get('meshAuthority', meshAuthorityKey);
 
 /** Creates the mesh CA if needed, and replaces a root that a new certificate could outlive. Runs on the leader. */
 export async function ensureMeshAuthority(context: Context): Promise<MeshAuthorityRow> {
+  requireMeshEnabled(context);
   const row = stored(context);
   const active = row?.Trust.Roots?.at(-1);
   if (row && active && notAfterMs(active) - context.clock.nowMs() > maxMeshLeafMs) return row;
@@ -96,7 +111,8 @@ async function rotated(
       'limit',
       `the mesh trusts ${maxMeshRoots} roots already: wait until the oldest retires at ${kept[0]?.RetiresAt}, or force the rotation`,
     );
-  const TrustDomain = trust.TrustDomain || `${context.random.uuid()}.consul`;
+  const TrustDomain =
+    trust.TrustDomain || configuredTrustDomain(context) || `${context.random.uuid()}.consul`;
   const root = await createMeshRoot(TrustDomain, context);
   const old = kept.at(-1);
   const CrossSignedPEM =

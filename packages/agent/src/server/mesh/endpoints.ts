@@ -17,7 +17,13 @@ import { meshKey, parseMeshIdentity, splitMeshKey } from '#mesh';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf, query } from '../core/query.ts';
-import { ensureMeshAuthority, issueMeshLeaf, meshTrust, updateMeshAuthority } from './authority.ts';
+import {
+  ensureMeshAuthority,
+  issueMeshLeaf,
+  meshTrust,
+  requireMeshEnabled,
+  updateMeshAuthority,
+} from './authority.ts';
 import type { MeshContext } from './context.ts';
 import { explainMeshEdge, type MeshGraphInput, meshEdges, meshServices } from './graph.ts';
 import { meshIntentionEndpoints } from './intention-endpoints.ts';
@@ -46,15 +52,16 @@ function authorityEndpoints(context: MeshContext): readonly Endpoint[] {
     return identity;
   };
   return [
-    endpoint(Mesh_GetTrust, (args, rpc) =>
-      query(context, { args, rpc }, (snapshot, watch) => ({
+    endpoint(Mesh_GetTrust, (args, rpc) => {
+      requireMeshEnabled(context);
+      return query(context, { args, rpc }, (snapshot, watch) => ({
         index: snapshot.tableIndex('meshAuthority'),
         value: {
           Trust: meshTrust(snapshot, clock.nowMs(), watch),
           Identity: args.Service === '' ? '' : meshKey(identityOf(args, args.Service)),
         },
-      })),
-    ),
+      }));
+    }),
     endpoint(Mesh_GetCA, (args, rpc) =>
       query(context, { args, rpc }, (snapshot, watch) => ({
         index: snapshot.tableIndex('meshAuthority'),

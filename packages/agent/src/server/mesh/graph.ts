@@ -11,12 +11,13 @@ import {
   type MeshIdentity,
   meshKey,
   splitMeshKey,
+  transparentProxyOf,
   upstreamIdentity,
   upstreamsOf,
 } from '#mesh';
 import type { StateReader } from '#state';
 import { decideForVersions, type MeshRuleSet, meshInstances, meshRuleSets } from './lookups.ts';
-import { submittedMeshVersions } from './versions.ts';
+import { submittedMeshVersions, virtualServiceNames } from './versions.ts';
 
 /**
  * The cluster state, observed traffic, default intention and caller's visible namespaces from which a server builds the
@@ -113,6 +114,14 @@ export function explainMeshEdge(
   const Declared = callers.some(({ service }) =>
     upstreamsOf(service).some((each) => meshKey(upstreamIdentity(each, source.namespace)) === Destination),
   );
+  const isTransparent = callers.some(({ service }) => transparentProxyOf(service));
+  const needsUpstream =
+    !callers.some(({ service }) => service.Connect?.Native) &&
+    !(
+      isTransparent &&
+      source.namespace === destination.namespace &&
+      virtualServiceNames(state, source.namespace).includes(destination.name)
+    );
   const Problems: { Problem: string; Fix: string }[] = [];
   if (!decision.allowed)
     Problems.push({
@@ -125,14 +134,14 @@ export function explainMeshEdge(
       Problem: `No running job has the mesh service ${Source}.`,
       Fix: 'Check the name and namespace, unless it runs outside jobs.',
     });
-  else if (sees(source.namespace) && !Declared && !callers.some(({ service }) => service.Connect?.Native)) {
+  else if (sees(source.namespace) && !Declared && needsUpstream) {
     const namespace =
       source.namespace === destination.namespace
         ? ''
         : `, destination_namespace = "${destination.namespace}"`;
     Problems.push({
       Problem: `${Source} has no upstream for ${Destination}.`,
-      Fix: `Add an upstreams block with destination_name = "${destination.name}"${namespace} and a local_bind_port to its sidecar's proxy.`,
+      Fix: `Add an upstreams block with destination_name = "${destination.name}"${namespace}${isTransparent ? '' : ' and a local_bind_port'} to its sidecar's proxy.`,
     });
   }
   if (sees(destination.namespace) || decision.allowed) Problems.push(...instanceProblems(state, destination));

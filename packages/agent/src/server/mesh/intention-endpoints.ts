@@ -27,7 +27,7 @@ import { intentionOfPair, putIntention, type StateReader, type Tx, type WatchSet
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
-import { meshTrust } from './authority.ts';
+import { configuredTrustDomain, meshTrust } from './authority.ts';
 import type { MeshContext } from './context.ts';
 import { decideForVersions, meshRuleSets } from './lookups.ts';
 import { MeshPermissions, meshAllowsByDefault } from './permissions.ts';
@@ -137,7 +137,10 @@ function check(
       `Permission denied: the token may not read the intentions of ${meshKey(destination)}`,
     );
   const source = isReal
-    ? parseSpiffeId(args.ClientURI, meshTrust(state, context.clock.nowMs()).TrustDomain)
+    ? parseSpiffeId(
+        args.ClientURI,
+        meshTrust(state, context.clock.nowMs()).TrustDomain || configuredTrustDomain(context),
+      )
     : parseMeshIdentity(args.Source, permissions.home);
   // A task that authorizes a connection is one instance. Any other caller that does so could be any of them.
   const own =
@@ -158,9 +161,11 @@ function check(
       Destination: meshKey(destination),
       LastAddress: address,
     });
+  if (!decision) return { Allowed: false, Reason: 'the certificate names no service of this mesh' };
+  // Without an intention, the reason is Consul's text.
   return {
-    Allowed: decision?.allowed ?? false,
-    Reason: decision ? describeDecision(decision) : 'the certificate names no service of this mesh',
+    Allowed: decision.allowed,
+    Reason: decision.intention ? describeDecision(decision) : 'Default behavior configured by ACLs',
   };
 }
 

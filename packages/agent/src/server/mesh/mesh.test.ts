@@ -227,3 +227,23 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
     },
   );
 });
+
+test('the servers can fix the trust domain, or disable the mesh', async (t) => {
+  const clusterId = '11111111-2222-3333-4444-555555555555';
+  const start = (enabled: boolean) =>
+    TestCluster.start(t, { options: { catalog: true, mesh: { enabled, clusterId } } });
+  assert.equal(
+    (await (await start(true)).call(Mesh_InitializeCA, {})).Trust.TrustDomain,
+    `${clusterId}.consul`,
+  );
+  const off = await start(false);
+  const RequestPEM = await certificateRequest(newKey(), 'api');
+  await assert.rejects(off.call(Mesh_GetTrust, {}), /Connect must be enabled/);
+  await assert.rejects(off.call(Mesh_SignService, { Name: 'api', RequestPEM }), /Connect must be enabled/);
+  const job = mockJob();
+  const Services = [
+    make(Service, { Name: 'api', Provider: 'consul', Connect: make(ConsulConnect, { Native: true }) }),
+  ];
+  const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, Services }));
+  await assert.rejects(off.register({ ...job, TaskGroups }), /catalog.connect.enabled = false/);
+});

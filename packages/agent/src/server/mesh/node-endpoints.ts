@@ -4,6 +4,7 @@
 
 import { Mesh_GetNodeView, Mesh_SignAlloc, type MeshNodeView, type Service } from '@serai/api';
 import { AppError } from '#base';
+import { meshVirtualAddress } from '#consul';
 import {
   compileSources,
   type MeshSources,
@@ -11,6 +12,7 @@ import {
   meshKey,
   parseMeshIdentity,
   splitMeshKey,
+  transparentProxyOf,
   upstreamIdentity,
   upstreamsOf,
 } from '#mesh';
@@ -22,7 +24,7 @@ import { issueMeshLeaf, meshTrust } from './authority.ts';
 import type { MeshContext } from './context.ts';
 import { intentionsFor, meshInstances } from './lookups.ts';
 import { meshAllowsByDefault } from './permissions.ts';
-import { meshVersionsOfAlloc } from './versions.ts';
+import { meshVersionsOfAlloc, virtualServiceNames } from './versions.ts';
 
 /** Returns the RPC endpoints that clients call for their mesh proxies. */
 export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
@@ -65,6 +67,8 @@ function nodeView(
   /** Allocations of one job version share their service's table. */
   const tables = new Map<Service, MeshSources>();
   const called = new Set<string>();
+  const virtual = new Set<string>();
+  const transparentNamespaces = new Set<string>();
   for (const allocId of new Set(AllocIDs)) {
     const alloc = state.alloc(allocId);
     if (alloc?.NodeID !== NodeID) continue;
@@ -80,14 +84,21 @@ function nodeView(
         compileSources(intentionsFor(state, identity, { watch, version }), defaultAllow);
       tables.set(service, table);
       sources.set(meshInstanceKey({ allocId, identity: meshKey(identity) }), table);
-      for (const upstream of upstreamsOf(service)) called.add(meshKey(upstreamIdentity(upstream, namespace)));
+      for (const upstream of upstreamsOf(service))
+        (transparentProxyOf(service) ? virtual : called).add(meshKey(upstreamIdentity(upstream, namespace)));
+      if (transparentProxyOf(service)) transparentNamespaces.add(namespace);
     }
   }
+  for (const namespace of transparentNamespaces)
+    for (const name of virtualServiceNames(state, namespace, watch))
+      virtual.add(meshKey({ namespace, name }));
+  const addresses = Map.groupBy(virtual, (key) => meshVirtualAddress(splitMeshKey(key)).join('.'));
   return {
     Trust: meshTrust(state, context.clock.nowMs(), watch),
     Sources: Object.fromEntries(sources),
     Endpoints: Object.fromEntries(
-      [...called].map((key) => [key, meshInstances(state, splitMeshKey(key), watch).healthy]),
+      [...called.union(virtual)].map((key) => [key, meshInstances(state, splitMeshKey(key), watch).healthy]),
     ),
+    ...(addresses.size > 0 && { VirtualAddresses: Object.fromEntries(addresses) }),
   };
 }

@@ -15,6 +15,12 @@ import {
 import { findTaskGroup } from '#model';
 import type { StateReader, WatchSet } from '#state';
 
+/**
+ * Maximum number of a namespace's mesh services that its transparent proxies reach by virtual address, in alphabetical
+ * order. Further ones need an `upstreams` block.
+ */
+const maxVirtualServices = 512;
+
 /** A mesh service as one version of a job defines it. */
 export interface MeshServiceVersion {
   readonly job: Job;
@@ -63,12 +69,17 @@ export function meshVersionsInEffect(state: StateReader, identity: MeshIdentity)
 }
 
 /** Returns the names of a namespace's mesh services that a job defines or that still have an instance. */
-export function meshServiceNames(state: StateReader, namespace: string, watch: WatchSet): Set<string> {
-  watch.index('services', 'namespace', namespace);
+function meshServiceNames(state: StateReader, namespace: string, watch?: WatchSet): Set<string> {
+  watch?.index('services', 'namespace', namespace);
   return new Set([
     ...submittedMeshVersions(state, namespace, watch).map(({ service }) => service.Name),
     ...state.byIndex('services', 'namespace', namespace).flatMap(({ Mesh }) => (Mesh ? [Mesh.Service] : [])),
   ]);
+}
+
+/** Returns the names of the mesh services that a transparent proxy in their namespace reaches without an `upstreams` block. */
+export function virtualServiceNames(state: StateReader, namespace: string, watch?: WatchSet): string[] {
+  return [...meshServiceNames(state, namespace, watch)].sort().slice(0, maxVirtualServices);
 }
 
 /** Returns the mesh intentions that a namespace's jobs declare in the versions that are in effect, each once per job. */

@@ -2,9 +2,11 @@
 // After `serai up` and `serai join` and nothing else, two tenants run Connect jobs with equal service names on two machines.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import type { MeshGraph } from '@serai/api';
 import { Capture, whyNoCapture } from './stage/capture.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
@@ -56,12 +58,42 @@ const ticker = `group "ticker" {
   ${shellTask('ticker', 'exec busybox nc -ll -p 9002 -e busybox sh -c "while echo tick; do sleep 0.5; done"')}
 }`;
 
+/** Calls its own namespace's `api`, and red's, by their virtual addresses. It first prints its two published ports. */
+const transparent = (name: string, upstream = ''): string => `group "roaming" {
+  ${onNode('client')}
+  network {
+    mode = "bridge"
+    port "open" { to = 8000 }
+    port "closed" { to = 8001 }
+  }
+  service {
+    name = "roaming"
+    connect {
+      sidecar_service {
+        proxy {
+          transparent_proxy { exclude_inbound_ports = ["open"] }
+          ${upstream}
+        }
+      }
+    }
+  }
+  ${shellTask(
+    name,
+    `cd /local; echo direct >index.html; busybox httpd -p 8000; busybox httpd -p 8001
+     echo $NOMAD_HOST_ADDR_open $NOMAD_HOST_ADDR_closed
+     get() { busybox wget -qO- http://$1 2>/dev/null || echo lost; }
+     while :; do echo $(get api.virtual.consul) $(get api.virtual.red.ns.consul:1234) $(get api.virtual.blue.ns.consul); sleep 1; done`,
+  )}
+}`;
+
 const redJob = (version: string): string[] => [
   api(version, 2),
   ticker,
+  transparent('red-virtual'),
   web({ 8080: 'api', 8081: 'ticker' }, [poll('red', '${NOMAD_UPSTREAM_ADDR_api}', 0.2), stream]),
 ];
 const blueJob = [
+  transparent('blue-virtual', 'upstreams {\n destination_name = "api"\n destination_namespace = "red"\n}'),
   api('v1', 1),
   web({ 8080: 'api', 8081: 'red/api' }, [
     poll('blue', '127.0.0.1:8080', 2),
@@ -133,6 +165,27 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
   });
 
   await t.test(
+    'a transparent proxy reaches what intentions allow, and other namespaces only as upstreams',
+    async () => {
+      await prints(client, 'red-virtual', 'lost lost lost');
+      const [open = '', closed = ''] = taskLines(client, 'red-virtual')[0]?.split(' ') ?? [];
+      const [program = '', ...enter] = server.machine.enter('network');
+      const get = (address: string) =>
+        promisify(execFile)(program, [...enter, 'busybox', 'wget', '-qO-', `http://${address}`]);
+      assert.equal((await get(open)).stdout, 'direct\n');
+      await assert.rejects(get(closed), /Connection refused/);
+      await Promise.all([red.ok('mesh', 'allow', 'roaming', 'api'), blue.ok('mesh', 'allow', '*/*', 'api')]);
+      await Promise.all([
+        prints(client, 'red-virtual', 'plaintext-red-v1 plaintext-red-v1 lost'),
+        prints(client, 'blue-virtual', 'plaintext-blue-v1 lost plaintext-blue-v1'),
+      ]);
+      assert.match(await red.ok('mesh', 'explain', 'roaming', 'api'), /is allowed/);
+      await red.ok('mesh', 'allow', 'blue/roaming', 'api');
+      await prints(client, 'blue-virtual', 'plaintext-blue-v1 plaintext-red-v1 plaintext-blue-v1');
+    },
+  );
+
+  await t.test(
     'no request is lost and no plaintext is sent through an update, killed agents and a CA rotation',
     async () => {
       const capture = await Capture.start(client.machine, join(client.home, 'packets'));
@@ -150,8 +203,16 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
       );
       const proxies = [server, client].flatMap(meshProxiesOf);
       server.killAgent();
+      const virtual = 'plaintext-red-v2 plaintext-red-v2 lost';
+      await Promise.all([
+        prints(client, 'red', 'plaintext-red-v2', 5),
+        prints(client, 'red-virtual', virtual),
+      ]);
       client.killAgent();
-      await prints(client, 'red', 'plaintext-red-v2', 10);
+      await Promise.all([
+        prints(client, 'red', 'plaintext-red-v2', 10),
+        prints(client, 'red-virtual', virtual),
+      ]);
       await server.ok(['up', ...server.place()]);
       await client.ok(['up', `-data-dir=${client.data}`]);
       await server.ok(['mesh', 'ca', 'rotate']);
@@ -183,6 +244,21 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
     },
   );
 
+  await t.test('a node publishes metrics for each of its services', async () => {
+    await holds('the metrics are there', async () => {
+      const metrics = await server.ok(['operator', 'api', '/v1/metrics?format=prometheus']);
+      for (const name of ['connections', 'denied', 'sent_bytes', 'received_bytes'])
+        assert.match(
+          metrics,
+          new RegExp(
+            `^nomad_client_mesh_${name}\\w*\\{(?=.*namespace="red")(?=.*service="api").*\\} [1-9]`,
+            'm',
+          ),
+        );
+      assert.match(metrics, /^nomad_client_mesh_state_age_seconds/m);
+    });
+  });
+
   await t.test('a deny intention overrides the job and closes the open connection', async () => {
     await Promise.all([prints(client, 'stream', 'closed'), red.ok('mesh', 'deny', 'web', 'ticker')]);
   });
@@ -197,6 +273,7 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
     const replies = (): number => taskLines(client, 'red').filter((line) => line !== 'lost').length;
     const before = replies();
     await holds('requests succeed again', () => replies() > before);
+    await prints(client, 'red-virtual', 'plaintext-red-v2 plaintext-red-v2 lost');
   });
 
   await Promise.all([red, blue].map((tenant) => tenant.ok('job', 'stop', '-detach', 'app')));

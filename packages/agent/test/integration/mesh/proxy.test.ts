@@ -32,8 +32,8 @@ async function echoes(socket: Socket): Promise<void> {
 }
 
 test('the mesh proxy', { timeout: 300_000 }, async (t) => {
-  const [app = 0, dead = 0, good = 0, broken = 0, impostor = 0, upstream = 0, ...more] = await freePorts(10);
-  const [http1 = 0, http2 = 0, exposed1 = 0, exposed2 = 0] = more;
+  const [app = 0, dead = 0, good = 0, broken = 0, impostor = 0, upstream = 0, ...more] = await freePorts(11);
+  const [http1 = 0, http2 = 0, exposed1 = 0, exposed2 = 0, flooded = 0] = more;
   const [caller, callee] = [new TestMeshProxy(), new TestMeshProxy()];
   t.after(() => Promise.all([caller.close(), callee.close()]));
   const listen = (server: Server, port: number) => {
@@ -180,6 +180,31 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     await Promise.all([closed(open.on('end', () => open.destroy())), serve(false)]);
     await until(() => !existsSync(`/proc/${oldPid}`));
   });
+
+  await t.test(
+    'an allocation that floods its upstream fills only its own share of the connection table',
+    async () => {
+      await serve();
+      const sidecars = [
+        { identity: 'a/web', upstreams: [{ destination: 'a/db', listen: at(upstream) }] },
+        { identity: 'a/flood', upstreams: [{ destination: 'a/nobody', listen: at(flooded) }] },
+      ];
+      await caller.apply(ca, sidecars, { Endpoints: { 'a/db': [endpointAt(good)] } });
+      const flood: Socket[] = [];
+      // Connections time out while they wait for an instance, so a slow machine may need several rounds.
+      await until(async () => {
+        if (flood.length > maxAllocConnections) await systemClock.sleep(300);
+        const batch = Array.from({ length: flood.length > maxAllocConnections ? 128 : 1_050 }, () =>
+          dial(flooded),
+        );
+        flood.push(...batch);
+        await Promise.allSettled(batch.map((socket) => once(socket, 'connect')));
+        return /has reached its limit/.test(caller.traffic.of('outbound', 'a/flood', 'a/nobody').LastError);
+      });
+      assert.equal(String(await buffer(dial().end('ping'))), 'ping');
+      for (const socket of flood) socket.destroy();
+    },
+  );
 
   await t.test('only exposed paths are served without mTLS', async () => {
     await listen(

@@ -2,7 +2,7 @@
 // Has the node's mesh proxy serve a group's sidecars from before its first task starts until after the last one stops.
 
 import { AppError } from '#base';
-import { planSidecars } from '#mesh';
+import { meshVirtualNetwork, planSidecars } from '#mesh';
 import type { AllocNetworks } from '#network';
 import type { NodeMesh } from '../../mesh/node-mesh.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -38,7 +38,18 @@ export const meshHook = ({ mesh, networks }: MeshHookDependencies): AllocHook =>
         'unsupported',
         "this client can't run the service mesh: it needs the built-in catalog and bridge networking",
       );
-    const isNew = mesh.add(alloc.ID, { netns, sidecars });
+    const isNew = !mesh.serves(alloc.ID, { netns, sidecars });
+    for (const { transparent } of sidecars) {
+      if (!transparent || !isNew) continue;
+      const { listen, excludedUids, openPorts } = transparent;
+      await networks?.intercept(netns, {
+        network: meshVirtualNetwork,
+        proxyPort: listen.port,
+        excludedUids,
+        openPorts,
+      });
+    }
+    if (isNew) mesh.add(alloc.ID, { netns, sidecars });
     const ready = (until: AbortSignal): Promise<void> =>
       mesh.untilReady(alloc.ID, until, (reason) => emit(taskEvents.waitingForMesh(reason)));
     if (!restored) await ready(signal);

@@ -41,7 +41,11 @@ export function taskResponder(
   return new DnsResponder(taskResponderOptions(settings), {
     ...dependencies,
     source: rpcSource(location, { rpc: callerFor(task, rpc) }),
-    task: { onDenied: task.onDenied, limits: { followed: maxFollowedPerTask, results: maxResultsPerTask } },
+    task: {
+      namespace: task.namespace,
+      onDenied: task.onDenied,
+      limits: { followed: maxFollowedPerTask, results: maxResultsPerTask },
+    },
   });
 }
 

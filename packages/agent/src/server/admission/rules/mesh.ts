@@ -8,14 +8,22 @@ import type { AdmissionRule } from '../rule.ts';
 export const meshRule: AdmissionRule = {
   name: 'service mesh',
   skipForDerivedJobs: true,
-  check: (job, { options }) =>
-    !options.catalog && job.TaskGroups?.some((group) => meshServicesOf(group).length > 0)
-      ? {
-          errors: [
-            'connect blocks need the built-in catalog, which is disabled on the servers; the mesh of an external Consul is not supported',
-          ],
-        }
-      : checkJob(job),
+  check: (job, { options }) => {
+    const usesMesh = job.TaskGroups?.some((group) => meshServicesOf(group).length > 0);
+    if (usesMesh && !options.catalog)
+      return {
+        errors: [
+          'connect blocks need the built-in catalog, which is disabled on the servers; the mesh of an external Consul is not supported',
+        ],
+      };
+    if (usesMesh && options.mesh?.enabled === false)
+      return {
+        errors: [
+          'connect blocks need the service mesh, and the servers have catalog.connect.enabled = false',
+        ],
+      };
+    return checkJob(job);
+  },
 };
 
 function checkJob(job: Job): ReturnType<typeof checkMeshJob> {

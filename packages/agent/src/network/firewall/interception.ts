@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MPL-2.0
+// The route and firewall rules inside an allocation's network namespace that give it a transparent proxy. They end with
+// the namespace.
+
+import { type HostCommand, mustRun } from '../host-command.ts';
+import type { NetworkHost } from '../network-host.ts';
+
+/** Which TCP connections of a network namespace go to a transparent proxy, and which may enter the namespace. */
+export interface TrafficInterception {
+  /** The IPv4 network whose connections go to the proxy. They keep their address, which tells the proxy their destination. */
+  readonly network: string;
+  readonly proxyPort: number;
+  /** The users whose connections to `network` are rejected instead. */
+  readonly excludedUids: readonly number[];
+  /** The only TCP ports that accept connections from outside the namespace. */
+  readonly openPorts: readonly number[];
+}
+
+const chain = 'SERAI-MESH';
+
+function iptablesInput(
+  { network, proxyPort, excludedUids, openPorts }: TrafficInterception,
+  isIpv4: boolean,
+): string {
+  const reject = '-j REJECT --reject-with tcp-reset';
+  const nat = ['*nat', `-I OUTPUT -d ${network} -p tcp -j DNAT --to-destination :${proxyPort}`, 'COMMIT'];
+  const virtual = [
+    `-A ${chain} -d ${network} -j DROP`,
+    ...excludedUids.map((uid) => `-I OUTPUT -d ${network} -p tcp -m owner --uid-owner ${uid} ${reject}`),
+  ];
+  const lines = [
+    ...(isIpv4 ? nat : []),
+    ...['*filter', `:${chain} - [0:0]`, `-I INPUT ! -i lo -j ${chain}`],
+    ...(isIpv4 ? virtual : []),
+    ...openPorts.map((port) => `-A ${chain} -p tcp --dport ${port} -j RETURN`),
+    ...[`-A ${chain} -p tcp --syn ${reject}`, 'COMMIT'],
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function nftInput({ network, proxyPort, excludedUids, openPorts }: TrafficInterception): string {
+  const virtual = `ip daddr ${network} meta l4proto tcp`;
+  const lines = [
+    ...['table inet serai_mesh', 'delete table inet serai_mesh', 'table inet serai_mesh {'],
+    ...[
+      'chain to_proxy {',
+      'type nat hook output priority -100;',
+      `${virtual} dnat ip to ip daddr : ${proxyPort}`,
+      '}',
+    ],
+    ...['chain outbound {', 'type filter hook output priority 0;'],
+    ...excludedUids.map((uid) => `${virtual} meta skuid ${uid} reject with tcp reset`),
+    ...[
+      '}',
+      'chain inbound {',
+      'type filter hook input priority 0;',
+      'iif lo accept',
+      `ip daddr ${network} drop`,
+    ],
+    ...openPorts.map((port) => `tcp dport ${port} accept`),
+    ...['tcp flags & (syn | ack) == syn reject with tcp reset', '}', '}'],
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+/**
+ * Installs a transparent proxy's route and rules in a network namespace, with iptables or else nft, unless it has them.
+ * @throws AppError with the output of the command that failed
+ */
+export async function interceptTraffic(
+  host: Pick<NetworkHost, 'run' | 'hasCommand' | 'exists'>,
+  netns: string,
+  interception: TrafficInterception,
+): Promise<void> {
+  const inside = ({ file, args = [], input = '' }: HostCommand): Promise<string> =>
+    mustRun(host.run, { file: 'nsenter', args: [`--net=${netns}`, file, ...args], input });
+  if (await host.hasCommand('iptables-save')) {
+    for (const name of (await host.exists('/proc/net/if_inet6')) ? ['iptables', 'ip6tables'] : ['iptables']) {
+      if ((await inside({ file: `${name}-save` })).includes(chain)) continue;
+      const input = iptablesInput(interception, name === 'iptables');
+      await inside({ file: `${name}-restore`, args: ['--noflush', '--wait=30'], input });
+    }
+  } else await inside({ file: 'nft', args: ['-f', '-'], input: nftInput(interception) });
+  // The loopback source lets the proxy tell the allocation's own connections from any other.
+  await inside({
+    file: 'ip',
+    args: `route replace local ${interception.network} dev lo src 127.0.0.1 table local`.split(' '),
+  });
+}

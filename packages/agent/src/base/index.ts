@@ -26,6 +26,7 @@ export * from './net/ip.ts';
 export * from './random.ts';
 export * from './safe-dir/index.ts';
 export * from './secret.ts';
+export * from './signals.ts';
 export * from './snappy.ts';
 export * from './tar/index.ts';
 export * from './text/byte-size.ts';

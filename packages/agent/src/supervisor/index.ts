@@ -21,7 +21,6 @@ export {
   superviseAdoptedTasks,
 } from './migrate/adopter.ts';
 export * from './session.ts';
-export * from './signals.ts';
 export * from './spec.ts';
 export * from './supervised-task.ts';
 export * from './supervisor.ts';

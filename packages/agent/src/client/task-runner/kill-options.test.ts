@@ -15,6 +15,7 @@ test('signal and timeout of the task, cut down to what the client allows', () =>
     signal: '',
     timeoutMs: 5_000,
   });
+  assert.equal(stopParameters(mockTask({ KillSignal: 'SIGQUITT' }), 1_000).signal, '', 'it can be stopped');
   assert.deepEqual(stopParameters(undefined, 1_000), { signal: '', timeoutMs: 1_000 });
 });
 

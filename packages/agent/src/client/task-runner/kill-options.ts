@@ -2,6 +2,7 @@
 // The kill signal and kill timeout of a task. Pure.
 
 import type { Task } from '@serai/api';
+import { parseSignal } from '#base';
 
 const nsPerMs = 1_000_000;
 /** Time in milliseconds between the kill signal and SIGKILL for a task that sets no `kill_timeout`. */
@@ -14,8 +15,8 @@ export function stopParameters(
 ): { signal: string; timeoutMs: number } {
   const asked = (task?.KillTimeout ?? 0) / nsPerMs;
   return {
-    // An empty signal selects the driver's default.
-    signal: task?.KillSignal ?? '',
+    // An empty signal selects the driver's default. Earlier releases accepted jobs with unknown signals.
+    signal: task && parseSignal(task.KillSignal) !== undefined ? task.KillSignal : '',
     timeoutMs: Math.min(asked > 0 ? asked : defaultKillTimeoutMs, maxKillTimeoutMs),
   };
 }

@@ -3,9 +3,9 @@
 // while the agent is down.
 
 import type { TaskResourceUsage } from '@serai/api';
-import { AppError } from '#base';
+import { AppError , signalName, signalNumber } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
-import { readBootId, signalName, signalNumber } from '#supervisor';
+import { readBootId } from '#supervisor';
 import type {
   DriverCapabilities,
   DriverFingerprint,

@@ -4,8 +4,8 @@
 
 import { dirname, relative } from 'node:path';
 import type { TaskResourceUsage } from '@serai/api';
-import { AppError } from '#base';
-import { type LaunchSpec, type SessionSpec, type SupervisedTask, signalNumber } from '#supervisor';
+import { AppError, signalNumber } from '#base';
+import type { LaunchSpec, SessionSpec, SupervisedTask } from '#supervisor';
 import type {
   DriverCapabilities,
   DriverFingerprint,

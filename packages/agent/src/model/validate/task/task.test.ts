@@ -42,6 +42,14 @@ test('times', () => {
   check({ KillTimeout: hour }, "KillTimeout (1h0m0s) longer than the group's ProgressDeadline (10m0s)");
 });
 
+test('signals must exist', () => {
+  check({ KillSignal: 'SIGQUITT' }, 'kill_signal "SIGQUITT" is not a signal');
+  check({ Vault: { ChangeMode: 'signal', ChangeSignal: 'SIGHUPP' } }, 'change_signal "SIGHUPP" is not a signal');
+  const template = { EmbeddedTmpl: 'a', DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'HUPP' };
+  check({ Templates: [template] }, 'change_signal "HUPP" is not a signal');
+  assert.deepEqual(errorsOf({ KillSignal: 'SIGRTMIN+3' }), []);
+});
+
 test('resources', () => {
   check({ Resources: { CPU: 100, Cores: 1 } }, "Task can only ask for 'cpu' or 'cores' resource, not both.");
   check({ Resources: { CPU: 0 } }, 'minimum CPU value is 1; got 0');

@@ -2,6 +2,7 @@
 // Validates a task. Whether its driver exists and accepts its configuration is checked elsewhere.
 
 import { formatDuration, type Task, type TaskGroup } from '@serai/api';
+import { parseSignal } from '#base';
 import { type ErrorList, quote } from '../error-list.ts';
 import { hasNulCharacter } from '../path.ts';
 import { validateAffinities, validateConstraints } from '../placement.ts';
@@ -37,7 +38,17 @@ export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): v
   if (task.CSIPluginConfig) validateCsiPlugin(errors, task.CSIPluginConfig);
   validateLifecycle(errors, task);
   validatePreStop(errors, task);
+  validateSignals(errors, task);
   validateExtras(errors, task);
+}
+
+function validateSignals(errors: ErrorList, task: Task): void {
+  const changing = [...(task.Templates ?? []), task.Vault, task.Identity, ...(task.Identities ?? [])];
+  const changeSignals = changing.map((block) => (block?.ChangeMode === 'signal' ? block.ChangeSignal : ''));
+  for (const [key, signals] of [['kill_signal', [task.KillSignal]], ['change_signal', changeSignals]] as const)
+    for (const signal of new Set(signals))
+      if (signal && parseSignal(signal) === undefined)
+        errors.add(`${key} ${quote(signal)} is not a signal: use a name such as "SIGTERM" or "SIGRTMIN+3"`);
 }
 
 function validateTaskName(errors: ErrorList, name: string): void {

@@ -2,16 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AppError } from '#base';
+import { AppError } from './errors.ts';
 import { signalName, signalNumber } from './signals.ts';
 
 test('a signal may be given with or without SIG, in any case, or as a number', () => {
   for (const text of ['SIGHUP', 'sighup', 'HUP', 'hup', ' SIGHUP ', '1']) assert.equal(signalNumber(text), 1);
   assert.equal(signalNumber('64'), 64);
+  assert.deepEqual(['SIGRTMIN', 'SIGRTMIN+3', 'rtmax-1'].map(signalNumber), [34, 37, 63]);
 });
 
 test('what is no signal is refused with the text that was given', () => {
-  for (const text of ['', 'SIGFOO', '0', '65', '-9', '9.5', 'constructor', '__proto__', '1e1'])
+  for (const text of ['', 'SIGFOO', '0', '65', '-9', '9.5', 'constructor', '__proto__', '1e1', 'SIGRTMAX+1', 'SIG9'])
     assert.throws(
       () => signalNumber(text),
       (error: unknown) =>

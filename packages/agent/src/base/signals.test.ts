@@ -12,7 +12,19 @@ test('a signal may be given with or without SIG, in any case, or as a number', (
 });
 
 test('what is no signal is refused with the text that was given', () => {
-  for (const text of ['', 'SIGFOO', '0', '65', '-9', '9.5', 'constructor', '__proto__', '1e1', 'SIGRTMAX+1', 'SIG9'])
+  for (const text of [
+    '',
+    'SIGFOO',
+    '0',
+    '65',
+    '-9',
+    '9.5',
+    'constructor',
+    '__proto__',
+    '1e1',
+    'SIGRTMAX+1',
+    'SIG9',
+  ])
     assert.throws(
       () => signalNumber(text),
       (error: unknown) =>

@@ -10,13 +10,17 @@ const realTime = { MIN: 34, MAX: 64 } as const;
 
 /** Returns the number of a signal given as `SIGHUP`, `hup`, `SIGRTMIN+3` or `1`, or undefined if there is none. */
 export function parseSignal(signal: string): number | undefined {
-  const name = signal.trim().toUpperCase().replace(/^SIG(?!\d)/, '');
+  const name = signal
+    .trim()
+    .toUpperCase()
+    .replace(/^SIG(?!\d)/, '');
   const [, end, offset = '0'] = /^RT(MIN|MAX)([+-]\d{1,2})?$/.exec(name) ?? [];
   if (end === 'MIN' || end === 'MAX') {
     const number = realTime[end] + Number(offset);
     return number >= realTime.MIN && number <= realTime.MAX ? number : undefined;
   }
-  if (/^\d{1,2}$/.test(name)) return Number(name) >= 1 && Number(name) <= realTime.MAX ? Number(name) : undefined;
+  if (/^\d{1,2}$/.test(name))
+    return Number(name) >= 1 && Number(name) <= realTime.MAX ? Number(name) : undefined;
   return numbers.get(`SIG${name}`);
 }
 

@@ -3,7 +3,7 @@
 // while the agent is down.
 
 import type { TaskResourceUsage } from '@serai/api';
-import { AppError , signalName, signalNumber } from '#base';
+import { AppError, signalName, signalNumber } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import { readBootId } from '#supervisor';
 import type {

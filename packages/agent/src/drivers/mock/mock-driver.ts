@@ -3,7 +3,7 @@
 
 import { dirname, join, relative } from 'node:path';
 import { CpuStats, MemoryStats, make, ResourceUsage, TaskResourceUsage } from '@serai/api';
-import { AppError, type Clock, type Logger, SafeDir , signalNumber } from '#base';
+import { AppError, type Clock, type Logger, SafeDir, signalNumber } from '#base';
 import {
   boolField,
   type MockConfig,

@@ -14,6 +14,7 @@ import { nodePoolRule } from './rules/node-pool.ts';
 import { regionRule } from './rules/region.ts';
 import { reservedServiceRule } from './rules/reserved-service.ts';
 import { sentinelRule } from './rules/sentinel.ts';
+import { sharedServiceNameRule } from './rules/shared-service-name.ts';
 import { specificationRule } from './rules/specification.ts';
 import { surgeRule } from './rules/surge.ts';
 import { totalCountRule } from './rules/total-count.ts';
@@ -34,6 +35,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   regionRule,
   clientsRule,
   reservedServiceRule,
+  sharedServiceNameRule,
   meshRule,
   ingressRule,
   surgeRule,

@@ -26,6 +26,7 @@ import {
   type CatalogTask,
   CatalogToken,
   Job_Deregister,
+  Job_Validate,
   JobACL,
   KVS_Apply,
   KVS_Read,
@@ -42,7 +43,7 @@ import {
 import { must } from '#base';
 import { noAcls } from '#server';
 import { updateAllocsFromClient } from '#state';
-import { mockJob, mockRegistration, TestCluster } from '#testing';
+import { mockJob, mockRegistration, mockTaskGroup, TestCluster } from '#testing';
 import { withCatalogRegion } from './datacenters.ts';
 
 const readsAll = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }';
@@ -276,7 +277,7 @@ test('a region token reads the namespaces that it may read, and more by an attac
   assert.deepEqual(await ports('db', { AuthToken }), [2]);
   assert.deepEqual(await ports('ldap', { AuthToken }), []);
   await assert.rejects(ports('db', { AuthToken, Namespace: 'red' }), denied(/token lacks 'read-job'/));
-  await assert.rejects(ports('db.red.ns', { AuthToken }), denied(/token lacks 'read-job'/));
+  await assert.rejects(ports('db_ns_red', { AuthToken }), denied(/token lacks 'read-job'/));
   await assert.rejects(
     keys('shared/a', { AuthToken }),
     denied(new RegExp(`${AccessorID}' lacks permission`)),
@@ -301,18 +302,23 @@ test('a workload identity works as a token, with the policies that are attached 
   const Rules = 'namespace "*" { capabilities = ["read-job"] }';
   await call(ACL_UpsertPolicies, { Policies: [make(ACLPolicy, { Name: 'proxy', Rules, JobACL: attached })] });
   await policy('serai-policy-proxy', 'key_prefix "locks/" { policy = "write" }');
-  assert.deepEqual(await names({ AuthToken }), ['cache', 'db', 'db.red.ns']);
+  assert.deepEqual(await names({ AuthToken }), ['cache', 'db', 'db_ns_red']);
   assert.deepEqual(await ports('db', { AuthToken }), [2]);
-  assert.deepEqual(await ports('db.red.ns', { AuthToken }), [1]);
+  assert.deepEqual(await ports('db_ns_red', { AuthToken }), [1]);
   assert.equal((await call(KVS_Apply, { ...write, AuthToken })).Done, true);
   await assert.rejects(call(KVS_Apply, { ...write, AuthToken: red.as().Task.Identity }), { code: 'denied' });
 });
 
-test('a shared name stays with the namespace that had it first, until its job stops', async (t) => {
+test('a shared name stays with the namespace that had it first, until ten minutes after its job stops', async (t) => {
   const { cluster, call, register, names, ports, red, node } = await setUp(t);
-  assert.deepEqual(await names({}), ['cache', 'consul', 'db', 'db.blue.ns']);
+  assert.deepEqual(await names({}), ['cache', 'consul', 'db', 'db_ns_blue']);
   assert.deepEqual(await ports('db', { Namespace: 'blue' }), [2]);
   await assert.rejects(ports('db', { Namespace: 'green' }), { code: 'invalid' });
+  const withDb = [mockTaskGroup({ Services: [make(Service, { Name: 'db', Provider: 'consul' })] })];
+  const warnings = async (Namespace: string): Promise<string> =>
+    (await call(Job_Validate, { Namespace, Job: mockJob({ Namespace, TaskGroups: withDb }) })).Warnings;
+  assert.match(await warnings('blue'), /"db" .* namespace "red", .*"db\?ns=blue"/);
+  assert.doesNotMatch(await warnings('red'), /\?ns=/);
   // The job declares this name, so it holds it without instances.
   const job = must(cluster.state.job('red', 'app'), 'job');
   const Services = [make(Service, { Name: 'db', Provider: 'consul' })];
@@ -330,6 +336,9 @@ test('a shared name stays with the namespace that had it first, until its job st
   assert.deepEqual(await ports('db', {}), [4]);
   await call(Job_Deregister, { JobID: 'app', Namespace: 'red' });
   await remove();
+  await cluster.advance(60_000);
+  assert.deepEqual(await ports('db', {}), [], 'the job may be started again');
+  await cluster.advance(11 * 60_000);
   assert.deepEqual(await ports('db', {}), [2]);
 });
 
@@ -340,7 +349,7 @@ test('a job does not answer for a service that is registered outside jobs, even 
   await call(Catalog_Deregister, { Node: 'outside', ServiceID: 'cache' });
   await cluster.advance(60_000);
   assert.deepEqual(await ports('cache', {}), []);
-  assert.deepEqual(await ports('cache.blue.ns', {}), [3]);
+  assert.deepEqual(await ports('cache_ns_blue', {}), [3]);
   await cluster.advance(11 * 60_000);
   assert.deepEqual(await ports('cache', {}), [3]);
 });

@@ -59,27 +59,27 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
 }
 
 /**
- * Returns `<name>.<namespace>.ns`, the name under which the Consul catalog lists a job's service when the plain name
- * refers to a service of another namespace or outside jobs.
+ * Returns `<name>_ns_<namespace>`, the name under which the Consul catalog lists a job's service when the plain name
+ * refers to a service of another namespace or outside jobs. It has no dot, which consul-template would read as a tag.
  */
-export const qualifiedServiceName = (name: string, namespace: string): string => `${name}.${namespace}.ns`;
+export const qualifiedServiceName = (name: string, namespace: string): string => `${name}_ns_${namespace}`;
 
 /**
- * Splits a namespace-qualified Consul catalog service name, `<name>.<namespace>.ns`, into its name and namespace. Any
+ * Splits a namespace-qualified Consul catalog service name, `<name>_ns_<namespace>`, into its name and namespace. Any
  * other name, or one that was registered literally rather than by a job, is returned whole with the namespace ''.
  */
 export function parseServiceName(
   state: StateReader,
   text: string,
 ): { readonly name: string; readonly namespace: string } {
-  const [, name, namespace] = /^(.+)\.([\w-]+)\.ns$/.exec(text) ?? [];
+  const [, name, namespace] = /^(.+)_ns_([a-zA-Z0-9-]+)$/.exec(text) ?? [];
   return name === undefined || namespace === undefined || namespacesUsing(state, text)[0] === outsideJobs
     ? { name: text, namespace: '' }
     : { name, namespace };
 }
 
 /**
- * Returns a Consul catalog service instance under another service name, such as `<name>.<namespace>.ns`, so that API
+ * Returns a Consul catalog service instance under another service name, such as `<name>_ns_<namespace>`, so that API
  * clients that group by name keep namespaces apart.
  */
 export const renamedService = (service: CatalogService, name: string): CatalogService =>

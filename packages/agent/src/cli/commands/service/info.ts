@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes, type ServiceRegistration } from '@serai/api';
+import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { exactArgs, nextPageText, pageFlags, pageOptions, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -25,7 +26,12 @@ export const command: Command = {
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the service name');
     const { ui } = context;
-    const { value, meta } = await connect(context, flags).client.request(routes.services.get, {
+    const api = connect(context, flags);
+    if (api.namespace === '*')
+      throw new UsageError(
+        `a service belongs to one namespace: "serai service list -namespace='*'" shows which`,
+      );
+    const { value, meta } = await api.client.request(routes.services.get, {
       params: { name: args[0] ?? '' },
       query: { provider: flags.text('provider'), health: true, passing: flags.bool('passing') },
       options: pageOptions(flags),

@@ -44,7 +44,10 @@ test('times', () => {
 
 test('signals must exist', () => {
   check({ KillSignal: 'SIGQUITT' }, 'kill_signal "SIGQUITT" is not a signal');
-  check({ Vault: { ChangeMode: 'signal', ChangeSignal: 'SIGHUPP' } }, 'change_signal "SIGHUPP" is not a signal');
+  check(
+    { Vault: { ChangeMode: 'signal', ChangeSignal: 'SIGHUPP' } },
+    'change_signal "SIGHUPP" is not a signal',
+  );
   const template = { EmbeddedTmpl: 'a', DestPath: 'local/a', ChangeMode: 'signal', ChangeSignal: 'HUPP' };
   check({ Templates: [template] }, 'change_signal "HUPP" is not a signal');
   assert.deepEqual(errorsOf({ KillSignal: 'SIGRTMIN+3' }), []);

@@ -45,7 +45,10 @@ export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): v
 function validateSignals(errors: ErrorList, task: Task): void {
   const changing = [...(task.Templates ?? []), task.Vault, task.Identity, ...(task.Identities ?? [])];
   const changeSignals = changing.map((block) => (block?.ChangeMode === 'signal' ? block.ChangeSignal : ''));
-  for (const [key, signals] of [['kill_signal', [task.KillSignal]], ['change_signal', changeSignals]] as const)
+  for (const [key, signals] of [
+    ['kill_signal', [task.KillSignal]],
+    ['change_signal', changeSignals],
+  ] as const)
     for (const signal of new Set(signals))
       if (signal && parseSignal(signal) === undefined)
         errors.add(`${key} ${quote(signal)} is not a signal: use a name such as "SIGTERM" or "SIGRTMIN+3"`);

@@ -13,8 +13,11 @@ import type { Tx } from '../../tx.ts';
  * Consul-compatible API.
  */
 export const outsideJobs = '';
-/** Milliseconds for which a service registered outside jobs keeps its name from jobs after its last instance is gone. */
-const outsideClaimTimeoutMs = 10 * 60_000;
+/**
+ * Milliseconds for which a service keeps its name from other namespaces after its job was stopped or, outside jobs,
+ * after its last instance is gone.
+ */
+const idleClaimTimeoutMs = 10 * 60_000;
 
 /**
  * Returns the namespace of the job that registered a Consul catalog service instance, or '' (`outsideJobs`) if no job
@@ -62,7 +65,7 @@ export function touchService(tx: Tx, name: string): void {
   putIndex(
     tx,
     Name,
-    claims?.filter((claim) => isHeld(tx, Name, claim)),
+    claims?.filter((claim) => claimUse(tx, Name, claim) !== 'ended'),
   );
 }
 
@@ -74,11 +77,16 @@ function putIndex(tx: Tx, Name: string, Claims: readonly ServiceNameClaim[] | un
   if (!hasInstances) tx.put('serviceIndexes', { Name: '', ModifyIndex: tx.index });
 }
 
-/** A job keeps its service's name without instances, so that a restart hands no traffic to another namespace. */
-function isHeld(state: StateReader, name: string, { Namespace, JobID }: ServiceNameClaim): boolean {
-  if (Namespace === outsideJobs) return true;
-  const job = state.job(Namespace, JobID);
-  return (job !== undefined && !job.Stop && declares(job, name)) || hasInstance(state, name, Namespace);
+/** A service keeps its name without instances, so that a restart hands no traffic to another namespace. */
+function claimUse(
+  state: StateReader,
+  name: string,
+  { Namespace, JobID }: ServiceNameClaim,
+): 'active' | 'idle' | 'ended' {
+  const job = Namespace === outsideJobs ? undefined : state.job(Namespace, JobID);
+  const isDeclared = job !== undefined && declares(job, name);
+  if ((isDeclared && !job.Stop) || hasInstance(state, name, Namespace)) return 'active';
+  return isDeclared || Namespace === outsideJobs ? 'idle' : 'ended';
 }
 
 /** A name with a variable is known only on the client, and may be this one. */
@@ -100,10 +108,10 @@ export function releaseServiceNames(tx: Tx, nowMs: number): void {
   for (const row of [...tx.list('serviceIndexes')]) {
     const { Name, Claims = [] } = row;
     const next = Claims.flatMap((claim) => {
-      if (claim.Namespace !== outsideJobs) return isHeld(tx, Name, claim) ? [claim] : [];
-      if (hasInstance(tx, Name, outsideJobs)) return [claim];
+      const use = claimUse(tx, Name, claim);
+      if (use !== 'idle') return use === 'active' ? [claim] : [];
       if (claim.IdleSinceMs === undefined) return [{ ...claim, IdleSinceMs: nowMs }];
-      return nowMs - claim.IdleSinceMs < outsideClaimTimeoutMs ? [claim] : [];
+      return nowMs - claim.IdleSinceMs < idleClaimTimeoutMs ? [claim] : [];
     });
     if (next.length < Claims.length) putIndex(tx, Name, next);
     else if (next.some((claim, i) => claim !== Claims[i])) tx.put('serviceIndexes', { ...row, Claims: next });

@@ -32,7 +32,7 @@ export const prometheus: Part = {
     await cluster.deployShop();
     await follows(2);
     await cluster.deployShop({ namespace: 'dev', count: 1 });
-    await becomes(program, async () => (await targets('shop.dev.ns')).length, 1);
+    await becomes(program, async () => (await targets('shop_ns_dev')).length, 1);
     await cluster.deployShop({ version: 'two', count: 1 });
     await follows(1);
     assertNoDenials(program);

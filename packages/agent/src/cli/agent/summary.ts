@@ -13,10 +13,12 @@ interface AgentSummary {
   readonly running: BackgroundAgent;
   /** The directory of the saved CLI context, if any. */
   readonly context: string | undefined;
+  /** Whether the user has a CLI context already, such as one from an invitation. */
+  readonly hasContext?: boolean;
 }
 
 /** Formats the table of an agent's addresses, security settings and files. */
-export function formatAgentSummary({ agent, layout, running, context }: AgentSummary): string {
+export function formatAgentSummary({ agent, layout, running, context, hasContext }: AgentSummary): string {
   const { config } = agent;
   const { nodeId, nodeName, inheritsAcl = false } = running.readiness;
   const roles = [config.server.enabled ? 'server' : '', config.client.enabled ? 'client' : ''].filter(
@@ -40,7 +42,7 @@ export function formatAgentSummary({ agent, layout, running, context }: AgentSum
     ['Data', `${layout.dataDir} (keys and state are readable only by their owner)`],
     ['Configuration', config.files.join(', ') || 'command-line flags'],
     ['Log', config.logFile || 'standard output of the agent'],
-    ...contextRows(agent, context),
+    ...(hasContext && context === undefined ? [] : contextRows(agent, context)),
   ];
   return formatKeyValue(rows);
 }

@@ -188,7 +188,8 @@ async function start(
   ui.output(
     running.ranBefore ? '==> The agent is already running\n' : '==> The agent is running in the background\n',
   );
-  ui.output(formatAgentSummary({ agent, layout, running, context: saved }));
+  const hasContext = readContextIfValid(context.env) !== undefined;
+  ui.output(formatAgentSummary({ agent, layout, running, context: saved, hasContext }));
   if (saved !== undefined) {
     const capabilities = await fetchNodeCapabilitiesText(
       connect(context, flags.withDefaults(apiFlags)),

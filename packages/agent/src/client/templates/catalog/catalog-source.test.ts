@@ -64,6 +64,7 @@ test('a service is the instances whose checks pass, unless the template says oth
   assert.deepEqual(await ids('web'), ['a', 'b']);
   assert.deepEqual(await ids('web|any'), ['a', 'b', 'c']);
   assert.deepEqual(await ids('v1.web@dc1'), ['b']);
+  assert.deepEqual(await ids('V1.web'), ['b']);
   const { Region, AuthToken, ServiceName } = rpc.last(Catalog_ServiceInstances) as Record<string, unknown>;
   assert.deepEqual([Region, AuthToken, ServiceName], ['global', 'agent', 'web']);
   await ids('web@west|passing,warning');

@@ -77,7 +77,7 @@ function statusOf({ Checks }: CatalogInstance): string {
 
 const sortedTags = ({ Tags }: Pick<CatalogService, 'Tags'>): readonly string[] => [...(Tags ?? [])].sort();
 
-/** Returns the result of the `service` template function: the matching service instances, sorted by node and ID. */
+/** Returns the result of the `service` template function: the matching service instances, sorted by node and ID. As in Consul, tags match in any case. */
 export function instancesView(
   all: readonly CatalogInstance[],
   { states, tag }: ServiceQuery,
@@ -85,7 +85,10 @@ export function instancesView(
   return all
     .map((instance) => ({ instance, Status: statusOf(instance) }))
     .filter(({ Status }) => states.has('any') || states.has(Status))
-    .filter(({ instance }) => tag === '' || (instance.Service.Tags ?? []).includes(tag))
+    .filter(
+      ({ instance }) =>
+        tag === '' || instance.Service.Tags?.some((each) => each.toLowerCase() === tag.toLowerCase()),
+    )
     .map(({ instance: { Node, Service, Checks }, Status }) => ({
       Node: Node.Node,
       NodeID: Node.ID,

@@ -9,7 +9,14 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Ingress_GetView, make, NetworkResource, Port, ServiceRegistration_Upsert } from '@serai/api';
+import {
+  Ingress_Configure,
+  Ingress_GetView,
+  make,
+  NetworkResource,
+  Port,
+  ServiceRegistration_Upsert,
+} from '@serai/api';
 import { must } from '#base';
 import {
   freePorts,
@@ -110,7 +117,11 @@ async function measureRouteChange(): Promise<void> {
   const { View, KeyPairs, KeysDigest } = await cluster.call(Ingress_GetView, { NodeID });
   const pairs = (KeyPairs?.Items ?? []).map((pair) => ({ ...pair, Names: [...(pair.Names ?? [])] }));
   const steps = {
-    'the server builds the routes': () => cluster.call(Ingress_GetView, { NodeID, KeysDigest }),
+    'the server builds the routes': async () => {
+      // Routes are derived once per state, so each round needs a write.
+      await cluster.call(Ingress_Configure, { Change: { AllowStaticPorts: true } });
+      await cluster.call(Ingress_GetView, { NodeID, KeysDigest });
+    },
     'the proxy applies them': () => {
       serai.set(httpsSetup(seraiPort, View.Routes ?? [], pairs));
       return serai.applied();

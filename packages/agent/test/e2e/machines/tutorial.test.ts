@@ -73,10 +73,11 @@ async function operateUnderLoad(t: TestContext, machines: TutorialMachines): Pro
       const fresh = results().slice(checked);
       checked += fresh.length;
       t.diagnostic(`${name}: ${fresh.length} requests`);
-      assert.deepEqual(
-        fresh.filter((line) => !/^Release \d, visit \d+$/.test(line)),
-        [],
-      );
+      const failed = fresh.filter((line) => !/^Release \d, visit \d+$/.test(line));
+      if (failed.length === 0) return;
+      for (const node of nodes)
+        t.diagnostic(await machines.shell('tail -n 60 /var/lib/serai/log/serai.log', node.name));
+      assert.fail(`${failed.length} requests failed: ${[...new Set(failed)].join(', ')}`);
     });
   const replacing = async (command: (nodeId: string) => string): Promise<void> => {
     await holds('one instance runs', async () => (await running(machines, 'web')).length === 1);
@@ -119,6 +120,12 @@ async function upgrade(machines: TutorialMachines): Promise<void> {
     cpSync(join(root, name), join(next, name), { recursive: true });
   symlinkSync(join(root, 'node_modules'), join(next, 'node_modules'));
   machines.installation = next;
+  // As the upgrade guide advises for slow machines: on a busy test host, a restart can outlast the default of 10 seconds.
+  for (const { name } of machines.nodes)
+    await machines.shell(
+      `cd /var/lib/serai; sed -i 's/^server {/&\\n  heartbeat_grace = "2m"/' serai.hcl; grep heartbeat_grace serai.hcl; kill -HUP $(head -n 1 serai.pid)`,
+      name,
+    );
   for (const { name } of machines.nodes) {
     await machines.shell(`${root}serai down; serai up`, name);
     await holds('the ingress process is replaced', () =>

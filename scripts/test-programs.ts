@@ -38,7 +38,6 @@ const programs: Readonly<Record<string, string>> = {
   '/usr/lib/cni/bridge': 'containernetworking-plugins',
   conntrack: 'conntrack',
   pebble: 'pebble',
-  pg_ctlcluster: 'postgresql',
 };
 
 /** Real peers in their last versions under an open licence, from conda-forge. Tests find them with `peerProgram`. */

@@ -13,8 +13,11 @@ import { holds } from './stage/mesh.ts';
 import { TutorialMachines, tutorialJob, tutorialSteps } from './stage/tutorial.ts';
 
 const missing = ['pebble', 'psql', 'etcd', 'socat'].filter((name) => !existsSync(`/usr/bin/${name}`));
-const skip = skipWithoutMachines() || (missing.length > 0 && `needs ${missing.join(', ')}`);
 const isFull = process.env['SERAI_TEST_FULL'] === '1';
+const skip =
+  (!isFull && 'takes several minutes: run "npm run tutorial"') ||
+  skipWithoutMachines() ||
+  (missing.length > 0 && `needs ${missing.join(', ')}`);
 const host = 'shop.example.com';
 
 test('the main tutorial has fewer than 20 commands', () => {
@@ -24,7 +27,7 @@ test('the main tutorial has fewer than 20 commands', () => {
 test('the main tutorial works as written', { skip, timeout: 1_800_000 }, async (t) => {
   const machines = await TutorialMachines.boot(t);
   for (const step of tutorialSteps) await machines.follow(step);
-  if (isFull) await operateUnderLoad(t, machines);
+  await operateUnderLoad(t, machines);
 });
 
 /** Returns the running allocations of a group of the tutorial's job. */

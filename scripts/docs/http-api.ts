@@ -24,6 +24,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   system: 'System',
   operator: 'Operator',
   overview: 'Overview',
+  usage: 'Usage history',
   events: 'Event stream',
   search: 'Search',
   scaling: 'Scaling',

@@ -38,6 +38,7 @@ export * from './objects/sentinel.ts';
 export * from './objects/service.ts';
 export * from './objects/stats.ts';
 export * from './objects/tls-status.ts';
+export * from './objects/usage.ts';
 export * from './objects/variable.ts';
 export * from './objects/volume.ts';
 export * from './permissions/index.ts';

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses job files for the HTTP API. The source is untrusted, so file access is disabled and computation is limited.
 
+import type { ComposeBody, ConvertedCompose, Static } from '@serai/api';
 import { type Clock, type Random, runCooperatively } from '#base';
 import type { ParseJob } from '#http';
-import { parseJobAsync } from '#jobspec';
+import { formatHcl, parseJobAsync } from '#jobspec';
 import { canonicalizeSubmitted, checkJobSize } from '#model';
 
 /** Returns the job file parser behind `/v1/jobs/parse`. */
@@ -18,5 +19,20 @@ export function jobParser(deps: {
     if (canonicalize) return await runCooperatively(canonicalizeSubmitted(job, { region: deps.region }));
     await runCooperatively(checkJobSize(job));
     return job;
+  };
+}
+
+/** Converts a Docker Compose file for `/v1/jobs/compose`. The importer is loaded on first use. */
+export async function convertCompose(
+  request: Static<typeof ComposeBody>,
+): Promise<Static<typeof ConvertedCompose>> {
+  const { convertPastedCompose } = await import('#migrate');
+  const { Compose: text, Name: name, Env: env, Hostname: hostname } = request;
+  const { job, hcl, notes, secrets = null } = convertPastedCompose({ text, name, env, hostname });
+  return {
+    JobHCL: formatHcl(hcl, `${job}.nomad.hcl`),
+    Notes: notes,
+    SecretsPath: `nomad/jobs/${job}`,
+    Secrets: secrets,
   };
 }

@@ -259,6 +259,11 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/attention.ts')).command,
   ),
   entry(
+    'top',
+    'List jobs, allocations or nodes by CPU and memory usage',
+    async () => (await import('./commands/top.ts')).command,
+  ),
+  entry(
     'audit posture',
     'Report security findings for the cluster',
     async () => (await import('./commands/audit/posture.ts')).command,

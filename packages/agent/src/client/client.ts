@@ -36,8 +36,7 @@ import type { ClientDependencies, ClientOptions } from './options.ts';
 import { OrphanReaper } from './orphans.ts';
 import type { ClientParts as Parts } from './parts.ts';
 import { RegistrationSync } from './services/registration-sync.ts';
-import { HostStatsCollector } from './stats/host-stats.ts';
-import { StatsPublisher } from './stats/publisher.ts';
+import { buildStats } from './stats/build-stats.ts';
 import { AllocStore } from './store/alloc-store.ts';
 import { sweepLeftovers } from './sweep.ts';
 import { AllocSync } from './sync/alloc-sync.ts';
@@ -124,6 +123,7 @@ export class Client {
     const evictor = new Evictor(this.#options, { ...this.#deps, ...parts, host: this.#host });
     await this.#lifecycle.start('disk pressure', evictor);
     await this.#lifecycle.start('statistics', parts.publisher);
+    await this.#lifecycle.start('usage history', parts.usage);
     this.#lifecycle.onStop('client', () => this.#work.stop());
     const heardMs = (): number => parts.registration.status.lastHeartbeatMs ?? this.#startedMs;
     const watched = { clock: this.#deps.clock, allocs: parts.allocs, heardMs };
@@ -256,22 +256,7 @@ export class Client {
       { ...options.gc, allocDir: options.allocDir },
       { clock, log: this.#log.child('gc'), host: this.#host, allocs },
     );
-    const hostStats = new HostStatsCollector(
-      {
-        allocDir: options.allocDir,
-        totalMhz: () => this.#node?.NodeResources?.Cpu.CpuShares ?? 0,
-      },
-      { host: this.#host, clock },
-    );
-    const publisher = new StatsPublisher(options, {
-      clock,
-      log: this.#log,
-      metrics,
-      host: hostStats,
-      allocs,
-      node: () => this.node,
-      status: () => registration.status,
-    });
+    const measured = { host: this.#host, allocs, node: () => this.node, status: () => registration.status };
     return {
       identity,
       meta: new DynamicMeta({ path: join(options.stateDir, 'node-meta.json'), fixed: options.meta }),
@@ -285,8 +270,7 @@ export class Client {
       services,
       watcher,
       collector,
-      hostStats,
-      publisher,
+      ...buildStats(options, { ...this.#deps, ...measured }),
     };
   }
 

@@ -12,6 +12,7 @@ import type { Registration } from './node/registration.ts';
 import type { RegistrationSync } from './services/registration-sync.ts';
 import type { HostStatsCollector } from './stats/host-stats.ts';
 import type { StatsPublisher } from './stats/publisher.ts';
+import type { UsageRecorder } from './stats/usage-recorder.ts';
 import type { AllocSync } from './sync/alloc-sync.ts';
 import type { AllocWatcher } from './sync/alloc-watcher.ts';
 import type { CsiVolumes } from './volumes/open-csi.ts';
@@ -35,4 +36,5 @@ export interface ClientParts {
   readonly collector: AllocCollector;
   readonly hostStats: HostStatsCollector;
   readonly publisher: StatsPublisher;
+  readonly usage: UsageRecorder;
 }

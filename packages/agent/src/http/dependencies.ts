@@ -6,12 +6,15 @@ import type {
   AgentTls,
   AgentTlsStatus,
   Allocation,
+  ComposeBody,
+  ConvertedCompose,
   GossipKeyring,
   Input,
   JobSpec,
   Route,
   SchedulerWorkers,
   SchedulerWorkersConfig,
+  Static,
 } from '@serai/api';
 import type { Auditor } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
@@ -165,6 +168,8 @@ export interface Services {
   readonly rpc: RpcCaller;
   readonly agent: AgentInfo;
   readonly parseJob: ParseJob;
+  /** Converts a Compose file without file access. Absent where only part of the API is served. */
+  readonly convertCompose?: (request: Static<typeof ComposeBody>) => Promise<Static<typeof ConvertedCompose>>;
   readonly clock: Clock;
   readonly log: Logger;
   /** The agent's side of the Consul-compatible API. Absent if the catalog is disabled. */

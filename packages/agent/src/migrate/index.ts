@@ -4,6 +4,7 @@
 // about flags or terminals.
 
 export { readCompose } from './compose/document.ts';
+export { convertPastedCompose } from './compose/pasted.ts';
 export { composeJobName, composeProjectName, projectFiles, readProjectEnv } from './compose/project.ts';
 export { convertStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';

@@ -57,6 +57,7 @@ import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
 import { sentinelEndpoints } from './sentinel/endpoints.ts';
 import { serviceEndpoints } from './services/service-endpoints.ts';
+import { usageEndpoints } from './usage/endpoints.ts';
 import { variableEndpoints } from './variables/variable-endpoints.ts';
 import { vaultEndpoints } from './vault/derive-tokens.ts';
 import { csiEndpoints } from './volumes/csi/endpoints.ts';
@@ -73,6 +74,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...sentinelEndpoints(context),
     ...postureEndpoints(context),
     ...overviewEndpoints(context),
+    ...usageEndpoints(context),
     ...jobReadEndpoints(context),
     ...jobWriteEndpoints(context),
     ...jobActionEndpoints(context),

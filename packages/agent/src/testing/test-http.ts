@@ -50,6 +50,7 @@ export async function testHttp(
       rpc,
       agent,
       parseJob: ({ source }) => ({ ID: source }),
+      convertCompose: async () => ({ JobHCL: '', Notes: [], SecretsPath: '', Secrets: null }),
       clock: systemClock,
       log: nullLogger,
       metrics: nullMetrics,

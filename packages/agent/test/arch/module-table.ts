@@ -120,6 +120,7 @@ export const layers: Readonly<Record<string, Imports>> = {
       'http',
       'storage',
       'membership',
+      'migrate',
       '@serai/api',
     ],
     cli: [

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
 import { Stage } from './stage/stage.ts';
 import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';
@@ -13,7 +14,8 @@ import { jobChecks } from './ui/checks/jobs.ts';
 import { journeyChecks } from './ui/checks/journeys.ts';
 import { questionChecks } from './ui/checks/questions.ts';
 import { tenantChecks } from './ui/checks/tenants.ts';
-import { signedInContext } from './ui/fixture.ts';
+import { usageChecks } from './ui/checks/usage.ts';
+import { signedInContext, type UiCheck } from './ui/fixture.ts';
 import { submitSampleJobs } from './ui/sample-jobs.ts';
 
 /** UI_CHECK='search|proxy' runs only those whose names fit. */
@@ -26,6 +28,7 @@ const checks = [
   ...questionChecks,
   ...journeyChecks,
   ...tenantChecks,
+  ...usageChecks,
 ].filter(({ name }) => wanted.test(name));
 
 /** Of the checks: one that waits longer will not come true. Milliseconds. */
@@ -49,14 +52,30 @@ ui {
 }`;
 
 // All checks are subtests of this one, and together they can exceed the default timeout on a busy machine.
-test('the web UI', { skip: !hasBrowser && 'Chromium is missing', timeout: 1_200_000 }, async (t) => {
+test('the web UI', {
+  skip: !hasBrowser && 'Chromium is missing',
+  timeout: 1_200_000,
+  concurrency: 2,
+}, async (t) => {
   const stage = new Stage(t);
   const { agent, origin, admin, reader } = await startAclAgent(stage, settings);
   await submitSampleJobs(agent, admin);
   await using browser = await TestBrowser.start(origin);
-  const context = await signedInContext({ browser }, admin);
-  context.setDefaultTimeout(waitMs);
-  for (const check of checks)
-    await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
+  const newContext = async (): Promise<BrowserContext> => {
+    const context = await signedInContext({ browser }, admin);
+    context.setDefaultTimeout(waitMs);
+    return context;
+  };
+  const runAll = async (some: readonly UiCheck[], context: BrowserContext): Promise<void> => {
+    for (const check of some)
+      await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
+  };
+  const context = await newContext();
+  // The first check counts the sample jobs, so it runs alone.
+  await runAll(checks.slice(0, 1), context);
+  const { main = [], beside = [] } = Object.groupBy(checks.slice(1), (check) =>
+    check.beside ? 'beside' : 'main',
+  );
+  await Promise.all([runAll(main, context), runAll(beside, await newContext())]);
   assert.deepEqual(browser.errors, []);
 });

@@ -102,6 +102,15 @@ export const JobParseBody = struct('', {
 });
 /** Contains only the fields in the source, unless `Canonicalize` is set. */
 const ParsedJob: Schema<Input<JobSpec>> = { kind: 'any' };
+/** A Docker Compose file to convert, with the contents of its `.env` and the host name of the node for its volumes. */
+export const ComposeBody = struct('', { Compose: str, Name: str, Env: str, Hostname: str });
+/** The job file converted from a Compose file. It reads `Secrets` from a variable at `SecretsPath`, yet to be created. */
+export const ConvertedCompose = struct('', {
+  JobHCL: str,
+  Notes: list(str),
+  SecretsPath: str,
+  Secrets: map(str),
+});
 /** Request body that forces a new evaluation of a job. */
 export const JobEvaluateBody = struct('', {
   JobID: str,
@@ -189,6 +198,15 @@ export const jobRoutes = {
       here: 'parse-job',
       audit: 'read',
     },
+  }),
+  /** Serai extension: converts a Docker Compose file to a job file. It changes nothing. */
+  convertCompose: route({
+    ...action,
+    name: 'jobs.convert-compose',
+    path: '/v1/jobs/compose',
+    request: body(ComposeBody),
+    response: json(ConvertedCompose),
+    security: { ...submitSpec, here: 'parse-job', audit: 'read' },
   }),
   validate: route({
     ...action,

@@ -23,6 +23,7 @@ import { scalingRoutes } from './scaling.ts';
 import { searchRoutes } from './search.ts';
 import { sentinelRoutes } from './sentinel.ts';
 import { serviceRoutes } from './services.ts';
+import { usageRoutes } from './usage.ts';
 import { keyringRoutes, variableRoutes, wellKnownRoutes } from './variables.ts';
 import { volumeRoutes } from './volumes.ts';
 
@@ -43,6 +44,7 @@ export const routes = {
   system: systemRoutes,
   operator: operatorRoutes,
   overview: overviewRoutes,
+  usage: usageRoutes,
   events: eventRoutes,
   search: searchRoutes,
   scaling: scalingRoutes,

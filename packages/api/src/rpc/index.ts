@@ -43,4 +43,5 @@ export * from './service.ts';
 export * from './status.ts';
 export * from './stream-frames.ts';
 export * from './system.ts';
+export * from './usage.ts';
 export * from './variables.ts';

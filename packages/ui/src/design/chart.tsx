@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Small charts: a stacked bar, a meter and a time series.
+// Small charts: a stacked bar and a meter.
 
 import type { JSX } from 'preact';
 import { designStrings as strings } from '../strings/design.ts';
 import { StatusIcon, type Tone } from './badge.tsx';
-import { formatCount, formatDuration } from './format.ts';
+import { formatCount } from './format.ts';
 
 /** One segment of a stacked bar: a status and its count. */
 export interface BarSegment {
@@ -84,66 +84,4 @@ export function Meter(props: {
       </div>
     </div>
   );
-}
-
-/** One sample of a line chart in the web UI: a time and a value. */
-export interface Point {
-  /** Unix milliseconds */
-  readonly at: number;
-  readonly value: number;
-}
-
-interface LineProps {
-  readonly label: string;
-  readonly points: readonly Point[];
-  /** Upper end of the y-axis. Defaults to the highest value. */
-  readonly most?: number;
-  /** Formats the latest value. */
-  readonly text: (value: number) => string;
-  readonly height?: number;
-}
-
-/** A time series chart that fills the width of its container. */
-export function LineChart({ label, points, most, text, height = 64 }: LineProps): JSX.Element {
-  const top = Math.max(most ?? 0, ...points.map(({ value }) => value), 1e-9);
-  const last = points.at(-1);
-  return (
-    <figure class="line-chart">
-      <figcaption>
-        <span>{label}</span>
-        <b>{last === undefined ? '–' : text(last.value)}</b>
-      </figcaption>
-      <svg
-        viewBox={`0 0 100 ${height}`}
-        height={height}
-        preserveAspectRatio="none"
-        role="img"
-        aria-label={`${label}: ${last === undefined ? '–' : text(last.value)}`}
-      >
-        <path class="area" d={linePath(points, { top, height, closed: true })} />
-        <path class="stroke" d={linePath(points, { top, height, closed: false })} />
-      </svg>
-      {last && (
-        <div class="chart-axis">
-          <span>{strings.ago(formatDuration(Math.max(1000, last.at - (points[0]?.at ?? last.at))))}</span>
-          <span>{strings.range(text(0), text(top))}</span>
-          <span>{strings.justNow}</span>
-        </div>
-      )}
-    </figure>
-  );
-}
-
-function linePath(
-  points: readonly Point[],
-  { top, height, closed }: { readonly top: number; readonly height: number; readonly closed: boolean },
-): string {
-  const [first] = points;
-  const last = points.at(-1);
-  if (!first || !last || points.length < 2) return '';
-  const span = Math.max(1, last.at - first.at);
-  const x = (at: number): string => (((at - first.at) / span) * 100).toFixed(2);
-  const y = (value: number): string => (height - 1 - (value / top) * (height - 3)).toFixed(2);
-  const line = points.map(({ at, value }) => `${x(at)} ${y(value)}`).join('L');
-  return closed ? `M0 ${height}L${line}L100 ${height}Z` : `M${line}`;
 }

@@ -29,6 +29,9 @@ const topics: Readonly<Record<string, readonly string[]>> = {
 const byRoute: Readonly<Record<string, readonly string[]>> = {
   'nodes.allocations': ['Allocation'],
   'overview.jobs': work,
+  // So that the first sample appears as soon as the allocation runs.
+  'usage.allocation': ['Allocation'],
+  'usage.job': ['Deployment'],
   'overview.changes': ['Job', 'Node'],
   'overview.launch-times': ['Job'],
   'jobs.get': ['Job'],

@@ -21,6 +21,12 @@ export const pages: readonly PageEntry[] = [
     menu: { group: 'run', icon: 'jobs', key: 'j' },
   },
   { path: 'jobs/run', title: pageTitles.run, load: () => import('./jobs/run/run.tsx') },
+  {
+    path: 'deploy',
+    title: pageTitles.newApp,
+    load: () => import('./jobs/run/new-app.tsx'),
+    menu: { group: 'search', icon: 'play' },
+  },
   { path: 'jobs/calendar', title: pageTitles.launches, load: () => import('./jobs/launches/calendar.tsx') },
   {
     path: 'jobs/:job*@:namespace/edit',
@@ -41,6 +47,12 @@ export const pages: readonly PageEntry[] = [
     title: pageTitles.allocations,
     load: () => import('./allocations/list.tsx'),
     menu: { group: 'run', icon: 'allocations', key: 'l' },
+  },
+  {
+    path: 'usage',
+    title: pageTitles.usage,
+    load: () => import('./usage/usage.tsx'),
+    menu: { group: 'run', icon: 'usage' },
   },
   {
     path: 'services',

@@ -209,6 +209,7 @@ export const jobEditorStrings = {
   run: 'Run',
   file: 'Open a file…',
   withExample: 'Start with an example',
+  formats: 'Or paste a job file in HCL or JSON, or a Docker Compose file.',
   namespaceHint: 'Used unless the job file names a namespace.',
   flagsHint: 'This version was submitted with these -var flags. They override the values above.',
   removeFlag: (name: string): string => `Remove -var ${name}`,

@@ -60,7 +60,6 @@ export const nodePageStrings = {
   allocatedCpu: 'CPU',
   allocatedDisk: 'Disk',
   allocatedOf: (used: string, all: string): string => `${used} of ${all} allocated`,
-  currentUsage: 'Current usage',
   memory: 'Memory',
   cpu: 'CPU',
   drivers: 'Drivers',
@@ -108,7 +107,6 @@ export const nodePageStrings = {
   dynamicMeta: 'dynamic',
   noMeta: 'No metadata yet',
   noEvents: 'No events yet',
-  unreachable: 'The node is not responding, so its usage is unknown.',
 } as const;
 
 /** UI strings that predict how an action such as a node drain affects allocations and services. */

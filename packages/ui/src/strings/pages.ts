@@ -6,6 +6,8 @@ export const pageTitles = {
   home: 'Overview',
   jobs: 'Jobs',
   run: 'Run a job',
+  newApp: 'Deploy an app',
+  usage: 'Usage',
   launches: 'Launches',
   dispatch: 'Dispatch',
   allocations: 'Allocations',

@@ -36,7 +36,7 @@ import { type RunningCatalog, startCatalogAgent, startNodeResolvers } from '../c
 import type { NodeResolvers } from '../consul/node-resolvers.ts';
 import { agentFacts } from '../diagnostics/agent-facts.ts';
 import { defaultTokenPrivileges } from '../diagnostics/default-token.ts';
-import { jobParser } from '../parse-job.ts';
+import { convertCompose, jobParser } from '../parse-job.ts';
 import { checkRecordedProtections, recordProtections } from '../protections/directory-record.ts';
 import { stateProtectionCheck } from '../protections/state-evidence.ts';
 import { gossipApi } from '../servers/gossip-api.ts';
@@ -162,6 +162,7 @@ export async function buildAgent(
       tlsStatus,
     }),
     parseJob: jobParser({ ...base, region: options.region }),
+    convertCompose,
     authenticator: withMigrationTokens(authenticatorOf(base, rpc, late), client),
     checkTask: new TaskTokenVerifier(options.region, { rpc, clock }).check,
     ...requestAuditing(audit, side?.server),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The list of all RPC endpoints that a client serves.
 
-import type { HostStats } from '@serai/api';
+import { ClientUsage_Read, type HostStats } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';
 import type { AgentDiagnostics, Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
@@ -9,6 +9,7 @@ import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs.ts';
 import type { AllocCollector } from '../gc/collector.ts';
 import type { DynamicMeta } from '../node/dynamic-meta.ts';
+import type { UsageRecorder } from '../stats/usage-recorder.ts';
 import type { CsiVolumes } from '../volumes/open-csi.ts';
 import { registerAgent } from './agent.ts';
 import { checkNode, registerAllocations } from './allocations.ts';
@@ -35,6 +36,7 @@ export interface ServedClient {
     readonly volumes: HostVolumes;
     readonly csi: CsiVolumes;
     readonly meta: DynamicMeta;
+    readonly usage: UsageRecorder;
   };
   readonly stats: () => Promise<HostStats>;
   readonly onMetaChange: () => void;
@@ -56,6 +58,7 @@ export function registerClient(router: Router, client: ServedClient): void {
   });
   registerAgent(router, { ...own, clock, nodeId, diagnostics });
   registerClientStats(router, { ...own, stats: client.stats });
+  router.handle(ClientUsage_Read, (args) => parts().usage.read(args));
   registerHostVolumes(router, { ...own, volumes: () => parts().volumes });
   registerCsi(router, { ...own, csi: () => parts().csi });
   registerNodeMeta(router, { ...own, meta: () => parts().meta, onChange: client.onMetaChange });

@@ -34,7 +34,7 @@ import {
   type Static,
   type WriteRequest,
 } from '@serai/api';
-import { AppError, runCooperatively } from '#base';
+import { AppError, must, runCooperatively } from '#base';
 import { canonicalizeSubmitted, jobBytes } from '#model';
 import { largeHistoryBytes } from '../limits.ts';
 import { keyProblemsOf } from '../request/body.ts';
@@ -74,6 +74,9 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
       throw error;
     }
   },
+
+  convertCompose: async (call) =>
+    json(await must(call.services.convertCompose, 'Compose converter')(call.body)),
 
   validate: async (call) => {
     const { Job: spec, ...body } = call.body;

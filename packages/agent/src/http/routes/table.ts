@@ -37,6 +37,7 @@ import { scalingHandlers } from './scaling.ts';
 import { searchHandlers } from './search.ts';
 import { sentinelHandlers } from './sentinel.ts';
 import { serviceHandlers } from './services.ts';
+import { usageHandlers } from './usage.ts';
 import { variableHandlers } from './variables.ts';
 import { volumeHandlers } from './volumes.ts';
 
@@ -63,6 +64,7 @@ export const nomadApi: HttpApi = {
     ...entriesOf(routes.system, systemHandlers),
     ...entriesOf(routes.operator, operatorHandlers),
     ...entriesOf(routes.overview, overviewHandlers),
+    ...entriesOf(routes.usage, usageHandlers),
     ...entriesOf(routes.events, eventHandlers),
     ...entriesOf(routes.search, searchHandlers),
     ...entriesOf(routes.scaling, scalingHandlers),

@@ -36,6 +36,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'jobs.plan': { body: { Job: { ID: 'x1' } } },
   'jobs.validate': { body: { Job: { ID: 'x1' } } },
   'jobs.parse': { body: { JobHCL: 'job "x1" {}' } },
+  'jobs.convert-compose': { body: { Compose: 'services: {}' } },
   'jobs.revert': { body: { JobID: 'x1', JobVersion: 1 } },
   'jobs.dispatch': { body: {} },
   'jobs.stable': { body: { JobID: 'x1', JobVersion: 1 } },
@@ -206,7 +207,8 @@ test('every route answers each of its methods and reaches what is behind it', as
           method === 'DELETE' && route.name === 'variables.delete' ? 204 : 200,
           `${line}: ${answer.text}`,
         );
-      if (local.has(route.name) || route.name === 'jobs.parse' || route.name === 'agent.monitor') continue;
+      if (local.has(route.name) || route.security.here === 'parse-job' || route.name === 'agent.monitor')
+        continue;
       const [call] = http.rpc.calls;
       assert.ok(call, `${line} called nobody`);
       assert.equal(call.args['Region'], 'global', line);
@@ -233,7 +235,8 @@ test('region, namespace and token reach every call', async (t) => {
   const http = await testHttp(t);
   prepare(http);
   for (const route of allRoutes) {
-    if (local.has(route.name) || route.name === 'jobs.parse' || route.name === 'agent.monitor') continue;
+    if (local.has(route.name) || route.security.here === 'parse-job' || route.name === 'agent.monitor')
+      continue;
     http.rpc.calls.length = 0;
     const line = lineOf(route, route.methods[0] ?? 'GET');
     const joined = `${line}${line.includes('?') ? '&' : '?'}region=eu&namespace=prod`;
@@ -259,7 +262,8 @@ test('an error of the call is the answer of every route', async (t) => {
   for (const route of allRoutes) {
     // its errors come as a close code: test/integration/http/exec.test.ts
     if (route.response.kind === 'websocket') continue;
-    if (local.has(route.name) || route.name === 'jobs.parse' || route.name === 'agent.monitor') continue;
+    if (local.has(route.name) || route.security.here === 'parse-job' || route.name === 'agent.monitor')
+      continue;
     const line = lineOf(route, route.methods[0] ?? 'GET');
     const named = ofNode.has(route.name) ? `${line}?node_id=n1` : line;
     const answer = await ask(named, bodyOf(route));

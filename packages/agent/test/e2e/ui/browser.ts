@@ -19,17 +19,17 @@ export const phone: Viewport = { width: 390, height: 844 };
 /** A headless Chromium that records script errors, Content Security Policy violations and requests to other hosts. */
 export class TestBrowser {
   readonly #browser: Browser;
-  readonly #origins: readonly string[];
+  readonly #origin: string;
   /** Script errors, Content Security Policy violations and requests to other hosts. */
   readonly errors: string[] = [];
 
-  private constructor(browser: Browser, origins: readonly string[]) {
+  private constructor(browser: Browser, origin: string) {
     this.#browser = browser;
-    this.#origins = origins;
+    this.#origin = origin;
   }
 
-  /** Launches the browser. `others` lists further origins that pages may contact, such as an OIDC provider. */
-  static async start(origin: string, others: readonly string[] = []): Promise<TestBrowser> {
+  /** Launches the browser for the agent at this origin. */
+  static async start(origin: string): Promise<TestBrowser> {
     const browser = await chromium.launch({
       executablePath: chromiumPath,
       // Keep Chromium from contacting its vendor's services.
@@ -40,14 +40,18 @@ export class TestBrowser {
         '--disable-component-update',
       ],
     });
-    return new TestBrowser(browser, [origin, ...others]);
+    return new TestBrowser(browser, origin);
   }
 
-  async context(of: { readonly view?: Viewport; readonly dark?: boolean } = {}): Promise<BrowserContext> {
+  /** `origins` replaces the agent's origin as those that pages may contact. Relative URLs refer to the first. */
+  async context(
+    of: { readonly view?: Viewport; readonly dark?: boolean; readonly origins?: readonly string[] } = {},
+  ): Promise<BrowserContext> {
+    const { origins = [this.#origin] } = of;
     const context = await this.#browser.newContext({
       viewport: of.view ?? desktop,
       colorScheme: of.dark ? 'dark' : 'light',
-      baseURL: this.#origins[0] ?? '',
+      baseURL: origins[0] ?? '',
       reducedMotion: 'reduce',
       timezoneId: 'UTC',
       // The browser doesn't trust a test cluster's CA.
@@ -55,7 +59,7 @@ export class TestBrowser {
     });
     context.on('request', (request) => {
       const url = request.url();
-      if (!this.#origins.some((origin) => url.startsWith(origin)) && !url.startsWith('data:'))
+      if (!origins.some((origin) => url.startsWith(origin)) && !url.startsWith('data:'))
         this.errors.push(`request to ${url}`);
     });
     context.on('page', (page) => this.#listen(page));

@@ -24,19 +24,34 @@ export interface UiFixture {
 /** One named browser check of the web UI. */
 export interface UiCheck {
   readonly name: string;
+  /** Runs in a second sequence, at the same time as the other checks. For checks that mostly wait and disturb no other. */
+  readonly beside?: true;
   readonly run: (stage: UiFixture, t: TestContext) => Promise<void>;
 }
 
-/** A browser tab that closes when it is disposed. */
+/** A browser tab that a check uses until it is disposed. */
 export interface OpenTab extends AsyncDisposable {
   readonly page: Page;
 }
 
-/** Opens a UI path in a new tab of the shared, signed-in browser. */
+/** Tabs that earlier checks are done with. A new one costs seconds, to load and compile the UI and axe. */
+const idleTabs = new WeakMap<BrowserContext, Page[]>();
+
+/** Opens a UI path in a tab of the shared, signed-in browser. */
 export async function open({ context }: UiFixture, path: string): Promise<OpenTab> {
-  const page = await context.newPage();
-  await page.goto(`/ui/${path}`);
-  return { page, [Symbol.asyncDispose]: () => page.close() };
+  const idle = idleTabs.get(context) ?? [];
+  idleTabs.set(context, idle);
+  const used = idle.shift();
+  const page = used ?? (await context.newPage());
+  await (used ? visit(page, path) : page.goto(`/ui/${path}`));
+  const release = async (): Promise<void> => {
+    // The next check must not find this one's text, or have the pointer on a table.
+    await visit(page, 'nowhere');
+    await page.getByText('Page not found').first().waitFor();
+    await page.mouse.move(0, 0);
+    idle.push(page);
+  };
+  return { page, [Symbol.asyncDispose]: release };
 }
 
 /** Navigates within the UI without a page load, which is faster. */

@@ -15,6 +15,7 @@ import {
 } from '../../design/index.ts';
 import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 import { LastLines } from '../../widgets/logs/index.ts';
+import { UsageCharts } from '../../widgets/usage/index.ts';
 import { Checks } from './checks.tsx';
 import { Events } from './events.tsx';
 import { AllocationFrame } from './frame.tsx';
@@ -31,6 +32,7 @@ export function Page({ params }: PageProps): JSX.Element {
             <LastLines job={alloc.JobID} namespace={alloc.Namespace} allocation={alloc.ID} />
           )}
           <Checks alloc={alloc} />
+          <UsageCharts of="allocation" id={alloc.ID} namespace={alloc.Namespace} />
           <Ports alloc={alloc} />
           <Section title={strings.events}>
             <Events alloc={alloc} />

@@ -3,17 +3,13 @@
 
 import { type Allocation, type AllocResourceUsage, routes, type TaskState } from '@serai/api';
 import type { JSX } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
 import {
   Badge,
   type Column,
   ConfirmDialog,
   formatBytes,
-  formatMebibytes,
-  LineChart,
-  nowMs,
-  type Point,
   parseTimestamp,
   Section,
   Table,
@@ -26,8 +22,6 @@ import { describeExit } from './events.tsx';
 import { isTerminal } from './frame.tsx';
 
 const everyMs = 2000;
-/** Samples kept per chart: five minutes. */
-const maxPoints = 150;
 
 interface Task {
   readonly name: string;
@@ -45,7 +39,7 @@ function lastEvent({ state }: Task): string {
   return describeExit(last) || last.DisplayMessage || last.Type;
 }
 
-/** Lists an allocation's tasks, with live memory and CPU charts. */
+/** Lists an allocation's tasks, with their current memory and CPU usage. */
 export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   const running = alloc.ClientStatus === 'running';
   const { value: use } = useLive(
@@ -108,7 +102,6 @@ export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   ];
   return (
     <Section title={strings.tasks}>
-      {running && <Use alloc={alloc} use={use ?? undefined} />}
       <Table
         label={strings.tasks}
         columns={columns}
@@ -160,58 +153,3 @@ const memoryOf = (use: AllocResourceUsage['ResourceUsage'] | undefined): number 
   const memory = use?.MemoryStats;
   return memory ? memory.Usage || memory.RSS : undefined;
 };
-
-interface History {
-  readonly memory: Point[];
-  readonly cpu: Point[];
-  /** Timestamp of the latest sample. */
-  seen: number;
-}
-
-/** Usage history of recently viewed allocations, so that charts survive navigation. */
-const histories = new Map<string, History>();
-const maxHistories = 20;
-
-function historyOf(id: string): History {
-  const history = histories.get(id) ?? { memory: [], cpu: [], seen: 0 };
-  histories.delete(id);
-  histories.set(id, history);
-  const [oldest] = histories.keys();
-  if (histories.size > maxHistories && oldest !== undefined) histories.delete(oldest);
-  return history;
-}
-
-function Use(props: {
-  readonly alloc: Allocation;
-  readonly use: AllocResourceUsage | undefined;
-}): JSX.Element {
-  const { alloc, use } = props;
-  const history = useMemo(() => historyOf(alloc.ID), [alloc.ID]);
-  const { memory, cpu } = history;
-  if (use && use.Timestamp !== history.seen) {
-    const at = nowMs();
-    history.seen = use.Timestamp;
-    memory.push({ at, value: memoryOf(use.ResourceUsage) ?? 0 });
-    cpu.push({ at, value: use.ResourceUsage?.CpuStats?.TotalTicks ?? 0 });
-    for (const line of [memory, cpu]) if (line.length > maxPoints) line.shift();
-  }
-  const tasks = Object.values(alloc.AllocatedResources?.Tasks ?? {});
-  const mebibytes = tasks.reduce((sum, { Memory }) => sum + (Memory.MemoryMaxMB || Memory.MemoryMB), 0);
-  const megahertz = tasks.reduce((sum, { Cpu }) => sum + Cpu.CpuShares, 0);
-  return (
-    <div class="columns">
-      <LineChart
-        label={`${strings.memory} / ${formatMebibytes(mebibytes)}`}
-        points={[...memory]}
-        most={mebibytes * 2 ** 20}
-        text={formatBytes}
-      />
-      <LineChart
-        label={`${strings.cpu} / ${megahertz} MHz`}
-        points={[...cpu]}
-        most={megahertz}
-        text={(value) => `${Math.round(value)} MHz`}
-      />
-    </div>
-  );
-}

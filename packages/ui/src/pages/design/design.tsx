@@ -12,7 +12,6 @@ import {
   DescriptionList,
   EmptyState,
   Field,
-  LineChart,
   Loading,
   Markdown,
   Meter,
@@ -27,6 +26,7 @@ import {
   Table,
   Tabs,
   Time,
+  TimeChart,
   type Tone,
 } from '../../design/index.ts';
 import { pageTitles } from '../../strings/pages.ts';
@@ -199,7 +199,12 @@ function Pictures(): JSX.Element {
       <div class="columns">
         <Meter label="Memory" share={0.62} used={0.4} text="20 of 32 GiB" />
         <Meter label="Disk" share={0.97} text="97 of 100 GiB" />
-        <LineChart label="CPU" points={curve} most={100} text={(value) => `${Math.round(value)} %`} />
+        <TimeChart
+          label="CPU"
+          period={{ from: 0, until: curve.length * 60_000, step: 60_000 }}
+          points={curve}
+          text={(value) => `${Math.round(value)} %`}
+        />
       </div>
       <DescriptionList
         items={[

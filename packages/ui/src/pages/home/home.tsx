@@ -81,9 +81,12 @@ function Jobs(): JSX.Element | null {
       <EmptyState
         title={strings.noJobs}
         actions={
-          <LinkButton kind="main" icon="play" href={to('jobs/run')}>
-            {strings.run}
-          </LinkButton>
+          <>
+            <LinkButton kind="main" icon="play" href={to('deploy')}>
+              {strings.deploy}
+            </LinkButton>
+            <LinkButton href={to('jobs/run')}>{strings.run}</LinkButton>
+          </>
         }
       >
         {strings.noJobsHint}

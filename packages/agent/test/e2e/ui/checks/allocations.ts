@@ -77,7 +77,8 @@ export const allocationChecks: readonly UiCheck[] = [
       const id = await runningOf(stage, 'web');
       await using opened = await open(stage, `allocations/${id}`);
       const { page } = opened;
-      await page.getByRole('img', { name: /^Memory \/ 16 MiB: [\d.]+ [KM]iB/ }).waitFor();
+      await page.getByRole('img', { name: /^Memory: [\d.]+ [KM]iB/ }).waitFor();
+      await page.getByText('of 16 MiB reserved').waitFor();
       await assertAccessible(page, 'an allocation');
 
       await visit(page, `allocations/${id}/files`);

@@ -2,8 +2,8 @@
 // Browser checks of the cluster and security pages.
 
 import assert from 'node:assert/strict';
+import type { Response } from 'playwright-core';
 import { Stage } from '../../stage/stage.ts';
-import { TestBrowser } from '../browser.ts';
 import { startBuiltInCaCluster } from '../built-in-ca-cluster.ts';
 import {
   assertAccessible,
@@ -51,13 +51,15 @@ export const clusterChecks: readonly UiCheck[] = [
   },
   {
     name: 'the page of servers tells gossip keys apart, and does not have them',
+    beside: true,
     run: async (stage) => {
       await using opened = await open(stage, '');
       const { page } = opened;
       const answers: Promise<string>[] = [];
-      page.on('response', (response) => {
+      const record = (response: Response): void => {
         if (response.url().includes('/keyring/')) answers.push(response.text());
-      });
+      };
+      page.on('response', record);
       await visit(page, 'servers');
       await page.getByText('primary', { exact: true }).waitFor();
       const ring = await stage.agent.ok('operator gossip keyring list', {
@@ -65,6 +67,7 @@ export const clusterChecks: readonly UiCheck[] = [
       });
       const [key = ''] = /\S{40,}=/.exec(ring) ?? [];
       assert.notEqual(key, '', ring);
+      page.off('response', record);
       assert.ok(answers.length > 0);
       for (const answer of await Promise.all(answers)) assert.ok(!answer.includes(key.slice(0, 6)));
     },
@@ -131,10 +134,10 @@ export const clusterChecks: readonly UiCheck[] = [
   },
   {
     name: 'a cluster with its own CA shows who has a certificate, and brings in a new machine by one command',
-    run: async (_, t) => {
+    beside: true,
+    run: async ({ browser }, t) => {
       await using own = await startBuiltInCaCluster(new Stage(t));
-      await using browser = await TestBrowser.start(new URL(own.link).origin);
-      const context = await browser.context();
+      await using context = await browser.context({ origins: [new URL(own.link).origin] });
       const page = await context.newPage();
       await page.goto(new URL('/ui/', own.link).href);
       await page.getByRole('heading', { name: 'Sign in to Serai' }).waitFor();
@@ -153,15 +156,20 @@ export const clusterChecks: readonly UiCheck[] = [
     },
   },
   {
-    name: 'who may only read is not offered what he would be refused',
+    name: 'a read-only token is told what it lacks, and is not offered what would be denied',
     run: async (stage) => {
       const context = await signedInContext(stage, stage.reader);
       const page = await context.newPage();
       await page.goto('/ui/access-control');
       await page.getByText('Permission denied').first().waitFor();
-      await page.goto('/ui/clients');
+      await visit(page, 'clients');
       await page.getByText(/Memory allocated/).waitFor();
       assert.equal(await page.getByText('Add a machine').count(), 0);
+      await visit(page, 'jobs/web@default');
+      const stop = page.getByTitle(/^Requires submit-job/);
+      await stop.first().waitFor();
+      await stop.getByText('Stop').click({ force: true });
+      assert.equal(await page.getByRole('dialog').count(), 0);
       await context.close();
     },
   },

@@ -6,7 +6,6 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { client, startProvider } from '../../../integration/acl/oidc-provider.ts';
 import { put } from '../access.ts';
-import { TestBrowser } from '../browser.ts';
 import { assertAccessible, open, signedInContext, type UiCheck } from '../fixture.ts';
 import { jobs, submit } from '../sample-jobs.ts';
 
@@ -51,10 +50,10 @@ export const frameChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, '');
       const { page } = opened;
-      // No keystroke is lost on a slow machine.
+      await page.getByRole('heading', { name: /needs? attention/ }).waitFor();
+      // No keystroke is lost on a slow machine. Throttling spins a core, so only the nightly run is very slow.
       const machine = await page.context().newCDPSession(page);
-      await machine.send('Emulation.setCPUThrottlingRate', { rate: 20 });
-      await page.getByRole('heading', { level: 1 }).waitFor();
+      await machine.send('Emulation.setCPUThrottlingRate', { rate: process.env['SERAI_TEST_FULL'] ? 20 : 4 });
       await page.keyboard.press('Control+k');
       await page.keyboard.type('checkout');
       await machine.send('Emulation.setCPUThrottlingRate', { rate: 1 });
@@ -95,7 +94,7 @@ export const frameChecks: readonly UiCheck[] = [
   },
   {
     name: 'works behind a proxy that gives it a path',
-    run: async ({ agent, admin }) => {
+    run: async ({ agent, admin, browser }) => {
       const proxy = createServer((incoming, answer) => {
         const path = (incoming.url ?? '').replace(/^\/tools\/serai/, '');
         const { host } = incoming.headers;
@@ -113,8 +112,7 @@ export const frameChecks: readonly UiCheck[] = [
       await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
       const { port } = proxy.address() as AddressInfo;
       try {
-        await using browser = await TestBrowser.start(`http://127.0.0.1:${port}`);
-        const context = await browser.context();
+        await using context = await browser.context({ origins: [`http://127.0.0.1:${port}`] });
         const page = await context.newPage();
         await page.goto('/tools/serai/ui/jobs/shop/checkout@default');
         await page.getByLabel('Secret ID of a token').fill(admin);
@@ -131,21 +129,8 @@ export const frameChecks: readonly UiCheck[] = [
     },
   },
   {
-    name: 'who may only read is told what he lacks',
-    run: async (stage) => {
-      const context = await signedInContext(stage, stage.reader);
-      const page = await context.newPage();
-      await page.goto('/ui/jobs/web@default');
-      const stop = page.getByTitle(/^Requires submit-job/);
-      await stop.first().waitFor();
-      await stop.getByText('Stop').click({ force: true });
-      assert.equal(await page.getByRole('dialog').count(), 0);
-      await context.close();
-    },
-  },
-  {
     name: 'who has a login of the company comes in with it, and is told when it does not let him in',
-    run: async ({ agent, admin }, t) => {
+    run: async ({ agent, admin, browser }, t) => {
       const origin = `http://${agent.address}:4646`;
       const redirectUri = `${origin}/ui/settings/tokens`;
       const claims = { groups: ['people'], email: 'anna@example.com' };
@@ -160,8 +145,8 @@ export const frameChecks: readonly UiCheck[] = [
       };
       const method = { Type: 'OIDC', TokenLocality: 'local', MaxTokenTTL: '1h', Config };
       await put(`${origin}/v1/acl/auth-method`, { ...method, Name: 'company' }, admin);
-      await using browser = await TestBrowser.start(origin, [issuer]);
-      const page = await (await browser.context()).newPage();
+      await using context = await browser.context({ origins: [origin, issuer] });
+      const page = await context.newPage();
       const enter = async (): Promise<void> => {
         await page.getByRole('button', { name: 'Sign in with company' }).click();
         await page.waitForURL(/\/ui\/jobs\?state=failing$/);
@@ -179,6 +164,7 @@ export const frameChecks: readonly UiCheck[] = [
   },
   {
     name: 'tabs of one browser share one stream of events, and all of them show what changes',
+    beside: true,
     run: async (stage) => {
       const context = await signedInContext(stage, stage.admin);
       let streams = 0;

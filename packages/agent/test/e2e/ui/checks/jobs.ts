@@ -10,6 +10,7 @@ import {
   type PageVisit,
   type UiCheck,
   type UiFixture,
+  visit,
   visitPages,
 } from '../fixture.ts';
 import { jobs, submit } from '../sample-jobs.ts';
@@ -127,13 +128,14 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByLabel('width').fill('<b>640</b>');
       await press(page, 'Dispatch');
       await page.getByRole('heading', { name: /resize-image\/dispatch-/ }).waitFor();
-      await page.goto('/ui/jobs/nightly-backup@default/launches');
+      await visit(page, 'jobs/nightly-backup@default/launches');
       await press(page, 'Launch now');
       await page.getByRole('link', { name: /^periodic-/ }).waitFor();
     },
   },
   {
     name: 'a restart goes from one allocation to the next',
+    beside: true,
     run: async (stage) => {
       await using opened = await open(stage, 'jobs/shop/checkout@default');
       const { page } = opened;
@@ -145,12 +147,12 @@ export const jobChecks: readonly UiCheck[] = [
   },
   {
     name: 'a new version shows its canary and waits until somebody promotes it',
+    beside: true,
     run: async (stage) => {
       const update = 'update {\n canary = 1\n min_healthy_time = "100ms"\n}';
       const text = (seconds: number): string =>
         `job "canary" {\n group "a" {\n ${update}\n task "t" {\n driver = "raw_exec"\n config {\n command = "/bin/sleep"\n args = ["${seconds}"]\n }\n }\n }\n}`;
       await submit(stage.agent, text(600), stage.admin);
-      await stage.agent.serai('job status canary', { env: { NOMAD_TOKEN: stage.admin } });
       await using opened = await open(stage, 'jobs/canary@default');
       const { page } = opened;
       await page.getByText('healthy', { exact: true }).waitFor();

@@ -31,20 +31,25 @@ const mostSteps = 80;
 /** Presses Tab or Shift-Tab until the target has the focus. */
 async function tabTo(page: Page, target: Locator): Promise<void> {
   await target.waitFor();
+  // Resolve the locator once: finding an element by its role takes longer than a key press.
+  let handle = await target.elementHandle();
   for (let step = 0; step < mostSteps; step++) {
-    const key = await target.evaluate((element) => {
+    const key = await handle.evaluate((element) => {
       const { activeElement: now } = (globalThis as unknown as { document: { activeElement: Node } })
         .document;
       if (now === element) return '';
+      if (!(element as unknown as Node).isConnected) return undefined;
       return (now.compareDocumentPosition(element) & 2) !== 0 ? 'Shift+Tab' : 'Tab';
     });
     if (key === '') return;
-    await page.keyboard.press(key);
+    if (key === undefined) handle = await target.elementHandle();
+    else await page.keyboard.press(key);
   }
   assert.fail(`Tab does not come to ${target}`);
 }
 
 interface Node {
+  readonly isConnected: boolean;
   compareDocumentPosition(other: unknown): number;
 }
 
@@ -129,10 +134,12 @@ async function breakAndFix(stage: UiFixture, id: string, { use, write, goHome }:
 export const journeyChecks: readonly UiCheck[] = [
   {
     name: 'by keys alone a job is submitted, broken, found on the first page, understood and fixed',
+    beside: true,
     run: (stage) => breakAndFix(stage, 'keys', byKeys),
   },
   {
     name: 'the same by mouse',
+    beside: true,
     run: (stage) => breakAndFix(stage, 'mouse', byMouse),
   },
 ];

@@ -50,9 +50,11 @@ job "billing" {
 }`;
 
 const api = ({ agent }: UiFixture, path: string): string => `http://${agent.address}:4646/v1/${path}`;
-const request = (stage: UiFixture, path: string, token = stage.admin): Promise<Response> =>
+/** Sends a GET request to the API, by default as the administrator. */
+export const request = (stage: UiFixture, path: string, token = stage.admin): Promise<Response> =>
   fetch(api(stage, path), { headers: { 'x-nomad-token': token } });
-const read = async <T>(stage: UiFixture, path: string): Promise<T> =>
+/** Reads JSON from the API as the administrator. */
+export const read = async <T>(stage: UiFixture, path: string): Promise<T> =>
   (await (await request(stage, path)).json()) as T;
 
 async function releaseIn(stage: UiFixture, namespace: string): Promise<string | undefined> {
@@ -64,8 +66,9 @@ async function releaseIn(stage: UiFixture, namespace: string): Promise<string | 
 }
 
 /** Submits `billing` to `default` and `prod`, and returns the secret of a token for `prod` alone. */
-async function setUpTenants(stage: UiFixture): Promise<string> {
+export async function setUpTenants(stage: UiFixture): Promise<string> {
   const { admin } = stage;
+  if ((await request(stage, 'acl/policy/prod')).ok) return await newProdToken(stage);
   await put(api(stage, 'namespace/prod'), { Name: 'prod' }, admin);
   const VariableFlags = { release: 'two', zones: '["a", "b"]' };
   const Variables = 'release = "overridden"';
@@ -90,11 +93,15 @@ async function newProdToken(stage: UiFixture): Promise<string> {
   return (await put<{ SecretID: string }>(api(stage, 'acl/token'), token, stage.admin)).SecretID;
 }
 
-const press = (within: Page | Locator, name: string): Promise<void> =>
+/** Clicks the button with this name. */
+export const press = (within: Page | Locator, name: string): Promise<void> =>
   within.getByRole('button', { name, exact: true }).click();
-const fill = (page: Page, name: string | RegExp, text: string): Promise<void> =>
+/** Fills the text field with this name. */
+export const fill = (page: Page, name: string | RegExp, text: string): Promise<void> =>
   page.getByRole('textbox', { name, exact: true }).fill(text);
-const sees = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+/** Waits for this text. */
+export const sees = (page: Page, text: string | RegExp): Promise<void> =>
+  page.getByText(text).first().waitFor();
 
 /** Browser checks of namespaces, unsaved input, and the pages for services, storage, KV, tenancy and Sentinel. */
 export const tenantChecks: readonly UiCheck[] = [

@@ -9,6 +9,7 @@ import { useLive } from '../../../live/index.ts';
 import { AllocationTable, type JobTarget, jobSegments } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
+import { UsageCharts } from '../../../widgets/usage/index.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { JobDetails } from './details.tsx';
 import { Groups } from './groups.tsx';
@@ -21,6 +22,7 @@ const newest = 5;
 /** Shows a job's placement failures, active deployment, groups, recent allocations and changes. */
 export function Overview({ job, overview }: JobTabProps): JSX.Element {
   const hasLaunches = overview?.Launches != null;
+  const isParent = job.Periodic !== null || (job.ParameterizedJob !== null && !job.Dispatched);
   return (
     <>
       {overview && <StackedBar parts={jobSegments(overview)} />}
@@ -28,6 +30,7 @@ export function Overview({ job, overview }: JobTabProps): JSX.Element {
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />
       {hasLaunches ? <LatestLaunch job={job} /> : <Newest job={job} title={strings.recentAllocations} />}
+      {!isParent && <UsageCharts of="job" id={job.ID} namespace={job.Namespace} />}
       <JobDetails job={job} />
       <Timeline job={job} />
     </>

@@ -26,6 +26,7 @@ import {
 import { useLive } from '../../../live/index.ts';
 import { jobSegments, jobState } from '../../../objects/index.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
+import { pageTitles } from '../../../strings/pages.ts';
 
 const rowsPerPage = 50;
 
@@ -110,6 +111,7 @@ export function Page({ query }: PageProps): JSX.Element {
             <LinkButton icon="calendar" href={to('jobs/calendar')}>
               {strings.calendar}
             </LinkButton>
+            <LinkButton href={to('deploy')}>{pageTitles.newApp}</LinkButton>
             <LinkButton kind="main" icon="play" href={to('jobs/run')}>
               {strings.run}
             </LinkButton>

@@ -22,6 +22,7 @@ import { Button, Field, Loading, Notice, PageHeader } from '../../../design/inde
 import { inNamespace } from '../../../strings/design.ts';
 import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
+import { ComposeConverter, ComposeNotes, isComposeFile } from './compose.tsx';
 import { containsSecret, type JobErrors, jsonSyntaxErrors, parseJobErrors } from './messages.ts';
 import { PlanView } from './plan-view.tsx';
 import { PolicyFailures, PolicyOverride } from './policy-failures.tsx';
@@ -119,6 +120,10 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
   const { value: draft = given, set: setDraft } = unsaved;
   const { planned, errors, busy, look, run } = useSubmission(draft, unsaved.discard);
   const isPlanned = planned?.draft === draft;
+  const isCompose = isComposeFile(draft.source);
+  // Other contents have nothing to do with an earlier conversion.
+  const replace = (source: string): void =>
+    setDraft({ ...draft, source, secrets: undefined, converted: undefined });
   return (
     <>
       <PageHeader
@@ -131,10 +136,12 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
         actions={
           <>
             <DiscardDraft draft={unsaved} />
-            <FileButton onText={(source) => setDraft({ ...draft, source })} />
-            <Button kind={isPlanned ? 'plain' : 'main'} busy={busy === 'plan'} onClick={() => void look()}>
-              {strings.plan}
-            </Button>
+            <FileButton onText={replace} />
+            {!isCompose && (
+              <Button kind={isPlanned ? 'plain' : 'main'} busy={busy === 'plan'} onClick={() => void look()}>
+                {strings.plan}
+              </Button>
+            )}
             {isPlanned && (
               <Button kind="main" icon="play" busy={busy === 'run'} onClick={() => void run(planned)}>
                 {strings.run}
@@ -147,32 +154,51 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
       <PolicyOverride draft={draft} failure={errors.other} onChange={setDraft} />
       {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}
       {planned && isPlanned && <PlanView planned={planned} opened={job} />}
-      {containsSecret(draft.source) && <Notice tone="warn" title={strings.secrets} />}
+      {isCompose ? (
+        <ComposeConverter draft={draft} onChange={setDraft} />
+      ) : (
+        <ComposeNotes draft={draft} onChange={setDraft} />
+      )}
+      {!isCompose && containsSecret(draft.source) && <Notice tone="warn" title={strings.secrets} />}
       <Editor
         label={strings.source}
         value={draft.source}
-        onChange={(source) => setDraft({ ...draft, source })}
+        onChange={(source) => (source === '' ? replace('') : setDraft({ ...draft, source }))}
         onSubmit={() => void look()}
         marks={errors.source}
         lines={20}
       />
+      <NewJobOptions draft={draft} isNew={!job} onChange={setDraft} />
+      <Variables draft={draft} onChange={setDraft} errors={errors} />
+    </>
+  );
+}
+
+function NewJobOptions(props: {
+  readonly draft: JobDraft;
+  readonly isNew: boolean;
+  readonly onChange: (draft: JobDraft) => void;
+}): JSX.Element {
+  const { draft, isNew, onChange } = props;
+  return (
+    <>
       {draft.source === '' && (
         <p>
-          <Button kind="quiet" small onClick={() => setDraft({ ...draft, source: strings.example })}>
+          <Button kind="quiet" small onClick={() => onChange({ ...draft, source: strings.example })}>
             {strings.withExample}
-          </Button>
+          </Button>{' '}
+          <span class="muted">{strings.formats}</span>
         </p>
       )}
-      {!job && (
+      {isNew && (
         <div class="filters">
           <NamespaceSelect
             value={draft.namespace}
-            onChange={(namespace) => setDraft({ ...draft, namespace })}
+            onChange={(namespace) => onChange({ ...draft, namespace })}
           />
           <p class="muted">{strings.namespaceHint}</p>
         </div>
       )}
-      <Variables draft={draft} onChange={setDraft} errors={errors} />
     </>
   );
 }
@@ -239,7 +265,7 @@ function FileButton({ onText }: { readonly onText: (text: string) => void }): JS
       <input
         type="file"
         class="unseen"
-        accept=".hcl,.nomad,.json,text/plain"
+        accept=".hcl,.nomad,.json,.yaml,.yml,text/plain"
         onChange={(event) => {
           const [file] = event.currentTarget.files ?? [];
           void file?.text().then(onText);

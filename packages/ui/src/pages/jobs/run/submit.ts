@@ -7,9 +7,13 @@ import {
   type JobPlanResult,
   type JobSpec,
   type JobSubmission,
+  make,
   routes,
+  Variable,
 } from '@serai/api';
-import { client } from '../../../app/index.ts';
+import { client, findExisting } from '../../../app/index.ts';
+import { inNamespace } from '../../../strings/design.ts';
+import { firstAppStrings } from '../../../strings/first-app.ts';
 
 /** The contents of the job editor: the job file and its variable values. */
 export interface JobDraft {
@@ -21,6 +25,10 @@ export interface JobDraft {
   readonly override?: boolean;
   /** The `-var` flags that the edited version was submitted with. */
   readonly flags: Readonly<Record<string, string>> | null;
+  /** Secrets that the job reads from a variable, which is created just before the job is registered. */
+  readonly secrets?: { readonly path: string; readonly items: Readonly<Record<string, string>> } | undefined;
+  /** The Compose file that the job file was converted from, and the notes of the conversion. */
+  readonly converted?: { readonly from: string; readonly notes: readonly string[] } | undefined;
 }
 
 /** The contents of the web UI's job editor, together with the parsed job and its scheduler plan. */
@@ -100,8 +108,26 @@ export async function plan(draft: JobDraft): Promise<PlannedJob> {
   return { draft, job, target, result };
 }
 
-/** Registers a planned job. The server rejects it if the job has changed since the plan. */
+/** Creates the variable with a job's secrets. One that already has these values is kept, and no other is replaced. */
+async function saveSecrets(
+  { path, items }: NonNullable<JobDraft['secrets']>,
+  namespace: string,
+): Promise<void> {
+  const target = { params: { path }, options: { namespace } };
+  const existing = await findExisting(client().value(routes.variables.get, target));
+  if (!existing)
+    await client().value(routes.variables.put, {
+      ...target,
+      query: { cas: 0 },
+      body: make(Variable, { Path: path, Namespace: namespace, Items: items }),
+    });
+  else if (Object.entries(items).some(([key, value]) => existing.Items?.[key] !== value))
+    throw new Error(firstAppStrings.variableExists(inNamespace(path, namespace)));
+}
+
+/** Registers a planned job, after saving its secrets. The server rejects it if the job has changed since the plan. */
 export async function registerPlannedJob({ draft, job, target, result }: PlannedJob): Promise<void> {
+  if (draft.secrets) await saveSecrets(draft.secrets, target.Namespace);
   const Submission: Input<JobSubmission> = {
     Source: draft.source,
     Format: isJson(draft.source) ? 'json' : 'hcl2',

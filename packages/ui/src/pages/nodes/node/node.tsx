@@ -22,11 +22,11 @@ import {
 import { useLive } from '../../../live/index.ts';
 import { nodeState, shortId } from '../../../objects/index.ts';
 import { agentLogStrings, nodeStrings, nodePageStrings as strings } from '../../../strings/nodes.ts';
+import { UsageCharts } from '../../../widgets/usage/index.ts';
 import { NodeActions } from './actions.tsx';
 import { Allocations } from './allocations.tsx';
 import { Attributes } from './attributes.tsx';
 import { Events } from './events.tsx';
-import { HostUsage } from './host-usage.tsx';
 import { Metadata } from './metadata.tsx';
 
 type NodeDetails = ResponseOf<typeof routes.nodes.get>;
@@ -64,7 +64,12 @@ export function Page({ params, query }: PageProps): JSX.Element {
 function Part({ view, node, query }: { view: View; node: NodeDetails; query: URLSearchParams }): JSX.Element {
   switch (view) {
     case 'allocations':
-      return <Allocations node={node} query={query} />;
+      return (
+        <>
+          <UsageCharts of="node" id={node.ID} />
+          <Allocations node={node} query={query} />
+        </>
+      );
     case 'attributes':
       return <Attributes attributes={node.Attributes} query={query} />;
     case 'meta':
@@ -174,7 +179,6 @@ function Resources({ node }: { readonly node: Node | NodeDetails }): JSX.Element
           text: formatMebibytes,
         })}
       </div>
-      {node.Status === 'ready' && <HostUsage id={node.ID} />}
     </Section>
   );
 }

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: MPL-2.0
+// Builds the components that measure a client's host and allocations.
+
+import { join } from 'node:path';
+import type { HostReader } from '../host/host-reader.ts';
+import type { ClientOptions } from '../options.ts';
+import { HostStatsCollector } from './host-stats.ts';
+import { type PublisherDependencies, StatsPublisher } from './publisher.ts';
+import { UsageRecorder } from './usage-recorder.ts';
+
+/** Creates a client's host statistics collector, metrics publisher and usage history recorder. */
+export function buildStats(
+  options: ClientOptions,
+  deps: Omit<PublisherDependencies, 'host'> & { readonly host: HostReader },
+): {
+  readonly hostStats: HostStatsCollector;
+  readonly publisher: StatsPublisher;
+  readonly usage: UsageRecorder;
+} {
+  const totalMhz = (): number => deps.node().NodeResources?.Cpu.CpuShares ?? 0;
+  const hostStats = new HostStatsCollector({ allocDir: options.allocDir, totalMhz }, deps);
+  // A separate collector, so that a sample's CPU usage covers the whole time since the previous sample.
+  const forHistory = new HostStatsCollector({ allocDir: options.allocDir, totalMhz }, deps);
+  const path = options.devMode ? undefined : join(options.stateDir, 'usage-history.jsonl');
+  return {
+    hostStats,
+    publisher: new StatsPublisher(options, { ...deps, host: hostStats }),
+    usage: new UsageRecorder(path, {
+      ...deps,
+      totalMhz,
+      runners: () => deps.allocs.runners(),
+      hostStats: () => forHistory.collect(),
+    }),
+  };
+}

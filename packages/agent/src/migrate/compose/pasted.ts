@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts a Compose file that arrives over the API. It is untrusted and has no directory: no file or environment
+// variable of the agent is read, and its size is limited.
+
+import { AppError } from '#base';
+import { readCompose } from './document.ts';
+import { parseEnvFile } from './env-file.ts';
+import { composeJobName, composeProjectName } from './project.ts';
+import { convertStack } from './stack.ts';
+
+/** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
+export const maxPastedComposeSize = 32 * 1024;
+/** Maximum size in characters of such a file after aliases and variables are expanded. */
+const maxPastedComposeExpansion = 128 * 1024;
+/** Maximum number of services in a Compose file in the web UI. */
+const maxPastedComposeServices = 50;
+
+/** A Compose file without its directory, with what the directory and machine would otherwise supply. */
+interface PastedCompose {
+  readonly text: string;
+  /** The job's name, or '' for the name in the file. */
+  readonly name: string;
+  /** The contents of the project's `.env`. */
+  readonly env: string;
+  /** The host name of the node that keeps volumes, or ''. */
+  readonly hostname: string;
+}
+
+/** The job file converted from a pasted Compose file, with notes and the items of the job's variable. */
+interface ConvertedPaste {
+  readonly job: string;
+  readonly hcl: string;
+  readonly notes: readonly string[];
+  readonly secrets: Readonly<Record<string, string>> | undefined;
+}
+
+const useCli = 'run "serai import compose" in the project\'s directory instead';
+const noFile = (path: string): never => {
+  throw new AppError('invalid', `it needs the local file ${path}: ${useCli}`);
+};
+
+/** Converts a Compose file without access to any other file. @throws AppError `invalid` */
+export function convertPastedCompose({ text, name, env, hostname }: PastedCompose): ConvertedPaste {
+  if (
+    Math.max(text.length, env.length) > maxPastedComposeSize ||
+    Math.max(name.length, hostname.length) > 253
+  )
+    throw new AppError(
+      'invalid',
+      `the input exceeds ${maxPastedComposeSize} characters, or a name 253: ${useCli}`,
+    );
+  const values = parseEnvFile(env, '.env');
+  const missing = new Set<string>();
+  const scope = { values, onMissing: (variable: string) => void missing.add(variable) };
+  const file = readCompose({ text, filename: 'compose.yaml', scope, profiles: [], readFile: noFile });
+  if (
+    Object.keys(file.services).length > maxPastedComposeServices ||
+    JSON.stringify(file).length > maxPastedComposeExpansion
+  )
+    throw new AppError(
+      'invalid',
+      `it has more than ${maxPastedComposeServices} services, or expands too much: ${useCli}`,
+    );
+  if (name === '' && file.name === '')
+    throw new AppError('invalid', 'the file has no "name": enter a job name');
+  const job = composeJobName(name || file.name);
+  const stack = convertStack(file, {
+    job,
+    project: composeProjectName(file.name, job, values),
+    hostname,
+    secretsFile: 'secrets.json',
+    allowEgress: false,
+    files: {
+      envFile: (path) => (/^(\.\/)?\.env$/.test(path) && env !== '' ? values : noFile(path)),
+      localFile: noFile,
+      absolute: noFile,
+      variable: (variable) => (Object.hasOwn(values, variable) ? values[variable] : undefined),
+    },
+  });
+  if (hostname === '' && stack.hcl.includes('${attr.unique.hostname}'))
+    throw new AppError('invalid', 'it has volumes: enter the host name of the node that keeps them');
+  const unset = stack.before.flatMap((command) =>
+    [...command.matchAll(/\$\{(\w+):\?/g)].map(([, variable]) => variable),
+  );
+  if (unset.length > 0) throw new AppError('invalid', `set these secrets in .env: ${unset.join(', ')}`);
+  const notes = [
+    ...[...missing].map((variable) => `the variable ${variable} has no value: it is empty`),
+    ...stack.remarks,
+    ...[...stack.hostNetworks].map(
+      ([network, cidr]) => `the node needs host_network "${network}" { cidr = "${cidr}" }`,
+    ),
+    ...stack.before
+      .filter((command) => !command.startsWith('serai var put'))
+      .map((command) => `before it runs: ${command}`),
+  ];
+  const secrets =
+    stack.secrets && (JSON.parse(stack.secrets) as { readonly Items: Record<string, string> }).Items;
+  return { job, hcl: stack.hcl, notes, secrets: secrets || undefined };
+}

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: MPL-2.0
+// Usage.*: usage histories and rankings. Servers store none of it; each request goes to the nodes concerned.
+
+import {
+  type Allocation,
+  type Job,
+  make,
+  type RequestOf,
+  Usage_Allocation,
+  Usage_Job,
+  Usage_Node,
+  Usage_TopNodes,
+  Usage_TopWorkloads,
+  type UsageRow,
+} from '@serai/api';
+import { AppError } from '#base';
+import type { StateReader } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
+import {
+  askNodesForUsage,
+  type NodeUsageQueries,
+  type NodeUsageReport,
+  type UsageContext,
+} from './ask-nodes.ts';
+import { addUsage, mergeUsagePoints, parseUsageRange, suggestTaskSizes, usageOrder } from './merge.ts';
+
+/** Maximum number of rows in a list that is sorted by usage. */
+const maxUsageRows = 1_000;
+/**
+ * Maximum number of nodes without a known allocation of a job that are also queried for its usage history. They may have
+ * run allocations that were garbage collected since.
+ */
+const maxFormerUsageNodes = 32;
+
+/** The nodes that a usage history comes from. Only those in `expected` count as missing if they don't respond. */
+interface HistorySources {
+  readonly queries: NodeUsageQueries;
+  readonly expected: readonly string[];
+  readonly job?: Job;
+}
+
+/** The nodes that a usage ranking comes from, and how their rows become the ranking's rows. */
+interface RankingSources {
+  readonly queries: NodeUsageQueries;
+  readonly identify: (
+    row: UsageRow,
+    nodeId: string,
+  ) => Pick<UsageRow, 'ID' | 'Name' | 'Namespace'> | undefined;
+}
+
+type Sources<A, S> = (state: StateReader, args: A, guard: AccessGuard) => S;
+type HistoryRequest = RequestOf<typeof Usage_Job>;
+type RankingRequest = RequestOf<typeof Usage_TopNodes>;
+
+/** Returns the RPC endpoints for the usage history of allocations, jobs and nodes, and for lists sorted by usage. */
+export function usageEndpoints(context: UsageContext): readonly Endpoint[] {
+  return [
+    historyEndpoint(context, Usage_Allocation, (state, { ID }, guard) => {
+      const alloc = guard.ifVisible(state.alloc(ID));
+      if (!alloc) throw new AppError('not-found', 'alloc not found');
+      return {
+        queries: new Map([[alloc.NodeID, { Subject: 'allocation', AllocIDs: [ID] }]]),
+        expected: [alloc.NodeID],
+      };
+    }),
+    historyEndpoint(context, Usage_Node, (state, { ID }) => {
+      if (!state.node(ID)) throw new AppError('not-found', 'node not found');
+      return { queries: new Map([[ID, { Subject: 'node' }]]), expected: [ID] };
+    }),
+    historyEndpoint(context, Usage_Job, jobSources),
+    rankingEndpoint(context, Usage_TopWorkloads, workloadSources),
+    rankingEndpoint(context, Usage_TopNodes, (state) => {
+      const ready = [...state.nodes()].filter(({ Status }) => Status !== 'down');
+      return {
+        queries: new Map(ready.map(({ ID }) => [ID, { Subject: 'host' }])),
+        identify: (_, ID) => ({ ID, Name: state.node(ID)?.Name ?? '', Namespace: '' }),
+      };
+    }),
+  ];
+}
+
+const isRunning = ({ ClientStatus }: Allocation): boolean => ClientStatus === 'running';
+
+function jobSources(state: StateReader, args: HistoryRequest): HistorySources {
+  const job = state.job(namespaceOf(args), args.ID);
+  if (!job) throw new AppError('not-found', 'job not found');
+  const byNode = Map.groupBy(state.allocsByJob(job.Namespace, job.ID), ({ NodeID }) => NodeID);
+  const expected = [...byNode.keys()].filter((id) => state.node(id));
+  const others = Iterator.from(state.nodes())
+    .filter(({ ID, Status }) => Status === 'ready' && !byNode.has(ID))
+    .take(maxFormerUsageNodes);
+  const query = { Subject: 'job', Namespace: job.Namespace, JobID: job.ID, JobCreateIndex: job.CreateIndex };
+  const queries = [...expected, ...others.map(({ ID }) => ID)].map(
+    (id) => [id, { ...query, AllocIDs: (byNode.get(id) ?? []).map(({ ID }) => ID) }] as const,
+  );
+  return { queries: new Map(queries), expected, job };
+}
+
+function workloadSources(
+  state: StateReader,
+  { By, ViaNodeID }: RankingRequest,
+  guard: AccessGuard,
+): RankingSources {
+  const isVisible = guard.listFilter();
+  const candidates = ViaNodeID === '' ? state.allocs() : state.allocsByNode(ViaNodeID);
+  // A task that waits for its restart is pending, and its restarts are of interest.
+  const isListed = (alloc: Allocation): boolean =>
+    (isRunning(alloc) || alloc.ClientStatus === 'pending') && isVisible(alloc);
+  const byNode = Map.groupBy(Iterator.from(candidates).filter(isListed), ({ NodeID }) => NodeID);
+  return {
+    queries: new Map(
+      [...byNode].map(([id, allocs]) => [
+        id,
+        { Subject: 'allocations', AllocIDs: allocs.map(({ ID }) => ID) },
+      ]),
+    ),
+    identify: ({ ID }, nodeId) => {
+      // A node can report only its own allocations.
+      const alloc = state.alloc(ID);
+      if (alloc?.NodeID !== nodeId || !isListed(alloc)) return undefined;
+      const { Namespace, JobID, Name } = alloc;
+      return By === 'job' ? { ID: JobID, Name: JobID, Namespace } : { ID, Name, Namespace };
+    },
+  };
+}
+
+/** Returns the report of the one node that another server asked for. */
+function reportOf(reports: ReadonlyMap<string, NodeUsageReport>, nodeId: string): NodeUsageReport {
+  const report = reports.get(nodeId);
+  if (!report) throw new AppError('not-found', 'No path to node');
+  return { Points: report.Points, Tasks: report.Tasks, Rows: report.Rows };
+}
+
+function historyEndpoint(
+  context: UsageContext,
+  method: typeof Usage_Allocation | typeof Usage_Job | typeof Usage_Node,
+  sourcesOf: Sources<HistoryRequest, HistorySources>,
+): Endpoint {
+  return endpoint(method, async (args, { guard, signal }) => {
+    const { queries, expected, job } = sourcesOf(context.store.snapshot(), args, guard);
+    const Range = parseUsageRange(args.Range);
+    const ranged = new Map([...queries].map(([id, query]) => [id, { ...query, Range }]));
+    const reports = await askNodesForUsage(context, ranged, { method, args, signal });
+    if (args.ViaNodeID !== '') return make(method.reply, reportOf(reports, args.ViaNodeID));
+    const all = [...reports.values()];
+    const History = {
+      ...mergeUsagePoints(
+        all.flatMap(({ Points }) => Points ?? []),
+        Range,
+        context.clock.nowMs(),
+      ),
+      Tasks: job
+        ? suggestTaskSizes(
+            job,
+            all.flatMap(({ Tasks }) => Tasks ?? []),
+          )
+        : [],
+      MissingNodes: expected.filter((id) => !reports.has(id)).length,
+    };
+    return make(method.reply, { History });
+  });
+}
+
+function rankingEndpoint(
+  context: UsageContext,
+  method: typeof Usage_TopWorkloads | typeof Usage_TopNodes,
+  sourcesOf: Sources<RankingRequest, RankingSources>,
+): Endpoint {
+  return endpoint(method, async (args, { guard, signal }) => {
+    const { queries, identify } = sourcesOf(context.store.snapshot(), args, guard);
+    const order = usageOrder(args.Sort, args.Reverse);
+    if (args.Limit < 1 || args.Limit > maxUsageRows)
+      throw new AppError('invalid', `limit must be between 1 and ${maxUsageRows}`);
+    const reports = await askNodesForUsage(context, queries, { method, args, signal });
+    if (args.ViaNodeID !== '') return make(method.reply, reportOf(reports, args.ViaNodeID));
+    const rows = new Map<string, UsageRow>();
+    for (const [nodeId, { Rows }] of reports)
+      for (const row of Rows ?? []) {
+        const names = identify(row, nodeId);
+        if (!names) continue;
+        const key = `${names.Namespace} ${names.ID}`;
+        rows.set(key, addUsage(rows.get(key), { ...row, ...names }));
+      }
+    const Rows = [...rows.values()].sort(order).slice(0, args.Limit);
+    return make(method.reply, {
+      Ranking: { Rows, Total: rows.size, MissingNodes: queries.size - reports.size },
+    });
+  });
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MPL-2.0
+// Merges the usage that nodes report into histories, suggested sizes and rankings. Pure.
+
+import {
+  type Job,
+  type TaskSizing,
+  type UsageHistory,
+  type UsagePoint,
+  type UsageRange,
+  type UsageRow,
+  usageRanges,
+} from '@serai/api';
+import { AppError } from '#base';
+
+/** How long one instance of a task must have been measured before a size is suggested, in seconds. */
+const minObservedSeconds = 600;
+/** Headroom of a suggested size. Memory gets more, because a task that exceeds it is killed. */
+const headroom = { cpu: 1.2, memory: 1.3 } as const;
+
+type Amounts = Omit<UsagePoint, 'Time'>;
+
+/** Adds the CPU, memory, reservations and restarts of `part` to those of `sum`. */
+export function addUsage<T extends Amounts>(sum: T | undefined, part: T): T {
+  if (!sum) return part;
+  return {
+    ...sum,
+    CPU: sum.CPU + part.CPU,
+    MemoryBytes: sum.MemoryBytes + part.MemoryBytes,
+    ReservedCPU: sum.ReservedCPU + part.ReservedCPU,
+    ReservedMemoryBytes: sum.ReservedMemoryBytes + part.ReservedMemoryBytes,
+    Restarts: sum.Restarts + part.Restarts,
+  };
+}
+
+/** Parses the name of a usage history's period. @throws AppError `invalid` */
+export function parseUsageRange(name: string): UsageRange {
+  if (name === 'hour' || name === 'day') return name;
+  throw new AppError('invalid', `unknown range ${JSON.stringify(name)}: use hour or day`);
+}
+
+/** Adds up the usage histories of several nodes. Points outside the period, or between its intervals, are dropped. */
+export function mergeUsagePoints(
+  points: readonly UsagePoint[],
+  range: UsageRange,
+  nowMs: number,
+): Omit<UsageHistory, 'Tasks' | 'MissingNodes'> {
+  const { stepSeconds: step, points: count } = usageRanges[range];
+  const Until = (Math.floor(nowMs / 1000 / step) + 1) * step;
+  const From = Until - count * step;
+  const sums = new Map<number, UsagePoint>();
+  for (const point of points)
+    if (point.Time >= From && point.Time < Until && point.Time % step === 0)
+      sums.set(point.Time, addUsage(sums.get(point.Time), point));
+  return { From, Until, StepSeconds: step, Points: [...sums.values()].sort((a, b) => a.Time - b.Time) };
+}
+
+const roundUp = (value: number, unit: number): number => Math.max(1, Math.ceil(value / unit)) * unit;
+
+/** Compares each task of a job with the most that one of its instances used, and suggests a reservation. */
+export function suggestTaskSizes(job: Job, instances: readonly TaskSizing[]): TaskSizing[] {
+  const byTask = Map.groupBy(instances, ({ Group, Task }) => JSON.stringify([Group, Task]));
+  return (job.TaskGroups ?? []).flatMap(({ Name: Group, Tasks }) =>
+    (Tasks ?? []).map(({ Name: Task, Resources: reserved }) => {
+      const measured = byTask.get(JSON.stringify([Group, Task])) ?? [];
+      const most = (field: 'CPU' | 'PeakMemoryBytes' | 'ObservedSeconds', of = measured): number =>
+        of.reduce((highest, instance) => Math.max(highest, instance[field]), 0);
+      // The CPU usage of an instance that has just started is not typical.
+      const settled = measured.filter(({ ObservedSeconds }) => ObservedSeconds >= minObservedSeconds);
+      const isKnown = settled.length > 0;
+      const [CPU, PeakMemoryBytes] = [most('CPU', isKnown ? settled : measured), most('PeakMemoryBytes')];
+      const ReservedCPU = reserved?.CPU ?? 0;
+      return {
+        Group,
+        Task,
+        ObservedSeconds: most('ObservedSeconds'),
+        CPU,
+        PeakMemoryBytes,
+        ReservedCPU,
+        ReservedMemoryMB: reserved?.MemoryMB ?? 0,
+        // A task with `cores` reserves no MHz.
+        SuggestedCPU: isKnown && ReservedCPU > 0 ? roundUp(CPU * headroom.cpu, 25) : 0,
+        SuggestedMemoryMB: isKnown ? roundUp((PeakMemoryBytes / 2 ** 20) * headroom.memory, 16) : 0,
+      };
+    }),
+  );
+}
+
+const share = (used: number, reserved: number): number => (reserved > 0 ? used / reserved : 0);
+const sortKeys = new Map<string, (row: UsageRow) => number>([
+  ['memory', (row) => row.MemoryBytes],
+  ['memory-percent', (row) => share(row.MemoryBytes, row.ReservedMemoryBytes)],
+  ['cpu', (row) => row.CPU],
+  ['cpu-percent', (row) => share(row.CPU, row.ReservedCPU)],
+  ['restarts', (row) => row.Restarts],
+]);
+
+/** Returns the comparison that sorts usage rows by this key, highest first. @throws AppError `invalid` */
+export function usageOrder(sort: string, reverse: boolean): (a: UsageRow, b: UsageRow) => number {
+  const key = sortKeys.get(sort);
+  if (!key)
+    throw new AppError(
+      'invalid',
+      `unknown sort ${JSON.stringify(sort)}: use ${[...sortKeys.keys()].join(', ')}`,
+    );
+  return (a, b) =>
+    (reverse ? key(a) - key(b) : key(b) - key(a)) || (a.Name < b.Name ? -1 : Number(a.Name > b.Name));
+}

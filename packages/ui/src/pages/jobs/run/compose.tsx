@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts a Docker Compose file in the job editor.
+
+import { routes } from '@serai/api';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { client, problemMessage, useDraft } from '../../../app/index.ts';
+import { Button, capitalize, Field, Notice, Section } from '../../../design/index.ts';
+import { useLive } from '../../../live/index.ts';
+import { composeStrings as strings } from '../../../strings/first-app.ts';
+import type { JobDraft } from './submit.ts';
+
+interface Props {
+  readonly draft: JobDraft;
+  readonly onChange: (draft: JobDraft) => void;
+}
+
+/** Whether the text in the job editor is a Docker Compose file rather than a job file. */
+export const isComposeFile = (source: string): boolean =>
+  /^services:/m.test(source) && !/^job\s+"/m.test(source);
+
+/** Returns the host name of the only ready node, or '' if there is a choice or the token can't read nodes. */
+function useOnlyHostname(): string {
+  const { value: nodes } = useLive(routes.nodes.list, { options: { filter: 'Status == ready', perPage: 2 } });
+  const id = nodes?.length === 1 ? nodes[0]?.ID : undefined;
+  const { value: node } = useLive(routes.nodes.get, id === undefined ? undefined : { params: { id } });
+  return node?.Attributes?.['unique.hostname'] ?? '';
+}
+
+/** The form that replaces the Compose file in the job editor with the job file converted from it. */
+export function ComposeConverter({ draft, onChange }: Props): JSX.Element {
+  const only = useOnlyHostname();
+  const unsaved = useDraft<{ Name?: string; Hostname?: string; Env?: string }>('compose settings');
+  const settings = { Name: '', Hostname: only, Env: '', ...unsaved.value };
+  const set = (changes: typeof unsaved.value): void => unsaved.set({ ...unsaved.value, ...changes });
+  const [busy, setBusy] = useState(false);
+  const [failure, setFailure] = useState('');
+  const convert = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      const { JobHCL, Notes, SecretsPath, Secrets } = await client().value(routes.jobs.convertCompose, {
+        options: { namespace: draft.namespace },
+        body: { ...settings, Compose: draft.source },
+      });
+      unsaved.discard();
+      const secrets = Secrets ? { path: SecretsPath, items: Secrets } : undefined;
+      onChange({ ...draft, source: JobHCL, secrets, converted: { from: draft.source, notes: Notes ?? [] } });
+    } catch (error) {
+      setFailure(problemMessage(error));
+    } finally {
+      setBusy(false);
+    }
+  };
+  return (
+    <Section
+      card
+      title={strings.detected}
+      actions={
+        <Button kind="main" busy={busy} onClick={() => void convert()}>
+          {strings.convert}
+        </Button>
+      }
+    >
+      <p class="muted">{strings.detectedHint}</p>
+      <div class="columns">
+        <Field
+          label={strings.name}
+          hint={strings.nameHint}
+          value={settings.Name}
+          onChange={(Name) => set({ Name })}
+        />
+        <Field
+          label={strings.hostname}
+          hint={strings.hostnameHint}
+          value={settings.Hostname}
+          onChange={(Hostname) => set({ Hostname })}
+        />
+        <Field
+          label={strings.env}
+          hint={strings.envHint}
+          lines={2}
+          value={settings.Env}
+          onChange={(Env) => set({ Env })}
+        />
+      </div>
+      {failure !== '' && <Notice tone="bad" title={failure} />}
+    </Section>
+  );
+}
+
+/** Lists what the conversion of a Compose file changed or left out, and where its secrets go. */
+export function ComposeNotes({ draft, onChange }: Props): JSX.Element | null {
+  const { converted, secrets } = draft;
+  if (!converted) return null;
+  const undo = (): void =>
+    onChange({ ...draft, source: converted.from, secrets: undefined, converted: undefined });
+  return (
+    <Notice
+      tone="off"
+      title={strings.converted}
+      actions={
+        <Button small onClick={undo}>
+          {strings.undo}
+        </Button>
+      }
+    >
+      <ul>
+        {secrets && <li>{strings.secrets(Object.keys(secrets.items).join(', '), secrets.path)}</li>}
+        {converted.notes.map((note) => (
+          <li key={note}>{/^\S+:/.test(note) ? note : capitalize(note)}</li>
+        ))}
+      </ul>
+    </Notice>
+  );
+}

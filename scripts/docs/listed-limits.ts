@@ -20,6 +20,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxCronSpecs',
     'maxTaggedVersions',
     'maxScalingEvents',
+    'maxPastedComposeSize',
+    'maxPastedComposeServices',
   ],
   'Tasks and nodes': [
     'defaultPidsLimit@docker',
@@ -34,6 +36,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxDownloadsAtOnce',
     'maxDownloadsPerNamespace',
     'maxDynamicKeys',
+    'maxFinishedUsageHistories',
+    'maxUsageRows',
     'maxPathBytes@bootstrap',
   ],
   Templates: [

@@ -85,7 +85,8 @@ export const authMethodStrings = {
   ttlHint: 'For example, 8h.',
   notDuration: 'enter a duration such as 8h',
   config: 'Configuration (JSON)',
-  configHint: 'The same fields as in “serai acl auth-method create -config”.',
+  configHint:
+    'The same fields as in “serai acl auth-method create -config”. A saved OIDCClientSecret is never shown; leave it empty to keep it.',
   rules: 'Binding rules',
   rule: {
     noun: 'binding rule',

@@ -49,6 +49,8 @@ export interface UsageMeasurement extends UsageSample {
   readonly tasks?: ReadonlyMap<string, Omit<UsageSample, 'restarts'>>;
 }
 
+type JobKey = Pick<UsageSubject, 'Namespace' | 'JobID' | 'JobCreateIndex'>;
+
 interface Series {
   subject: UsageSubject;
   lastSeconds: number;
@@ -116,21 +118,29 @@ export class UsageLog {
 
   /** Returns the summed history of a job's allocations, finished ones included, and what each task used. */
   ofJob(
-    job: Pick<UsageSubject, 'Namespace' | 'JobID' | 'JobCreateIndex'>,
+    job: JobKey,
     range: UsageRange,
     nowSeconds: number,
   ): { readonly Points: UsagePoint[]; readonly Tasks: TaskSizing[] } {
-    const all = [...this.#series.values()].filter(
+    const all = this.#seriesOf(job);
+    return {
+      Points: sumSeries(all, range, nowSeconds, this.#series.get('')),
+      Tasks: taskPeaks(all, nowSeconds),
+    };
+  }
+
+  hasJob(job: JobKey): boolean {
+    return this.#seriesOf(job).length > 0;
+  }
+
+  #seriesOf(job: JobKey): Series[] {
+    return [...this.#series.values()].filter(
       ({ subject: { ID, Namespace, JobID, JobCreateIndex } }) =>
         ID !== '' &&
         Namespace === job.Namespace &&
         JobID === job.JobID &&
         JobCreateIndex === job.JobCreateIndex,
     );
-    return {
-      Points: sumSeries(all, range, nowSeconds, this.#series.get('')),
-      Tasks: taskPeaks(all, nowSeconds),
-    };
   }
 
   /** Returns the last sample of an allocation or, for the ID '', of the host, with the restarts of the day. */

@@ -78,7 +78,9 @@ export class UsageRecorder {
     const history = this.#history;
     const isHost = subject === 'node' || subject === 'host';
     const ids = isHost ? [''] : (args.AllocIDs ?? []);
-    const unsampled = new Set(ids.filter((id) => history.restartsOf(id) === undefined));
+    // An extra sample of a new allocation would be added to that of the one it has just replaced.
+    const hasHistory = subject === 'job' && history.hasJob(args);
+    const unsampled = new Set(hasHistory ? [] : ids.filter((id) => history.restartsOf(id) === undefined));
     if (unsampled.has('')) await this.#sampleHost(this.#nowSeconds);
     const runners = this.#deps.runners().filter(({ id }) => unsampled.has(id));
     await this.#sampleAll(runners, this.#nowSeconds, this.#work.signal);

@@ -33,7 +33,13 @@ test('usage is summed over nodes, a silent node is reported, and a node speaks o
   const Attributes = { ...mockNode().Attributes, 'serai.version': '0.3.0' };
   const nodes = [];
   for (let count = 0; count < 3; count++) nodes.push(await cluster.addNode({ Attributes }));
-  await cluster.run(mockJob({ ID: 'web', Constraints: [{ LTarget: '', RTarget: '', Operand: 'distinct_hosts' }], TaskGroups: [mockTaskGroup({ Count: 3 })] }));
+  await cluster.run(
+    mockJob({
+      ID: 'web',
+      Constraints: [{ LTarget: '', RTarget: '', Operand: 'distinct_hosts' }],
+      TaskGroups: [mockTaskGroup({ Count: 3 })],
+    }),
+  );
   const allocs = cluster.live('web');
   const Time = Math.floor(cluster.clock.nowMs() / 20_000) * 20;
   for (const { id: NodeID } of nodes.slice(1)) {

@@ -27,9 +27,13 @@ export function Page({ params }: PageProps): JSX.Element {
               ]}
             />
             {plugin.ControllerRequired && (
-              <Instances title={strings.controllers} byNode={plugin.Controllers} />
+              <Instances
+                title={strings.controllers}
+                byNode={plugin.Controllers}
+                allocs={plugin.Allocations}
+              />
             )}
-            <Instances title={strings.nodes} byNode={plugin.Nodes} />
+            <Instances title={strings.nodes} byNode={plugin.Nodes} allocs={plugin.Allocations} />
             <Section title={strings.allocations}>
               <AllocationTable
                 rows={plugin.Allocations ?? []}
@@ -46,9 +50,12 @@ export function Page({ params }: PageProps): JSX.Element {
 function Instances({
   title,
   byNode,
+  allocs,
 }: {
   readonly title: string;
   readonly byNode: Readonly<Record<string, CSIInfo>> | null;
+  /** The plugin's allocations, which have the names of their nodes. */
+  readonly allocs: readonly { readonly NodeID: string; readonly NodeName: string }[] | null;
 }): JSX.Element {
   return (
     <Section title={title}>
@@ -58,7 +65,11 @@ function Instances({
         keyOf={([node]) => node}
         href={([node]) => linkTo.node(node)}
         columns={[
-          { key: 'node', title: strings.node, cell: ([node]) => shortId(node) },
+          {
+            key: 'node',
+            title: strings.node,
+            cell: ([node]) => allocs?.find(({ NodeID }) => NodeID === node)?.NodeName || shortId(node),
+          },
           {
             key: 'state',
             title: strings.state,

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { linkTo } from '../../../app/index.ts';
 import { LinkButton, Notice, Section, StackedBar } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { AllocationTable, type JobTarget, jobSegments } from '../../../objects/index.ts';
+import { AllocationTable, allocationState, type JobTarget, jobSegments } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
 import { UsageCharts } from '../../../widgets/usage/index.ts';
@@ -63,6 +63,7 @@ function Newest({ job, title }: { readonly job: JobTarget; readonly title: strin
   const running = value.find(({ ClientStatus }) => ClientStatus === 'running');
   const pending = value.find(({ ClientStatus }) => ClientStatus === 'pending');
   const failed = value.find(({ ClientStatus }) => ClientStatus === 'failed');
+  const troubled = failed ?? value.find((alloc) => allocationState(alloc).tone === 'bad');
   return (
     <Section
       title={title}
@@ -82,7 +83,7 @@ function Newest({ job, title }: { readonly job: JobTarget; readonly title: strin
       <AllocationTable rows={value} without={['job']} />
       {pending && <TemplateWait alloc={pending} />}
       {failed && <FailureCause alloc={failed} />}
-      {failed && <LastLines job={job.ID} namespace={job.Namespace} allocation={failed.ID} />}
+      {troubled && <LastLines job={job.ID} namespace={job.Namespace} allocation={troubled.ID} />}
     </Section>
   );
 }

@@ -81,6 +81,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
   'Service mesh': [
     'maxGroupListeners',
     'maxAllowedCallers',
+    'maxVirtualServices',
     'maxAllocConnections',
     'maxNamespaceConnections',
     'maxNodeConnections',

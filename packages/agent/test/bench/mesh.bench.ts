@@ -80,6 +80,26 @@ async function measure(name: string, port: number, pids: readonly number[]): Pro
   );
 }
 
+/** Prints the resident memory of an idle proxy with one service, and what each further service adds. */
+async function measureMemory(): Promise<void> {
+  const proxy = new TestMeshProxy();
+  const ports = await freePorts(101);
+  const residentMb = async (count: number): Promise<number> => {
+    const sidecars = ports
+      .slice(0, count)
+      .map((port) => ({ identity: `a/s${port}`, inbound: { listen: at(port), local: at(app) } }));
+    await proxy.apply(ca, sidecars, {});
+    return (
+      Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${proxy.process.pid}/status`, 'utf8'))?.[1]) / 1_024
+    );
+  };
+  const [one, all] = [await residentMb(1), await residentMb(ports.length)];
+  await proxy.close();
+  console.log(
+    `memory: ${one.toFixed(0)} MB with one service, ${((all - one) / (ports.length - 1)).toFixed(2)} MB for each further one`,
+  );
+}
+
 const ca = await testMeshCa();
 const [caller, callee] = [new TestMeshProxy(), new TestMeshProxy()];
 await callee.apply(ca, [{ identity: 'a/db', inbound: { listen: at(inbound), local: at(app) } }], {
@@ -88,6 +108,7 @@ await callee.apply(ca, [{ identity: 'a/db', inbound: { listen: at(inbound), loca
 await caller.apply(ca, [{ identity: 'a/web', upstreams: [{ destination: 'a/db', listen: at(upstream) }] }], {
   Endpoints: { 'a/db': [endpointAt(inbound)] },
 });
+await measureMemory();
 await measure('direct', app, []);
 await measure('Serai', upstream, [caller.process.pid ?? 0, callee.process.pid ?? 0]);
 await Promise.all([caller.close(), callee.close()]);

@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import { after, test } from 'node:test';
 import { DockerDaemon } from '../integration/docker/docker-box.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { Stage } from './stage/stage.ts';
+import { Stage, type TestAgent } from './stage/stage.ts';
 
 const daemon = await DockerDaemon.start();
 after(() => daemon.stop());
@@ -50,6 +50,52 @@ for (const path of ['/run/netns', '/var/lib/cni']) {
   execFileSync('mount', ['-t', 'tmpfs', 'serai-docker', path]);
 }
 
+/** A group whose container is a mesh service with a transparent proxy. */
+const meshGroup = (name: string, script: string): string => `group "${name}" {
+  network { mode = "bridge" }
+  service {
+    name = "${name}"
+    port = "8080"
+    connect {
+      sidecar_service {
+        proxy {
+          transparent_proxy {}
+        }
+      }
+    }
+  }
+  task "${name}" {
+    driver       = "docker"
+    kill_timeout = "100ms"
+    config {
+      image = "serai/test:1"
+      args  = ["sh", "-c", ${JSON.stringify(script)}]
+    }
+    resources {
+      cpu    = 20
+      memory = 32
+    }
+  }
+}`;
+
+/** The container calls its own service through the mesh, until an intention denies it. */
+async function callsThroughMesh(stage: Stage, agent: TestAgent): Promise<void> {
+  const script =
+    'busybox nc -ll -p 8080 -e echo hello & while :; do echo "got $(sleep 0.5 | nc echo.virtual.consul 80)"; done';
+  await agent.ok(
+    `job run -detach ${stage.file('mesh.nomad.hcl', `job "mesh" {\n${meshGroup('echo', script)}\n}`)}`,
+  );
+  const { ID: id } = await agent.alloc('mesh', 'running');
+  const endsWith = (line: string): Promise<true> =>
+    eventually(`the container prints "${line}"`, waitTimeoutMs, async () =>
+      (await agent.ok(`alloc logs ${id}`)).endsWith(`${line}\n`) ? true : undefined,
+    );
+  await endsWith('got hello');
+  await agent.ok('mesh deny echo echo');
+  await endsWith('got ');
+  await agent.ok('job stop -detach mesh');
+}
+
 /** Addresses that allocations on the bridge have. */
 const leases = (): string[] =>
   readdirSync('/var/lib/cni/networks/nomad').filter((name) => /^[\d.]+$/.test(name));
@@ -75,7 +121,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   const setup = {
     name: 'agent',
     address: '127.0.0.1',
-    hcl: `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n  }\n}\n${serials}`,
+    hcl: `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n  }\n}\n${serials}catalog {\n  enabled = true\n}\n`,
   };
   let agent = await stage.agent(setup);
   await agent.ready();
@@ -137,6 +183,7 @@ test('a container: placed, reachable, read, entered, kept over a kill of the age
   assert.equal(readdirSync('/run/netns').length, 1);
   assert.equal(leases().length, 1);
 
+  await callsThroughMesh(stage, agent);
   await agent.ok('job stop apart');
   await agent.ok('job stop web');
   await agent.alloc('web', 'complete');

@@ -202,7 +202,7 @@ function serverOptions(
       csiClaimThresholdMs: server.csiVolumeClaimGcThresholdMs,
     },
     catalog: config.catalog.enabled,
-    mesh: config.catalog.connect,
+    mesh: { enabled: config.catalog.connect.enabled, clusterId: config.catalog.connect.clusterId },
     catalogAcl: {
       enabled: config.catalog.acl.enabled,
       allowByDefault: config.catalog.acl.defaultPolicy === 'allow',

@@ -83,20 +83,21 @@ async function measure(name: string, port: number, pids: readonly number[]): Pro
 /** Prints the resident memory of an idle proxy with one service, and what each further service adds. */
 async function measureMemory(): Promise<void> {
   const proxy = new TestMeshProxy();
-  const ports = await freePorts(101);
+  const [port = 0] = await freePorts(1);
   const residentMb = async (count: number): Promise<number> => {
-    const sidecars = ports
-      .slice(0, count)
-      .map((port) => ({ identity: `a/s${port}`, inbound: { listen: at(port), local: at(app) } }));
+    const sidecars = Array.from({ length: count }, (_, i) => ({
+      identity: `a/s${i}`,
+      inbound: { listen: { address: `127.0.1.${i + 1}`, port }, local: at(app) },
+    }));
     await proxy.apply(ca, sidecars, {});
     return (
       Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${proxy.process.pid}/status`, 'utf8'))?.[1]) / 1_024
     );
   };
-  const [one, all] = [await residentMb(1), await residentMb(ports.length)];
+  const [one, all] = [await residentMb(1), await residentMb(101)];
   await proxy.close();
   console.log(
-    `memory: ${one.toFixed(0)} MB with one service, ${((all - one) / (ports.length - 1)).toFixed(2)} MB for each further one`,
+    `memory: ${one.toFixed(0)} MB with one service, ${((all - one) / 100).toFixed(2)} MB for each further one`,
   );
 }
 

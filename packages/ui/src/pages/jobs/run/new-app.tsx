@@ -202,5 +202,5 @@ async function ensureVolume(form: Draft): Promise<void> {
     // Images that start as root and then drop to another user must still be able to enter the directory.
     Parameters: { mode: '0755', ...(form.volumeOwner === '' ? {} : { uid: form.volumeOwner }) },
   });
-  await client().value(routes.volumes.createHost, { options, body: { Volume } });
+  await client().value(routes.volumes.createHost, { options, body: { Volume, PolicyOverride: false } });
 }

@@ -82,7 +82,8 @@ async function measure(name: string, port: number, pids: readonly number[]): Pro
 
 /** Prints the resident memory of an idle proxy with one service, and what each further service adds. */
 async function measureMemory(): Promise<void> {
-  const proxy = new TestMeshProxy();
+  // From the sources, it would also hold Node's type stripper.
+  const proxy = new TestMeshProxy(new URL('../../../../dist/mesh-worker.mjs', import.meta.url));
   const [port = 0] = await freePorts(1);
   const residentMb = async (count: number): Promise<number> => {
     const sidecars = Array.from({ length: count }, (_, i) => ({

@@ -66,15 +66,21 @@ export const endpointAt = (Port: number) => ({ Address: '127.0.0.1', Port, Weigh
 export class TestMeshProxy {
   readonly traffic = new MeshTrafficTable();
   readonly #directory = mkdtempSync(join(tmpdir(), 'mesh-proxy-'));
-  process = this.#attach([]);
+  readonly #entry: string;
+  process: KeptProcess<MeshProxyConfig, MeshProxyReport>;
+
+  /** @param entry The proxy's script. By default it runs from the sources. */
+  constructor(entry: URL = installPaths.worker('mesh/proxy/mesh-worker')) {
+    this.#entry = fileURLToPath(entry);
+    this.process = this.#attach([]);
+  }
 
   #attach(nodeFlags: readonly string[]): KeptProcess<MeshProxyConfig, MeshProxyReport> {
-    const entry = fileURLToPath(installPaths.worker('mesh/proxy/mesh-worker'));
     const onReport = (report: MeshProxyReport): void => {
       for (const each of report) this.traffic.add(each);
     };
     return new KeptProcess(
-      { name: 'mesh', directory: this.#directory, entry, uid: 65_530, nodeFlags },
+      { name: 'mesh', directory: this.#directory, entry: this.#entry, uid: 65_530, nodeFlags },
       { clock: systemClock, log: nullLogger, onReport },
     );
   }

@@ -129,6 +129,8 @@ export const CatalogACL_Explain = method('CatalogACL.Explain', open, {
     Line: int,
     /** A rule that would allow the access, or '' if it is allowed. */
     Remedy: str,
+    /** What the decision does not cover, if anything. */
+    Note: opt(str),
     ...queryMeta,
   }),
 });

@@ -12,6 +12,7 @@ import type { Dialect, PlainResponse } from './dialect.ts';
 export const consulDialect: Dialect = {
   tokenHeader: 'X-Consul-Token',
   token: (headers, search) => search.get('token') || readToken(headers),
+  namespace: (headers, search) => search.get('ns') || String(headers['x-consul-namespace'] ?? ''),
   meta: metaHeaders,
   failure: describe,
   withWarnings: (value) => value,

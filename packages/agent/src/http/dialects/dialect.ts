@@ -20,6 +20,8 @@ export interface Dialect {
   readonly tokenHeader: string;
   /** The secret that a request carries; '' for none. */
   readonly token: (headers: IncomingHttpHeaders, search: URLSearchParams) => string;
+  /** The namespace that a request selects; '' if it selects none. */
+  readonly namespace: (headers: IncomingHttpHeaders, search: URLSearchParams) => string;
   /** Converts query metadata to response headers: name, value, name, value. */
   readonly meta: (meta: Meta | undefined) => readonly string[];
   /** Converts an error to a status and message. */

@@ -7,12 +7,14 @@ import { addWarnings } from '#model';
 import { readSession } from '../request/session-cookie.ts';
 import { describeFailure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
+import { requestedNamespace } from '../request/options.ts';
 import type { Dialect } from './dialect.ts';
 
 /** The token header, metadata headers and error format of Nomad's HTTP API. */
 export const nomadDialect: Dialect = {
   tokenHeader: 'X-Nomad-Token',
   token: (headers) => readToken(headers) || readSession(headers),
+  namespace: (_, search) => requestedNamespace(search) || 'default',
   meta: metaHeaders,
   failure: describeFailure,
   withWarnings: (value, warnings) => {

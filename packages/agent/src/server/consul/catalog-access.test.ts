@@ -289,6 +289,13 @@ test('a region token reads the namespaces that it may read, and more by an attac
   assert.deepEqual(await keys('shared/a', { AuthToken }), ['shared/a']);
   const question = { AccessorID, Resource: 'key', Name: 'shared/a', Access: 'read' };
   assert.equal((await call(CatalogACL_Explain, question)).Policy, 'serai-policy-blue');
+  const explain = (Name: string) => call(CatalogACL_Explain, { ...question, Resource: 'service', Name });
+  assert.match((await explain('db')).Rule, /"read-job" in namespace "blue"/);
+  for (const name of ['db_ns_red', 'db?ns=red']) {
+    const { Allowed, Remedy } = await explain(name);
+    assert.deepEqual([Allowed, Remedy.startsWith('namespace "red"')], [false, true]);
+  }
+  assert.match((await explain('ldap')).Note ?? '', /only a service that is registered outside jobs/);
   assert.deepEqual(await names({ AuthToken: '' }), []);
 });
 

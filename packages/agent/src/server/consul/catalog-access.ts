@@ -109,6 +109,11 @@ export class CatalogAccess {
     return seen;
   }
 
+  /** Returns the namespace whose service a name stands for, or else the one that the request names, if any. */
+  namespaceOf(name: string): string | undefined {
+    return this.#resolve(name) ?? (this.#named || undefined);
+  }
+
   /** Filters health checks. With `name`, only those of the service that it stands for remain. */
   checks(all: readonly CatalogCheck[], name = ''): readonly CatalogCheck[] {
     this.#requireService(name);

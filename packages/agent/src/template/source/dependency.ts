@@ -90,6 +90,11 @@ export interface ConsulKeyPair {
   readonly Key: string;
   readonly Value: string;
   readonly Path: string;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+  readonly LockIndex: number;
+  readonly Flags: number;
+  readonly Session: string;
 }
 
 /** Returns the system (Nomad, Vault, Consul or local) that provides a piece of data that a template reads. */

@@ -44,6 +44,7 @@ function run(
     address: '127.0.0.1',
     port,
     target: 'web',
+    provider: 'nomad',
   };
   const { signal = never, runScript = noScript } = more;
   return probe(planned, { clock: systemClock, runScript }, signal);

@@ -19,6 +19,7 @@ interface Explanation {
   readonly Policy: string;
   readonly Line: number;
   readonly Remedy: string;
+  readonly Note?: string;
 }
 
 /** The `serai consul acl explain` command. */
@@ -29,6 +30,7 @@ Explains whether a token may perform an action in the catalog, which policy rule
 
     consul acl explain write key traefik/acme
     consul acl explain -accessor 3b2c read service web
+    consul acl explain read service 'web?ns=prod'
     consul acl explain write operator
 
 By default it checks the command's own token (-token, CONSUL_HTTP_TOKEN). Checking another token with -accessor requires
@@ -66,7 +68,7 @@ async function accessorOf({ api, flags }: ConsulCall): Promise<string> {
 }
 
 function explanationText(found: Explanation): string {
-  const { Allowed, AccessorID, Description, Policies, Rule, Policy, Line, Remedy } = found;
+  const { Allowed, AccessorID, Description, Policies, Rule, Policy, Line, Remedy, Note } = found;
   const place = Line === 0 ? '' : ` (policy ${Policy}, line ${Line})`;
   const facts = formatKeyValue([
     ['Decision', Allowed ? 'allowed' : 'denied'],
@@ -74,5 +76,5 @@ function explanationText(found: Explanation): string {
     ['Policies', (Policies ?? []).map(({ Name }) => Name).join(', ')],
     ['Rule', Rule === '' ? 'no rule matches: the default policy decides' : `${Rule}${place}`],
   ]);
-  return Remedy === '' ? facts : `${facts}\n\nA rule that would allow it:\n\n${Remedy}`;
+  return [facts, Remedy && `A rule that would allow it:\n\n${Remedy}`, Note].filter(Boolean).join('\n\n');
 }

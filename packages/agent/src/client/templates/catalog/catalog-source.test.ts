@@ -15,6 +15,7 @@ import {
   KvPair,
   make,
 } from '@serai/api';
+import { bytesOfText } from '#template';
 import { AppError } from '#base';
 import type { Dependency, SourceReading } from '#template';
 import { FakeRpc, VirtualClock } from '#testing';
@@ -90,10 +91,14 @@ test('keys are texts, lists of them are relative to their prefix; what is not th
   });
   assert.deepEqual(await first('consul.key', 'app/a'), { index: 3, value: '1' });
   assert.equal((await first('consul.key', 'none')).value, null);
+  const metadata = { CreateIndex: 0, ModifyIndex: 0, LockIndex: 0, Flags: 0, Session: '' };
   assert.deepEqual((await first('consul.keys', 'app')).value, [
-    { Path: 'app/a', Key: 'a', Value: '1' },
-    { Path: 'app/b/c', Key: 'b/c', Value: '2' },
+    { Path: 'app/a', Key: 'a', Value: '1', ...metadata },
+    { Path: 'app/b/c', Key: 'b/c', Value: '2', ...metadata },
   ]);
+  const binary = Buffer.from('ff00fe61', 'hex');
+  rpc.on(KVS_Read, () => make(KVS_Read.reply, { Pairs: [make(KvPair, { Value: binary.toString('base64') })] }));
+  assert.deepEqual(bytesOfText(String((await first('consul.key', 'keystore')).value)), binary);
 });
 
 test('services by name, and those of this node', async () => {

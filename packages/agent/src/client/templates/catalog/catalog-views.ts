@@ -3,6 +3,7 @@
 
 import type { CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
 import { AppError } from '#base';
+import { type ConsulKeyPair, textOfBytes } from '#template';
 
 /** `tag.name?ns=namespace@datacenter~near|passing,warning`. Only the name is required. */
 const grammar =
@@ -143,7 +144,7 @@ export function nodeServicesView(node: CatalogNode, services: readonly CatalogSe
 }
 
 const textOf = ({ Value }: Pick<KvPair, 'Value'>): string =>
-  Buffer.from(Value ?? '', 'base64').toString('utf8');
+  textOfBytes(Buffer.from(Value ?? '', 'base64'));
 
 /** Returns a KV key's value for a template, or null if the key does not exist. */
 export function keyView([pair]: readonly KvPair[]): string | null {
@@ -151,10 +152,15 @@ export function keyView([pair]: readonly KvPair[]): string | null {
 }
 
 /** Returns KV pairs for a template, with keys relative to the prefix. */
-export function keysView(pairs: readonly KvPair[], prefix: string): readonly object[] {
+export function keysView(pairs: readonly KvPair[], prefix: string): readonly ConsulKeyPair[] {
   return pairs.map((pair) => ({
     Path: pair.Key,
     Key: pair.Key.slice(prefix.length).replace(/^\/+/, ''),
     Value: textOf(pair),
+    CreateIndex: pair.CreateIndex,
+    ModifyIndex: pair.ModifyIndex,
+    LockIndex: pair.LockIndex,
+    Flags: pair.Flags,
+    Session: pair.Session ?? '',
   }));
 }

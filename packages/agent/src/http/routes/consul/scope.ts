@@ -3,6 +3,7 @@
 // and serving it under any name would let a user mistake it for separate data.
 
 import { AppError } from '#base';
+import { consulDialect } from '../../dialects/consul.ts';
 import type { Call } from '../../request/call.ts';
 
 /** The routes whose data Consul keeps per namespace. The others ignore `ns`, as in Consul. */
@@ -14,7 +15,7 @@ const serviceReadPath = /^\/v1\/(health|catalog\/(services?|connect|node|node-se
 
 /** Returns the namespace whose services a Consul API request selects, or '' if it names none. */
 export function requestedNamespace({ search, head }: Call): string {
-  return search.get('ns') || String(head.headers['x-consul-namespace'] ?? '');
+  return consulDialect.namespace(head.headers, search);
 }
 
 const scopes = [

@@ -22,6 +22,7 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
+import { explainServiceRead } from './explain-service.ts';
 import { type CatalogAuthContext, requireAclPermission } from './require-permission.ts';
 import { catalogTokenResponse, hiddenSecret, readableSecret } from './token-writes.ts';
 
@@ -165,7 +166,7 @@ function explain(
   context: CatalogContext & CatalogAuthContext,
   args: RequestOf<typeof CatalogACL_Explain>,
 ): ReplyOf<typeof CatalogACL_Explain> {
-  const { Resource: resource, Name: name, Access: access, AccessorID: accessor } = args;
+  const { Resource: resource, Access: access, AccessorID: accessor } = args;
   const { catalogTokenResolver } = context;
   if (!catalogTokenResolver.options.enabled) throw new AppError('unauthenticated', 'ACL support disabled');
   if (!named.includes(resource) && !whole.includes(resource))
@@ -186,6 +187,7 @@ function explain(
     : ofRegion
       ? catalogTokenResolver.ofPrincipal(ofRegion)
       : catalogTokenResolver.resolve(args.AuthToken);
+  const { name, fields } = resource === 'service' && access === 'read' ? explainServiceRead(state, caller, args.Name) : { name: args.Name, fields: {} };
   const { rule, ...decided } = caller.authorizer.decide(resource as Resource, name);
   // A task reads its job's keys without a rule.
   const level = resource === 'key' ? caller.authorizer.key(name) : decided.level;
@@ -203,6 +205,7 @@ function explain(
     Policy: rule?.policy ?? '',
     Line: rule?.line ?? 0,
     Remedy: allowed ? '' : wanted,
+    ...fields,
     Index: state.index,
     LastContact: 0,
     KnownLeader: true,

@@ -4,10 +4,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isSessionSecret } from '@serai/api';
 import { addWarnings } from '#model';
+import { requestedNamespace } from '../request/options.ts';
 import { readSession } from '../request/session-cookie.ts';
 import { describeFailure } from '../response/failure.ts';
 import type { Meta } from '../response/outcome.ts';
-import { requestedNamespace } from '../request/options.ts';
 import type { Dialect } from './dialect.ts';
 
 /** The token header, metadata headers and error format of Nomad's HTTP API. */

@@ -145,7 +145,14 @@ export class Pipeline {
     const namespace = requestedNamespace(search) || 'default';
     const credentials = credentialsOf(exchange, { token, namespace, object: params['id'] ?? '' });
     const audit = new RequestAudit(
-      { request, route, path: target.path, params, namespace: api.dialect.namespace(request.headers, search), peer: exchange.peer },
+      {
+        request,
+        route,
+        path: target.path,
+        params,
+        namespace: api.dialect.namespace(request.headers, search),
+        peer: exchange.peer,
+      },
       { auditor: dependencies.auditor, findAllocation: dependencies.findAllocation, dialect: api.dialect },
     );
     try {

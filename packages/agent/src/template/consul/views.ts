@@ -130,7 +130,16 @@ export function certificateView({ Cert, Key, CA, CAChain }: VaultCertificate): G
 /** Converts a Consul KV pair to an element of the result of the template function `ls` or `tree`. */
 export function pairView(pair: ConsulKeyPair): GoStruct {
   const { Path, Key, Value, CreateIndex, ModifyIndex, LockIndex, Flags, Session } = pair;
-  return struct('*dependency.KeyPair', { Path, Key, Value, CreateIndex, ModifyIndex, LockIndex, Flags: portOrFloat(Flags), Session });
+  return struct('*dependency.KeyPair', {
+    Path,
+    Key,
+    Value,
+    CreateIndex,
+    ModifyIndex,
+    LockIndex,
+    Flags: portOrFloat(Flags),
+    Session,
+  });
 }
 
 const portOrFloat = (value: number): Value => (Number.isSafeInteger(value) ? value : new GoFloat(value));

@@ -15,9 +15,9 @@ import {
   KvPair,
   make,
 } from '@serai/api';
-import { bytesOfText } from '#template';
 import { AppError } from '#base';
 import type { Dependency, SourceReading } from '#template';
+import { bytesOfText } from '#template';
 import { FakeRpc, VirtualClock } from '#testing';
 import type { IdentityToken } from '../identity-token.ts';
 import { CatalogSource } from './catalog-source.ts';
@@ -97,7 +97,9 @@ test('keys are texts, lists of them are relative to their prefix; what is not th
     { Path: 'app/b/c', Key: 'b/c', Value: '2', ...metadata },
   ]);
   const binary = Buffer.from('ff00fe61', 'hex');
-  rpc.on(KVS_Read, () => make(KVS_Read.reply, { Pairs: [make(KvPair, { Value: binary.toString('base64') })] }));
+  rpc.on(KVS_Read, () =>
+    make(KVS_Read.reply, { Pairs: [make(KvPair, { Value: binary.toString('base64') })] }),
+  );
   assert.deepEqual(bytesOfText(String((await first('consul.key', 'keystore')).value)), binary);
 });
 

@@ -143,8 +143,7 @@ export function nodeServicesView(node: CatalogNode, services: readonly CatalogSe
   };
 }
 
-const textOf = ({ Value }: Pick<KvPair, 'Value'>): string =>
-  textOfBytes(Buffer.from(Value ?? '', 'base64'));
+const textOf = ({ Value }: Pick<KvPair, 'Value'>): string => textOfBytes(Buffer.from(Value ?? '', 'base64'));
 
 /** Returns a KV key's value for a template, or null if the key does not exist. */
 export function keyView([pair]: readonly KvPair[]): string | null {

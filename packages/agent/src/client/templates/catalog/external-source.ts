@@ -43,7 +43,10 @@ interface Request {
 const NodeServices = ptr(struct('ConsulNodeServices', { Node: CatalogNode, Services: map(CatalogService) }));
 /** Flags are left out: they can have 64 bits, and no template function returns them. */
 const pairsOf = (json: unknown): readonly KvPair[] =>
-  ((json ?? []) as readonly KvPair[]).map(({ Flags, ...pair }) => ({ ...decode(KvPair, pair), Flags: Number(Flags ?? 0) }));
+  ((json ?? []) as readonly KvPair[]).map(({ Flags, ...pair }) => ({
+    ...decode(KvPair, pair),
+    Flags: Number(Flags ?? 0),
+  }));
 
 /** Watches the services, nodes and keys of an external Consul for one task's templates. */
 export class ExternalConsulSource implements TemplateSource {

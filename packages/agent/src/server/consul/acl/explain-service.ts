@@ -26,9 +26,14 @@ const outsideNote =
   'This decision covers only a service that is registered outside jobs. For the service of a job, this token needs "read-job" in the job\'s namespace: ask for "<name>?ns=<namespace>".';
 
 /** Explains a token's read of a catalog service named `web`, `web?ns=prod` or `web_ns_prod`. */
-export function explainServiceRead(state: StateReader, permissions: CatalogPermissions, text: string): ServiceReadExplanation {
+export function explainServiceRead(
+  state: StateReader,
+  permissions: CatalogPermissions,
+  text: string,
+): ServiceReadExplanation {
   const [plain = '', asked] = text.split('?ns=');
-  const { name, namespace: named } = asked === undefined ? parseServiceName(state, plain) : { name: plain, namespace: asked };
+  const { name, namespace: named } =
+    asked === undefined ? parseServiceName(state, plain) : { name: plain, namespace: asked };
   if (!permissions.byNamespace || permissions.management) return { name, fields: {} };
   const namespace = new CatalogAccess(state, { permissions, namespace: named }).namespaceOf(name);
   if (namespace === undefined || namespace === outsideJobs) return { name, fields: { Note: outsideNote } };
@@ -39,10 +44,14 @@ export function explainServiceRead(state: StateReader, permissions: CatalogPermi
   const fields = {
     Allowed,
     Level: Allowed ? 'read' : 'deny',
-    Rule: isOwn ? `a task reads the services of its namespace ${quoted}` : `"read-job" in namespace ${quoted}`,
+    Rule: isOwn
+      ? `a task reads the services of its namespace ${quoted}`
+      : `"read-job" in namespace ${quoted}`,
     Policy: '',
     Line: 0,
-    Remedy: Allowed ? '' : `namespace ${quoted} { capabilities = ["read-job"] } # with "serai acl policy apply"`,
+    Remedy: Allowed
+      ? ''
+      : `namespace ${quoted} { capabilities = ["read-job"] } # with "serai acl policy apply"`,
   };
   return { name, fields };
 }

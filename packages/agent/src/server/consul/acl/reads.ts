@@ -187,7 +187,10 @@ function explain(
     : ofRegion
       ? catalogTokenResolver.ofPrincipal(ofRegion)
       : catalogTokenResolver.resolve(args.AuthToken);
-  const { name, fields } = resource === 'service' && access === 'read' ? explainServiceRead(state, caller, args.Name) : { name: args.Name, fields: {} };
+  const { name, fields } =
+    resource === 'service' && access === 'read'
+      ? explainServiceRead(state, caller, args.Name)
+      : { name: args.Name, fields: {} };
   const { rule, ...decided } = caller.authorizer.decide(resource as Resource, name);
   // A task reads its job's keys without a rule.
   const level = resource === 'key' ? caller.authorizer.key(name) : decided.level;

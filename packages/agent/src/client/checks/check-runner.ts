@@ -18,6 +18,8 @@ import { probe, type ScriptRunner } from './probe.ts';
 export const maxChecksAtOnce = 256;
 /** Maximum number of one namespace's health checks that run concurrently on a node. Further ones wait. */
 export const maxChecksPerNamespace = 64;
+/** Interval in milliseconds at which a script check looks whether its task has been recovered. */
+const recoveryPollMs = 100;
 
 /** Since when a service health check has been healthy, if it is, for deciding its allocation's deployment health. */
 export interface CheckHealth {
@@ -30,6 +32,8 @@ export interface CheckRunnerDependencies {
   readonly clock: Clock;
   readonly slots: Pick<Semaphore, 'run'>;
   readonly runScript: ScriptRunner;
+  /** Whether a task is still being recovered after an agent restart, so that no script can run in it yet. */
+  readonly isRecovering: (task: string) => boolean;
   /** Returns when a task, or the latest of all tasks, started. Undefined unless they are all running. */
   readonly taskStartedMs: (task: string) => number | undefined;
   /** Restarts a task, as `check_restart` requires. */
@@ -93,10 +97,12 @@ export class CheckRunner {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, slots, runScript, ask, onOutcome } = this.#deps;
+    const { clock, slots, runScript, isRecovering, ask, onOutcome } = this.#deps;
     const either = AbortSignal.any([signal, this.#end.signal]);
     const intervalMs = this.planned.check.Interval / 1e6;
+    const { check, target } = this.planned;
     try {
+      while (check.Type === 'script' && isRecovering(target)) await clock.sleep(recoveryPollMs, either);
       while (!either.aborted) {
         const outcome = ask
           ? await ask().catch((error: unknown) => failureOutcome(error, nomadConventions))

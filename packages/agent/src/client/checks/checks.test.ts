@@ -15,6 +15,7 @@ import type { FakeExec } from '#testing';
 import {
   advanceUntil,
   ClientHarness,
+  FakeDriver,
   fakeAlloc,
   fakeTask,
   mockCheck,
@@ -147,6 +148,29 @@ test('initial_status does not apply again after the agent restarts', async (t) =
     (await results(bench, alloc)).map(({ Status }) => Status),
     ['pending'],
   );
+});
+
+test('a script check stays pending while its task is recovered after an agent restart', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const alloc = withChecks([script()]);
+  bench.server.put(alloc);
+  await bench.until(() => bench.tasks.has('web') && scripts(bench).length === 1);
+  const gate = Promise.withResolvers<void>();
+  const { recover } = FakeDriver.prototype;
+  t.mock.method(
+    FakeDriver.prototype,
+    'recover',
+    async function (this: FakeDriver, ...args: Parameters<typeof recover>) {
+      await gate.promise;
+      return await recover.apply(this, args);
+    },
+  );
+  await bench.restart();
+  await bench.pass(1_000);
+  const statuses = (await results(bench, alloc)).map(({ Status }) => Status);
+  gate.resolve();
+  assert.deepEqual(statuses, ['pending']);
+  await bench.until(() => scripts(bench).length === 2);
 });
 
 test('checks end with the allocation: a script that runs is killed, nothing more is started', async (t) => {

@@ -76,6 +76,8 @@ export interface ServedAlloc {
   /** Restarts a task, or for '' all running ones, counting it as a failure under the restart policy. */
   readonly restart: (task: string, reason: string) => void;
   readonly runScript: ScriptRunner;
+  /** Whether a task outlived the previous agent, and its driver has not attached to it yet. */
+  readonly isRecovering: (task: string) => boolean;
   /** Returns why a task can never have a driver network, if so. */
   readonly neverHasNetwork: (task: string) => string | undefined;
   readonly networkOf: (task: string) => Promise<DriverNetwork | string>;
@@ -294,11 +296,12 @@ export class AllocServices {
     }
     for (const [id, { check, service }] of wanted) {
       if (this.#checks.has(id)) continue;
-      const { startedMs, restart, runScript } = this.#served;
+      const { startedMs, restart, runScript, isRecovering } = this.#served;
       const runner = new CheckRunner(this.#isResumed(check) ? withoutInitialStatus(check) : check, {
         clock: this.#deps.clock,
         slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
         runScript,
+        isRecovering,
         taskStartedMs: startedMs,
         restart,
         onResult: () => this.#onCheckResult(),

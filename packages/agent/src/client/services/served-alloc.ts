@@ -68,6 +68,8 @@ export function servedAlloc(parts: ServedAllocDependencies): ServedAlloc {
       for (const task of name === undefined ? tasks.values() : targets(tasks, name))
         task.addEvent(taskEvents.hookMessage(message));
     },
+    isRecovering: (name) =>
+      targets(tasks, name).some(({ view, isRunning }) => view.state === 'running' && !isRunning),
     runScript: async (name, command, signal) => {
       const task = tasks.get(name);
       if (!task?.isRunning) throw new AppError('unavailable', `task ${JSON.stringify(name)} is not running`);

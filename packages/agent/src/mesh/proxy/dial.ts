@@ -11,7 +11,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import type { MeshEndpoint } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, backoffMs, type Clock } from '#base';
 import { type MeshIdentity, meshKey, parseSpiffeId } from '../identity.ts';
 
 /** Timeout in milliseconds for reaching any instance of a mesh upstream, including retries. Then the caller's connection is reset. */
@@ -102,7 +102,7 @@ export class MeshDialer {
     const denying = new Set<number>();
     const mayAllow = ({ RuleSet }: MeshEndpoint): boolean => !denying.has(RuleSet ?? 0);
     let reason = 'it has no healthy instance';
-    for (let timeoutMs = attemptTimeoutMs, pauseMs = retryMs; isWanted(); ) {
+    for (let timeoutMs = attemptTimeoutMs, pauses = 0; isWanted(); ) {
       const leftMs = endMs - this.#clock.monotonicMs();
       if (leftMs <= 0) break;
       const settings = this.#settings();
@@ -112,8 +112,8 @@ export class MeshDialer {
       if (!endpoint) {
         tried.clear();
         denying.clear();
-        await this.#clock.sleep(Math.min(pauseMs, leftMs));
-        pauseMs = Math.min(pauseMs * 2, 10 * retryMs);
+        await this.#clock.sleep(Math.min(backoffMs({ minMs: retryMs, maxMs: 10 * retryMs }, pauses), leftMs));
+        pauses += 1;
         continue;
       }
       const address = addressOf(endpoint);

@@ -110,7 +110,7 @@ ${parameters.join('')}  }
     path: `auth/${mount}/role/${vaultKeySyncName}`,
     body: { ...checked, ...Object.fromEntries(token) },
   };
-  yield await vault.step(
+  yield await vault.roleStep(
     `role ${vaultKeySyncName}, with which the servers update those keys`,
     target,
     checked,

@@ -80,6 +80,15 @@ export class VaultAdmin {
     const lacks = !found ? 'missing' : differs?.length ? `other ${differs.join(', ')}` : '';
     return { what, lacks, write: () => this.write(target) };
   }
+
+  /**
+   * Like `step`, for a role of a JWT auth method. The write repeats the role's other fields, because Vault resets some
+   * that are omitted, such as `bound_claims_type` and `alias_metadata`.
+   */
+  async roleStep(what: string, { path, body }: Target, compared: VaultFields): Promise<SetupStep> {
+    const kept = Object.entries((await this.read(path)) ?? {}).filter(([, value]) => value !== null);
+    return await this.step(what, { path, body: { ...Object.fromEntries(kept), ...body } }, compared);
+  }
 }
 
 /** Compares a value from Vault with the desired one. Vault may reorder a list or return it as one string. */

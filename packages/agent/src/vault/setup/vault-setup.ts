@@ -44,8 +44,9 @@ const keyedOnJobId =
   "user_claim is nomad_job_id, so jobs with the same ID in different namespaces can read each other's secrets";
 
 const revokeCommand = (mount: string): string => `vault lease revoke -prefix auth/${mount}/login`;
+/** Writes the whole role back, because Vault resets some fields that a write omits. */
 const repairCommand = (mount: string, role: string): string =>
-  `vault write auth/${mount}/role/${role} role_type=jwt user_claim=${userClaim} user_claim_json_pointer=false && ${revokeCommand(mount)}`;
+  `vault read -format=json auth/${mount}/role/${role} | jq '.data + {user_claim: "${userClaim}", user_claim_json_pointer: false}' | vault write auth/${mount}/role/${role} - && ${revokeCommand(mount)}`;
 
 async function rolesKeyedOnJobId(vault: VaultAdmin, mount: string): Promise<readonly string[]> {
   const found: string[] = [];
@@ -94,7 +95,7 @@ const listOf = (value: unknown): string[] => (Array.isArray(value) ? value.map(S
 /** Seconds that a token lives after its last renewal. */
 const tokenPeriodSeconds = 1_800;
 
-/** Creates or repairs the role. Audiences, policies, claim mappings and a period that the operator has added are kept. */
+/** Creates or repairs the role. Whatever else the operator has set in it is kept. */
 async function roleStep(vault: VaultAdmin, { audience, mount, role }: VaultSetup): Promise<SetupStep> {
   const path = `auth/${mount}/role/${role}`;
   const found = await vault.read(path);
@@ -121,7 +122,7 @@ async function roleStep(vault: VaultAdmin, { audience, mount, role }: VaultSetup
     period,
   };
   const policyField = found && !('token_policies' in found) ? 'policies' : 'token_policies';
-  const step = await vault.step(`role ${role}`, { path, body }, { ...checked, [policyField]: policies });
+  const step = await vault.roleStep(`role ${role}`, { path, body }, { ...checked, [policyField]: policies });
   if (!stringOrEmpty(found?.['user_claim']).endsWith('nomad_job_id')) return step;
   return {
     ...step,

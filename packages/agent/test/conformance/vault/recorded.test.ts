@@ -11,6 +11,7 @@ import {
   identitySetup,
   lookUpSelf,
   renewSelf,
+  unsafeVaultRoles,
   unwrapAuth,
   type VaultCaller,
   VaultClient,
@@ -157,4 +158,28 @@ test('no path leads out of the API, and no error shows a token', async (t) => {
     .catch((each: unknown) => String(each));
   assert.match(String(error), /returned 403 for "secret\/x": permission denied/);
   assert.doesNotMatch(String(error), /hvs/);
+});
+
+test('repairing a role keeps the fields that Vault 2.0.1 resets when a write omits them', async () => {
+  const kept = { bound_claims_type: 'glob', alias_metadata: { team: 'b' } };
+  const reset = { role_type: 'oidc', bound_claims_type: 'string', alias_metadata: {} };
+  const path = 'auth/jwt-nomad/role/web';
+  const stored = new Map<string, object>([
+    ['sys/auth', { 'jwt-nomad/': { type: 'jwt', accessor: 'auth_jwt_1' } }],
+    ['auth/jwt-nomad/role', { keys: ['web'] }],
+    [path, { ...kept, user_claim: '/nomad_job_id', bound_claims: { nomad_job_id: 'api-*' } }],
+  ]);
+  const vault: VaultCaller = {
+    call: async (request) => {
+      if (request.body) stored.set(request.path, { ...stored.get(request.path), ...reset, ...request.body });
+      return { data: stored.get(request.path) ?? {} } as never;
+    },
+  };
+  const [unsafe] = await unsafeVaultRoles(vault, token);
+  assert.match(unsafe?.fix ?? '', /^vault read -format=json (\S+) \| jq '\.data \+ .*' \| vault write \1 - && /);
+  const keys = { kind: 'url', url: 'https://serai.example.com/jwks.json', caPem: '' } as const;
+  const setup = { mount: 'jwt-nomad', role: 'web', audience: 'vault.io', keyValue: 'secret', keys };
+  for await (const { write } of identitySetup(vault, token, { ...setup, reads: [], removedReads: [] }))
+    await write?.();
+  assert.partialDeepStrictEqual(stored.get(path), { ...kept, role_type: 'jwt', user_claim: 'serai_job' });
 });

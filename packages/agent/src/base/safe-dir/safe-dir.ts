@@ -192,6 +192,25 @@ export class SafeDir {
     });
   }
 
+  /**
+   * Replaces a file's content but keeps its inode, so that a bind mount of the file shows the new content. A reader may
+   * see a mix of both. Anything but a regular file is replaced as by `writeFile`.
+   */
+  async overwriteFile(
+    path: string,
+    data: Uint8Array,
+    options: { mode: number; owner?: SafeOwner },
+  ): Promise<void> {
+    const known = await this.stat(path).catch(() => undefined);
+    if (known?.kind !== 'file') return await this.writeFile(path, data, options);
+    await using file = await this.openWrite(path, { ...options, how: 'update' });
+    if (options.owner) await file.chown(options.owner.uid, options.owner.gid);
+    await file.chmod(options.mode);
+    // Truncating last means that a reader never finds the file empty.
+    await file.writeFile(data);
+    await file.truncate(data.length);
+  }
+
   /** Entries of a directory, sorted by name. A link is listed as a link. Names come from `decodeFileName`. */
   async list(path: string, options: { maxEntries?: number } = {}): Promise<SafeStat[]> {
     const maxEntries = options.maxEntries ?? maxListEntries;

@@ -6,6 +6,7 @@ import type { Task, WorkloadIdentity } from '@serai/api';
 import type { TaskSetup } from '#drivers';
 import { defaultIdentityName, workloadIdentityName } from '#secrets';
 import { taskEnv } from '../task/env-builder.ts';
+import { isMountedAlone } from '../task/mounted-file.ts';
 import type { TaskContext } from '../task-runner/task-hook.ts';
 import type { IdentitySigner } from './identity-signer.ts';
 
@@ -34,9 +35,16 @@ export async function issueIdentities(
   for (const identity of asked) {
     const name = workloadIdentityName(identity);
     const token = signed.find((each) => each.name === name)?.token ?? '';
-    // Only the task's user may read it.
-    const secret = { data: Buffer.from(token), owner: setup.user ?? undefined };
-    if (identity.File) await allocDir.writeSecret(task.Name, replace(fileOf(identity)), secret);
+    if (identity.File) {
+      const path = replace(fileOf(identity));
+      const inPlace = isMountedAlone(context, path, replace);
+      // Only the task's user may read it.
+      await allocDir.writeSecret(task.Name, path, {
+        data: Buffer.from(token),
+        owner: setup.user ?? undefined,
+        inPlace,
+      });
+    }
     if (identity.Env) env[variableOf(name)] = token;
   }
   return env;

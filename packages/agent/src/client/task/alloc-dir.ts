@@ -278,11 +278,11 @@ export class AllocDir {
     await this.#all.writeFile(target, data, { mode: 0o644 });
   }
 
-  /** Atomically writes a file that only the task may read. The path is relative to the task directory. */
+  /** Writes a file that only the task may read, atomically unless `inPlace`. The path is relative to the task directory. */
   async writeSecret(
     taskName: string,
     path: string,
-    secret: { readonly data: Uint8Array; readonly owner: SafeOwner | undefined },
+    secret: { readonly data: Uint8Array; readonly owner: SafeOwner | undefined; readonly inPlace?: boolean },
   ): Promise<void> {
     checkTaskName(taskName);
     const { data, owner } = secret;
@@ -294,9 +294,12 @@ export class AllocDir {
     };
     const inside = posix.normalize(`${taskName}/${path}`);
     const memoryDir = this.#sharedMemoryDir(taskName);
-    if (memoryDir !== undefined && inside.startsWith(`${taskName}/secrets/`))
-      await new SafeDir(memoryDir).writeFile(posix.relative(`${taskName}/secrets`, inside), data, options);
-    else await this.#all.writeFile(`${this.#options.allocId}/${taskName}/${path}`, data, options);
+    const [dir, target] =
+      memoryDir !== undefined && inside.startsWith(`${taskName}/secrets/`)
+        ? ([new SafeDir(memoryDir), posix.relative(`${taskName}/secrets`, inside)] as const)
+        : ([this.#all, `${this.#options.allocId}/${taskName}/${path}`] as const);
+    if (secret.inPlace) await dir.overwriteFile(target, data, options);
+    else await dir.writeFile(target, data, options);
   }
 
   /** Takes over the data of an allocation that ended on this machine (sticky ephemeral disk). */

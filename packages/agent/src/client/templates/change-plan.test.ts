@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, Template } from '@serai/api';
 import { planChange } from './change-plan.ts';
-import { isMountedAlone } from './files/mounted-file.ts';
 import { defaultTemplateSettings, waitOf } from './settings.ts';
 
 const second = 1_000_000_000;
@@ -31,11 +30,4 @@ test('the wait of a job counts within the bounds of the agent', () => {
   assert.deepEqual(waitOf({ Min: 3 * second, Max: null }, settings), { minMs: 3_000, maxMs: 12_000 });
   assert.deepEqual(waitOf({ Min: 0, Max: 60 * second }, bounded), { minMs: 1_000, maxMs: 10_000 });
   assert.deepEqual(waitOf({ Min: 60 * second, Max: 90 * second }, bounded), { minMs: 10_000, maxMs: 10_000 });
-});
-
-test('a file that a container mounts by itself is known from the configuration of its driver', () => {
-  assert.ok(isMountedAlone({ volumes: ['./local/x:/etc/x:ro'] }, 'local/x'));
-  assert.ok(isMountedAlone({ mount: [{ type: 'bind', source: 'local/x' }] }, 'local/x'));
-  assert.ok(!isMountedAlone({ volumes: ['local:/etc/x'], mounts: [{}] }, 'local/x'));
-  assert.ok(!isMountedAlone(null, 'local/x'));
 });

@@ -9,13 +9,13 @@ import { AppError, type Clock, type Random } from '#base';
 import type { TaskSetup } from '#drivers';
 import { bytesOfText, type TemplateEvaluator, type TemplateSource, textOfBytes } from '#template';
 import { nodeVariables, taskEnv } from '../task/env-builder.ts';
+import { isMountedAlone } from '../task/mounted-file.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { planChange } from './change-plan.ts';
 import { runChangeScripts } from './change-scripts.ts';
 import { DependencyWatcher } from './dependency-watcher.ts';
 import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
-import { isMountedAlone } from './files/mounted-file.ts';
 import { type FileTarget, TaskFiles } from './files/task-files.ts';
 import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 import { NotifiedDigests } from './notified-digests.ts';
@@ -427,6 +427,6 @@ function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarg
     mode,
     owner,
     isOwnerRequired: isOwned,
-    inPlace: isMountedAlone(context.task.Config, inTask),
+    inPlace: isMountedAlone(context, inTask, taskEnv(setup.env, context).replace),
   };
 }

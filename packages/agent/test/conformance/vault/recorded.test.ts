@@ -176,7 +176,10 @@ test('repairing a role keeps the fields that Vault 2.0.1 resets when a write omi
     },
   };
   const [unsafe] = await unsafeVaultRoles(vault, token);
-  assert.match(unsafe?.fix ?? '', /^vault read -format=json (\S+) \| jq '\.data \+ .*' \| vault write \1 - && /);
+  assert.match(
+    unsafe?.fix ?? '',
+    /^vault read -format=json (\S+) \| jq '\.data \+ .*' \| vault write \1 - && /,
+  );
   const keys = { kind: 'url', url: 'https://serai.example.com/jwks.json', caPem: '' } as const;
   const setup = { mount: 'jwt-nomad', role: 'web', audience: 'vault.io', keyValue: 'secret', keys };
   for await (const { write } of identitySetup(vault, token, { ...setup, reads: [], removedReads: [] }))

@@ -19,6 +19,7 @@ import {
   mockAlloc,
   mockNode,
   mockTask,
+  mockTaskGroup,
   VirtualClock,
 } from '#testing';
 import { AllocDir } from '../../task/alloc-dir.ts';
@@ -126,6 +127,7 @@ async function scene(t: TestContext, options: Options) {
   const context = {
     alloc,
     task,
+    group: mockTaskGroup({ Tasks: [task] }),
     allocDir,
     paths: allocDir.taskPaths('web'),
     region: 'global',

@@ -4,17 +4,19 @@
 import type { Vault } from '@serai/api';
 import type { Secret } from '#base';
 import type { TaskSetup } from '#drivers';
+import { taskEnv } from '../../task/env-builder.ts';
+import { isMountedAlone } from '../../task/mounted-file.ts';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 /** Creates the task hook that provides the token in `secrets/vault_token` and `VAULT_TOKEN`, as the `vault` block specifies. */
 export const vaultHook = ({ vaults }: { readonly vaults: TaskVaults }): TaskHook => ({
   name: 'vault',
-  prestart: async (context, { user }) => {
+  prestart: async (context, setup) => {
     const { Vault: vault } = context.task;
     if (!vault) return {};
     const token = await vaults.of(context, vault).ready(context);
-    await writeToken(context, vault, { token, user });
+    await writeToken(context, vault, { token, setup });
     if (!vault.Env) return {};
     const namespace = vaults.namespaceOf(vault);
     return {
@@ -23,22 +25,24 @@ export const vaultHook = ({ vaults }: { readonly vaults: TaskVaults }): TaskHook
   },
   whileRunning: async (context, run) => {
     const { Vault: vault } = context.task;
-    const { user } = run.setup;
+    const { setup } = run;
     if (vault)
       await vaults
         .of(context, vault)
-        .whileRunning(context, run, (token) => writeToken(context, vault, { token, user }));
+        .whileRunning(context, run, (token) => writeToken(context, vault, { token, setup }));
   },
   stop: async (context) => vaults.close(context),
 });
 
 async function writeToken(
-  { allocDir, task }: TaskContext,
+  context: TaskContext,
   vault: Vault,
-  { token, user }: { readonly token: Secret; readonly user: TaskSetup['user'] },
+  { token, setup }: { readonly token: Secret; readonly setup: TaskSetup },
 ): Promise<void> {
   if (vault.DisableFile) return;
+  const path = 'secrets/vault_token';
+  const inPlace = isMountedAlone(context, path, taskEnv(setup.env, context).replace);
   // Readable only by the task's user.
-  const secret = { data: Buffer.from(token.reveal()), owner: user ?? undefined };
-  await allocDir.writeSecret(task.Name, 'secrets/vault_token', secret);
+  const secret = { data: Buffer.from(token.reveal()), owner: setup.user ?? undefined, inPlace };
+  await context.allocDir.writeSecret(context.task.Name, path, secret);
 }

@@ -137,11 +137,8 @@ export class TaskFiles implements TemplateSource {
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
     const { dir, path } = this.#resolve(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };
-    if (inPlace && (await dir.exists(path))) {
-      await using file = await dir.openWrite(path);
-      await file.writeFile(data);
-      await dir.setAttributes(path, attributes);
-    } else await dir.writeFile(path, data, attributes);
+    if (inPlace) await dir.overwriteFile(path, data, attributes);
+    else await dir.writeFile(path, data, attributes);
   }
 
   async #isWritten({ path: seen, mode, owner }: FileTarget, data: Uint8Array): Promise<boolean> {

@@ -31,7 +31,13 @@ export class AllocFiles {
 
   async list(path: string): Promise<AllocFileInfo[]> {
     refuse(path, [privateName]);
-    const entries = await this.#strict.list(path, { maxEntries: maxFilesListed });
+    const entries = await this.#strict.list(path, { maxEntries: maxFilesListed }).catch((error: unknown) => {
+      const { code, message } = AppError.from(error);
+      // `limit` would tell the caller to try again.
+      throw code === 'limit'
+        ? new AppError('invalid', `${message}; list it with "alloc exec" instead`, { cause: error })
+        : error;
+    });
     return entries.map((entry) => infoOf({ ...entry, name: entry.name.toWellFormed() }, ''));
   }
 

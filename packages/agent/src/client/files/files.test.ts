@@ -234,3 +234,8 @@ test('frames: plain bytes, or JSON objects without empty members', async () => {
     '{}',
   ]);
 });
+
+test('a directory with too many entries is an error that is not retried', async (t) => {
+  t.mock.method(SafeDir.prototype, 'list', () => Promise.reject(new AppError('limit', 'too many entries')));
+  await assert.rejects(new AllocFiles(await allocDir(t)).list('web/local'), { code: 'invalid', status: 400 });
+});

@@ -22,7 +22,9 @@ export async function withExtraHosts(
   const shared = binds.find(({ target, inside }) => target === hostsPath && inside === undefined);
   const text = shared ? await readShared(shared.source) : '127.0.0.1 localhost\n';
   const known = new Set(text.split(/^/m));
-  const lines = config.extra_hosts.map(lineOf).filter((line) => !known.has(line));
+  // The shared file already has these entries, with the node's address.
+  const entries = config.extra_hosts.filter((entry) => splitExtraHost(entry).address !== 'host-gateway');
+  const lines = entries.map(lineOf).filter((line) => !known.has(line));
   const source = join(task.paths.stateDir, 'hosts');
   await writeFile(source, `${text.replace(/\n?$/, '\n')}${lines.join('')}`, { mode: 0o644 });
   const own = { options: [], inside: undefined, create: false, ...shared, source, target: hostsPath };

@@ -145,6 +145,13 @@ export class TaskRenderer {
     return this.#watcher.hasExpiredValue;
   }
 
+  /** Whether missing data keeps a template from being rendered that also reads a secret that expires. */
+  get withholdsExpiringSecret(): boolean {
+    return this.#entries.some(
+      ({ missing, used }) => missing.length > 0 && used.keys().some((key) => this.#watcher.expires(key)),
+    );
+  }
+
   /** Whether the last rendering of any template failed. */
   get hasFailed(): boolean {
     return this.#entries.some(({ hasFailed }) => hasFailed);

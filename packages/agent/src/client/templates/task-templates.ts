@@ -297,9 +297,12 @@ export class TaskTemplates {
     const { failure, hasFailed, sourceError, isCatchingUp } = this.#renderer;
     const error = failure?.error ?? (hasFailed ? this.#renderError : undefined) ?? this.#unwritten?.error;
     if (error) return { reason: error.message, mayPass: false };
-    if (sourceError) return { reason: sourceError.message, mayPass: sourceError.code !== 'denied' };
+    const risk = this.#renderer.withholdsExpiringSecret
+      ? '. Until then, a secret in the same template is not replaced when it expires'
+      : '';
+    if (sourceError) return { reason: sourceError.message + risk, mayPass: sourceError.code !== 'denied' };
     const missing = isCatchingUp ? '' : this.#renderer.missingText();
-    return missing === '' ? undefined : { reason: `Missing: ${missing}`, mayPass: true };
+    return missing === '' ? undefined : { reason: `Missing: ${missing}${risk}`, mayPass: true };
   }
 
   /** Resolves at the next change, or after `waitMs`. */

@@ -20,6 +20,8 @@ import {
   type TaskConfigSchema,
 } from './config-schema.ts';
 import {
+  cpusetError,
+  dnsServerError,
   dockerImageError,
   extraHostError,
   mountPropagationError,
@@ -27,6 +29,7 @@ import {
   portMapError,
   ulimitError,
   volumeEntryError,
+  workDirError,
 } from './docker-values.ts';
 
 const configLabel = 'config of driver docker';
@@ -88,9 +91,9 @@ const fields = {
   container_exists_attempts: count(100),
   cpu_hard_limit: boolField(),
   cpu_cfs_period: intField({ min: 1_000, max: 1_000_000, fallback: 100_000 }),
-  cpuset_cpus: stringField(),
+  cpuset_cpus: checkedField(stringField(), cpusetError),
   devices: blockListField(`"devices" in ${configLabel}`, deviceFields),
-  dns_servers: stringListField(),
+  dns_servers: checkedField(stringListField(), dnsServerError),
   dns_search_domains: stringListField(),
   dns_options: stringListField(),
   extra_hosts: checkedField(stringListField(), extraHostError),
@@ -135,7 +138,7 @@ const fields = {
   uts_mode: stringField(),
   volume_driver: stringField(),
   volumes: checkedField(stringListField(), volumeEntryError),
-  work_dir: stringField(),
+  work_dir: checkedField(stringField(), workDirError),
 };
 
 /** A Docker task's parsed `config` block. */

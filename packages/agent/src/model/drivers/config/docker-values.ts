@@ -2,6 +2,7 @@
 // The syntax of single values in a Docker task's `config` block. Each `…Error` function returns a message for an invalid
 // value, or undefined. Pure.
 
+import { parseIp } from '#base';
 import { hasRuntimeVariable, quoteConfigValue as quoted } from './config-schema.ts';
 
 /** `[host[:port]/]path`. Excludes `..`, which would change the API path, and Podman's transports such as `dir:/path`. */
@@ -71,9 +72,16 @@ export function portMapError(to: string, label: string): string | undefined {
   return `"port_map" needs a port number for ${quoted(label)}, not ${quoted(to)}`;
 }
 
+/** The resource limits of getrlimit(2), as Docker names them. */
+const ulimitNames: ReadonlySet<string> = new Set(
+  'as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(
+    ' ',
+  ),
+);
+
 /** Returns the error message for an entry of a Docker task's `ulimit` that is not like `nofile = "2048:4096"`. */
 export function ulimitError(value: string, name: string): string | undefined {
-  if (!/^[a-z]+$/.test(name)) return `"ulimit" has no limit ${quoted(name)}; use a name like "nofile"`;
+  if (!ulimitNames.has(name)) return `"ulimit" has no limit ${quoted(name)}; use a name like "nofile"`;
   if (/^(-1|\d{1,15})(:(-1|\d{1,15}))?$/.test(value)) return undefined;
   return `"ulimit" ${name} must be a number, or two like "2048:4096", not ${quoted(value)}`;
 }
@@ -86,6 +94,25 @@ export function splitExtraHost(entry: string): { readonly name: string; readonly
 
 /** Returns the error message for an entry of a Docker task's `extra_hosts` that is not a name and an address. */
 export function extraHostError(entry: string): string | undefined {
-  if (splitExtraHost(entry).name !== '') return undefined;
+  const { address } = splitExtraHost(entry);
+  if (address === 'host-gateway' || parseIp(address)) return undefined;
   return `"extra_hosts" must be like "db.example.com:10.0.0.7", not ${quoted(entry)}`;
+}
+
+/** Returns the error message for an entry of a Docker task's `dns_servers` that is not an IP address. */
+export function dnsServerError(entry: string): string | undefined {
+  return parseIp(entry) ? undefined : `"dns_servers" must be IP addresses, not ${quoted(entry)}`;
+}
+
+/** Returns the error message for a Docker task's `cpuset_cpus` that is not a list of CPUs. */
+export function cpusetError(list: string): string | undefined {
+  const isList = list === '' || list.split(',').every((part) => /^\d+(-\d+)?$/.test(part.trim()));
+  return isList ? undefined : `"cpuset_cpus" must be like "0-3,8", not ${quoted(list)}`;
+}
+
+/** Returns the error message for a Docker task's `work_dir` that is not an absolute path. */
+export function workDirError(path: string): string | undefined {
+  return path === '' || path.startsWith('/')
+    ? undefined
+    : `"work_dir" must be an absolute path, not ${quoted(path)}`;
 }

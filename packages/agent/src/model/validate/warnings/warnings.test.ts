@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, Service, VolumeMount } from '@serai/api';
+import { make, Service, Template, VolumeMount } from '@serai/api';
 import { runToCompletion } from '#base';
 import { mockJob, mockTask, mockTaskGroup } from '#testing';
 import { jobWarnings } from './warnings.ts';
@@ -23,4 +23,18 @@ test('two volume mounts with one destination are reported', () => {
   };
   assert.match(warnings('/data', '/data/'), /several volumes are mounted at "\/data"/);
   assert.equal(warnings('/data', '/data/wal'), '');
+});
+
+test('parts of a template that have no effect are reported', () => {
+  const Templates = [
+    make(Template, {
+      EmbeddedTmpl: 'a',
+      SourcePath: 'b',
+      ChangeMode: 'restart',
+      ChangeScript: { Command: '/x' },
+    }),
+  ];
+  const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Templates })] })];
+  const warnings = runToCompletion(jobWarnings(mockJob({ TaskGroups }), {})).join();
+  assert.match(warnings, /source is not used.*change_script that never runs/);
 });

@@ -110,6 +110,13 @@ function unusedParts(task: Task): string[] {
     warnings.push(
       `Task ${quote(task.Name)}: disk in its resources is not used. Write ephemeral_disk { size = ${disk} } in the group`,
     );
+  for (const { DestPath, SourcePath, EmbeddedTmpl, ChangeMode, ChangeScript } of task.Templates ?? []) {
+    const where = `Task ${quote(task.Name)}: template ${quote(DestPath)}`;
+    if (SourcePath !== '' && EmbeddedTmpl !== '')
+      warnings.push(`${where} has both data and source, and source is not used. Remove one`);
+    if (ChangeScript && ChangeMode !== 'script')
+      warnings.push(`${where} has a change_script that never runs. Set change_mode = "script"`);
+  }
   const windowsLines = (task.Templates ?? []).some((template) => template.EmbeddedTmpl.includes('\r\n'));
   if (windowsLines)
     warnings.push(

@@ -46,6 +46,16 @@ test("mistakes in a driver's config reject the job, and values with variables ar
     ['docker', { image, mount: [{ target: '/a', typ: 'bind' }] }, /unknown key "typ" in "mount"/],
     ['docker', { image, mount: [{ target: 'a' }] }, /must be an absolute path/],
     ['docker', { image, ulimit: [{ nofile: 'many' }] }, /"ulimit" nofile must be a number/],
+    ['docker', { image, ulimit: [{ nofiles: '1' }] }, /has no limit "nofiles"/],
+    ['docker', { image, work_dir: 'app' }, /"work_dir" must be an absolute path/],
+    ['docker', { image, cpuset_cpus: 'a' }, /"cpuset_cpus" must be like/],
+    ['docker', { image, dns_servers: ['dns.test'] }, /"dns_servers" must be IP addresses/],
+    ['docker', { image, extra_hosts: ['db:10.0.0.x'] }, /"extra_hosts" must be like/],
+    [
+      'docker',
+      { image, work_dir: '${NOMAD_TASK_DIR}', cpuset_cpus: '0-3,8', dns_servers: ['::1'] },
+      undefined,
+    ],
     [
       'docker',
       { image, ports: ['web'] },

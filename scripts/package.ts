@@ -2,6 +2,7 @@
 // `npm run package`: everything that a release consists of, in release/. The same sources give the same bytes.
 //   --arch x64|arm64   only for that kind of machine
 //   --only npm,archive,deb,rpm,image
+//   --fast             gzip level 1 instead of 6 for the archive and the Debian package, for tests
 //   --out DIRECTORY    new, empty, or containing only an earlier release
 
 import { spawnSync } from 'node:child_process';
@@ -24,6 +25,7 @@ const { values } = parseArgs({
   options: {
     arch: { type: 'string', default: archs.join() },
     only: { type: 'string', default: kinds.join() },
+    fast: { type: 'boolean', default: false },
     out: { type: 'string', default: join(root, 'release') },
   },
 });
@@ -67,7 +69,13 @@ try {
   requireTools(chosen(values.only, kinds));
   chosen(values.arch, archs);
   prepareOutputDirectory(out);
-  const release: Release = { version: manifest().version, epoch: releaseEpoch(), work, out };
+  const release: Release = {
+    version: manifest().version,
+    epoch: releaseEpoch(),
+    work,
+    out,
+    gzipLevel: values.fast ? 1 : 6,
+  };
   run(process.execPath, ['scripts/bundle.mjs', join(work, 'bundle')]);
   const debian = chosen(values.only, kinds).flatMap((kind) => make(release, kind));
   writeFileSync(

@@ -18,6 +18,8 @@ export interface Release {
   readonly work: string;
   /** directory of the packages */
   readonly out: string;
+  /** compression level of the archive and the Debian package */
+  readonly gzipLevel: number;
 }
 
 /** @throws with what the program said */
@@ -54,6 +56,6 @@ export function archive(
 ): void {
   const order = '--sort=name --owner=0 --group=0 --numeric-owner --format=gnu';
   const script = `tar ${order} --mtime=@${release.epoch} -C "$0" -cf - "$@"`;
-  const pack = of.to.endsWith('.gz') ? ' | gzip -n -6' : '';
+  const pack = of.to.endsWith('.gz') ? ` | gzip -n -${release.gzipLevel}` : '';
   run('sh', ['-c', `set -e; ${script}${pack} > "$TO"`, of.folder, ...of.names], { env: { TO: of.to } });
 }

@@ -43,7 +43,7 @@ Description: ${summary}
   script('prerm', 'remove', packageFile('before-remove.sh'));
   script('postrm', 'remove', 'if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi\n');
   const to = join(release.out, `serai_${release.version}_${name}.deb`);
-  run('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', tree, to], {
+  run('dpkg-deb', ['--root-owner-group', '-Zgzip', `-z${release.gzipLevel}`, '--build', tree, to], {
     env: { SOURCE_DATE_EPOCH: String(release.epoch) },
   });
   return to;

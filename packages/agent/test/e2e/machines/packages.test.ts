@@ -33,6 +33,7 @@ const maxArchiveBytes = 60e6;
 
 function makePackages(only: string, out: string): void {
   const args = [join(root, 'scripts/package.ts'), `--arch=${process.arch}`, `--only=${only}`, `--out=${out}`];
+  if (!all) args.push('--fast');
   execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'pipe'] });
 }
 
@@ -57,8 +58,10 @@ after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }))
 async function machine(t: TestContext, lower: string): Promise<CleanRoot> {
   const clean = await CleanRoot.boot(lower);
   t.after(() => clean.off());
-  // Otherwise every installation rebuilds the index of all manual pages.
-  if (lower === '/') clean.ok('rm -f /var/lib/man-db/auto-update');
+  // Otherwise every installation rebuilds the index of all manual pages, parses the lists of all available packages, and
+  // scans all processes. The removals affect only the overlay.
+  if (lower === '/')
+    clean.ok('rm -rf /var/lib/man-db/auto-update /var/lib/apt/lists/*_* /etc/apt/apt.conf.d/99needrestart');
   // The packaged configuration needs an address to advertise.
   for (const line of ['link add eth0 type bridge', 'addr add 10.77.0.1/24 dev eth0', 'link set eth0 up'])
     clean.outside(['ip', ...line.split(' ')]);

@@ -26,7 +26,7 @@ const expectedPages = {
   federation: 'guides/high-availability',
   upgrade: 'guides/upgrading',
   'reverse proxy': 'guides/web-ui',
-  'docker compose': 'guides/coming-from-nomad',
+  'docker compose': 'guides/compose',
 };
 
 const chunks = new URL('dist/assets/chunks/', import.meta.url);

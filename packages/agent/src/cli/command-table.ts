@@ -297,6 +297,26 @@ const commands: readonly CommandEntry[] = [
     listed: false,
   },
   entry(
+    'compose down',
+    'Stop a Compose project',
+    async () => (await import('./commands/compose/down.ts')).command,
+  ),
+  entry(
+    'compose logs',
+    'Show the logs of a Compose project',
+    async () => (await import('./commands/compose/logs.ts')).command,
+  ),
+  entry(
+    'compose ps',
+    'List the services of a Compose project',
+    async () => (await import('./commands/compose/ps.ts')).command,
+  ),
+  entry(
+    'compose up',
+    'Run or update a Compose project',
+    async () => (await import('./commands/compose/up.ts')).command,
+  ),
+  entry(
     'config validate',
     'Validate agent configuration files',
     async () => (await import('./commands/config/validate.ts')).command,

@@ -45,6 +45,7 @@ const groupSynopsis: Readonly<Record<string, string>> = {
   audit: 'Search and verify audit logs, and check security posture',
   ca: "Manage the cluster's certificate authority",
   cert: 'List and revoke certificates',
+  compose: 'Run Docker Compose projects',
   consul: 'Run Consul-compatible commands against the catalog',
   'consul acl': "Manage the catalog's ACLs",
   'consul acl auth-method': 'Manage auth methods',

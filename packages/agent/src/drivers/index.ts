@@ -7,6 +7,8 @@ export * from './devices/device-detector.ts';
 export { parsePluginConfig as parseDockerPlugin } from './docker/config/plugin-config.ts';
 export * from './docker/docker-driver.ts';
 export { adoptedContainer } from './docker/docker-handle.ts';
+export { localEndpoint, parseDockerEndpoint } from './docker/engine/endpoint.ts';
+export { EngineClient } from './docker/engine/engine-client.ts';
 export * from './driver-factory.ts';
 export * from './driver-registry.ts';
 export { ExecDriver, execDriver } from './exec/exec-driver.ts';

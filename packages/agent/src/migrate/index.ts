@@ -3,10 +3,13 @@
 // to TLS. The parts that run in servers and supervisors are in `server/migrate` and `supervisor/migrate`. Must not know
 // about flags or terminals.
 
-export { readCompose } from './compose/document.ts';
+export { type ComposeProject, composeNames, convertCompose } from './compose/convert.ts';
+export { hostVolumePrefix } from './compose/files.ts';
+export { LocalComposeProject } from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
-export { composeJobName, composeProjectName, projectFiles, readProjectEnv } from './compose/project.ts';
-export { convertStack } from './compose/stack.ts';
+export { defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } from './compose/project.ts';
+export type { AnonymousVolume } from './compose/service-context.ts';
+export type { ConvertedStack } from './compose/stack.ts';
 export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-process.ts';
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';
 export { NomadClientRollback, type RollbackTask } from './nomad/client/client-rollback.ts';

@@ -89,7 +89,17 @@ export const layers: Readonly<Record<string, Imports>> = {
     membership: ['base', 'config', 'state', 'engine', 'pki', 'gossip', 'rpc', 'server', '@serai/api'],
     bootstrap: ['base', 'config', 'pki', '@serai/api'],
     debug: ['base', '@serai/api'],
-    migrate: ['base', 'engine', 'supervisor', 'drivers', 'client', 'storage', 'bootstrap', '@serai/api'],
+    migrate: [
+      'base',
+      'engine',
+      'supervisor',
+      'drivers',
+      'ingress',
+      'client',
+      'storage',
+      'bootstrap',
+      '@serai/api',
+    ],
   },
   'entry points': {
     agent: [

@@ -1,22 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
-// A Compose file of five services, from the file to an answer that went through four of them. Runs inside of the box.
+// Compose projects on a secured cluster: one imported and run by hand, and one run by two tenants with `serai compose`.
+// Runs inside of the box.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { DockerDaemon } from '../integration/docker/docker-box.ts';
+import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { Stage } from './stage/stage.ts';
 
-const daemon = await DockerDaemon.start();
-after(() => daemon.stop());
-for (const path of ['/run/netns', '/var/lib/cni']) {
-  mkdirSync(path, { recursive: true });
-  execFileSync('mount', ['-t', 'tmpfs', 'serai-docker', path]);
-}
+const machine = await ComposeMachine.start();
+after(() => machine.stop());
 
 const compose = `name: five
 x-service: &base
@@ -76,42 +72,109 @@ async function answerOf(port: number, host = '127.0.0.1'): Promise<string> {
   return text;
 }
 
-test('a stack of five services runs, and they find each other', async (t) => {
-  const stage = new Stage(t);
-  const hcl = `plugin "docker" {\n  config {\n    endpoint = "${daemon.endpoint}"\n    volumes { enabled = true }\n  }\n}\nclient {\n  host_network "loopback" { cidr = "127.0.0.1/32" }\n}\n`;
-  const agent = await stage.agent({ name: 'agent', address: '127.0.0.1', hcl });
-  await agent.ready();
-  const secret = stage.file('password.txt', 's3cret');
-  stage.file('.env', 'CACHE_TOKEN=warm');
-  const file = join(stage.directory, 'five.nomad.hcl');
-  const { stdout, stderr } = await agent.serai(`import compose ${stage.file('compose.yaml', compose)}`);
-  const told = `${stdout}${stderr}`;
+test('an imported stack of five services runs, and they find each other', async () => {
+  const secret = machine.file('password.txt', 's3cret');
+  machine.file('.env', 'CACHE_TOKEN=warm');
+  const told = await machine.ok(`import compose ${machine.file('five.yaml', compose)}`);
   assert.match(told, /volumes \{ enabled = true \} in the config of plugin "docker", for db, worker/);
   assert.match(told, /host_network "loopback" \{ cidr = "127.0.0.1\/32" \}/);
-  assert.doesNotMatch(told + readFileSync(file, 'utf8'), /warm|s3cret/);
-  const values = join(stage.directory, 'five.secrets.json');
-  assert.equal(statSync(values).mode & 0o777, 0o600);
+  assert.doesNotMatch(told + readFileSync(join(machine.directory, 'five.nomad.hcl'), 'utf8'), /warm|s3cret/);
+  assert.equal(statSync(join(machine.directory, 'five.secrets.json')).mode & 0o777, 0o600);
   assert.ok(told.includes(`serai var put nomad/jobs/five @five.secrets.json password=@${secret}`), told);
 
   // Without the item "password", the database must not start.
-  await agent.ok(`var put nomad/jobs/five @${values}`);
-  await agent.ok(`job run -detach ${file}`);
-  const failed = await agent.alloc('five', 'failed');
-  assert.match(await agent.ok(`alloc status ${failed.ID}`), /no entry for key "password"/);
-  await agent.ok('job stop -purge five');
+  await machine.ok('var put nomad/jobs/five @five.secrets.json');
+  await machine.ok('job run -detach five.nomad.hcl');
+  await machine.until('job allocs -json five', /no entry for key \\"password\\"/);
+  await machine.ok('compose down -p five -purge');
 
-  await agent.ok(`var put -force nomad/jobs/five @${values} password=@${secret}`);
-  await agent.ok(`job run -detach ${file}`);
+  await machine.ok(`var put nomad/jobs/five @five.secrets.json password=@${secret}`);
+  await machine.ok('job run -detach five.nomad.hcl');
   await eventually('the answer of all of them', waitTimeoutMs, async () =>
     (await answerOf(18_080)) === 'hello\ns3cretwarm\n' ? true : undefined,
   );
-  assert.equal(await answerOf(18_080, '127.0.0.2'), '', 'the port is closed on other addresses');
-  const { ID } = await agent.alloc('five', 'running');
-  await eventually('both checks to pass', waitTimeoutMs, async () =>
-    (await agent.ok(`alloc checks ${ID}`)).match(/success/g)?.length === 2 ? true : undefined,
-  );
-  await eventually('the output of the one-off service', waitTimeoutMs, async () =>
-    /^row$/m.test((await agent.serai(`alloc logs ${ID} worker`)).stdout) ? true : undefined,
-  );
-  await agent.ok('job stop -purge five');
+  assert.equal(await answerOf(18_080, machine.address), '', 'the port is closed on other addresses');
+  // The check of `cache` needs a secret that only a template sets.
+  const listed = await machine.until('compose ps -p five', /^cache .*\(healthy\).*\ndb .*\(healthy\)/m);
+  assert.match(listed, /^front .* 127\.0\.0\.1:18080->80$/m);
+  await machine.until('compose logs -p five worker', /worker \| row$/m);
+  await machine.ok('compose down -p five');
+});
+
+const shop = `
+services:
+  db:
+    image: serai/test:1
+    user: "1000"
+    command: [sh, -c, "echo start >>/data/rows; exec busybox nc -ll -p 5432 -e cat /data/rows /run/secrets/key"]
+    stop_grace_period: 1s
+    volumes: [data:/data]
+    secrets: [key]
+    deploy: { update_config: { monitor: 1s } }
+  web:
+    image: serai/test:1
+    command:
+      - sh
+      - -c
+      - until busybox nc db 5432 </dev/null >/tmp/index.html; grep -q start /tmp/index.html; do sleep 1; done;
+        printf %s "$$PASSWORD" >>/tmp/index.html; echo ready; exec busybox httpd -f -p 80 -h /tmp
+    stop_grace_period: 1s
+    environment: { DB: "db:5432", PASSWORD: "\${PASSWORD}" }
+    deploy:
+      replicas: 2
+      update_config: { monitor: 1s, parallelism: 2 }
+      labels:
+        - traefik.enable=true
+        - traefik.http.routers.web.rule=Host(\`\${HOST}\`)
+        - traefik.http.routers.web.entrypoints=web
+        - traefik.http.services.web.loadbalancer.server.port=80
+volumes: { data: }
+secrets: { key: { file: key.txt } }
+`;
+
+const passwordOf = (namespace: string): string => `${namespace} "<&>' \\n $HOME \${HOME} # é`;
+
+async function servesPage(host: string, expected: string): Promise<void> {
+  await eventually(`the page of ${host}`, waitTimeoutMs, async () => {
+    const page = await new Promise((resolve, reject) => {
+      get({ host: machine.address, headers: { host }, agent: false }, (response) =>
+        resolve(response.toArray().then((chunks) => Buffer.concat(chunks).toString())),
+      ).on('error', reject);
+    });
+    assert.equal(page, expected);
+    return true;
+  });
+}
+
+test('two tenants run the same project with their own secrets and data', async () => {
+  const tenant = async (namespace: string): Promise<{ cwd: string; env: Record<string, string> }> => {
+    const env = await machine.tenant(namespace, 'shop');
+    const cwd = join(machine.directory, namespace, 'shop');
+    mkdirSync(cwd, { recursive: true });
+    machine.file(`${namespace}/shop/compose.yaml`, shop);
+    machine.file(`${namespace}/shop/key.txt`, `key of ${namespace}\n`);
+    return { cwd, env: { ...env, HOST: `${namespace}.test`, PASSWORD: passwordOf(namespace) } };
+  };
+  const [a, b] = [await tenant('a'), await tenant('b')];
+  await Promise.all([machine.ok('compose up', a), machine.ok('compose up', b)]);
+  for (const name of ['a', 'b'])
+    await servesPage(`${name}.test`, `start\nkey of ${name}\n${passwordOf(name)}`);
+  assert.doesNotMatch(await machine.ok('job inspect -namespace=a shop'), /key of|HOME/);
+  assert.deepEqual((await machine.ok('compose ps', a)).match(/^\w+(?= .* running .* -$)/gm), [
+    'db',
+    'web',
+    'web',
+  ]);
+
+  for (const command of ['up', 'down', 'logs']) {
+    const { code, stderr } = await machine.serai(`compose ${command} -namespace=b`, a);
+    assert.deepEqual([code, /403|permission denied/i.test(stderr)], [1, true], `${command}: ${stderr}`);
+  }
+
+  await machine.ok('compose down', a);
+  machine.file('a/shop/key.txt', 'new key\n');
+  await machine.ok('compose up -d', a);
+  await servesPage('a.test', `start\nstart\nnew key\n${passwordOf('a')}`);
+  assert.match(await machine.ok('compose down -purge', a), /Deleted host volume a--shop--data/);
+  await servesPage('b.test', `start\nkey of b\n${passwordOf('b')}`);
 });

@@ -33,7 +33,7 @@ function convert(
   text: string,
   values: Readonly<Record<string, string>> = {},
   { profiles = [], allowEgress = false }: { profiles?: readonly string[]; allowEgress?: boolean } = {},
-): ConvertedStack & { readonly job: Job } {
+): Omit<ConvertedStack, 'job'> & { readonly job: Job } {
   const missing: string[] = [];
   const file = readCompose({
     text,
@@ -88,7 +88,7 @@ services:
     depends_on: [db]
 `);
   const [db, web] = tasksOf(job);
-  assert.deepEqual(db?.Config?.['extra_hosts'], ['web:127.0.0.1']);
+  assert.deepEqual(db?.Config?.['extra_hosts'], ['db:127.0.0.1', 'web:127.0.0.1']);
   assert.equal(db?.Config?.['image'], 'postgres:16');
   assert.deepEqual([db?.Lifecycle?.Hook, db?.Lifecycle?.Sidecar, web?.Lifecycle], ['prestart', true, null]);
   assert.deepEqual(web?.Env, { FROM_FILE: '1', PRICE: '$5', TEXT: '' });
@@ -191,7 +191,7 @@ test('what would go wrong in one network, or on another disk, is told', () => {
 services:
   migrate: { image: "app:1", command: ["migrate"], depends_on: [db] }
   app: { image: "app:1", depends_on: { migrate: { condition: service_completed_successfully } } }
-  db: { image: "postgres:16", tmpfs: "/run:mode=1777,size=64m", volumes: [ "data:/data" ] }
+  db: { image: "postgres:16", tmpfs: "/run:mode=1777,size=64m,exec", volumes: [ "data:/data" ] }
   front: { image: "front:1", depends_on: [app] }
   other: { image: "postgres:15@sha256:00" }
   worker: { image: "app:1", command: ["work"] }
@@ -208,13 +208,13 @@ volumes: { data: { driver_opts: { type: nfs, device: ":/x" } } }
       target: '/data',
       volume_options: [{ driver_config: [{ options: [{ type: 'nfs', device: ':/x' }] }] }],
     },
-    { type: 'tmpfs', target: '/run', tmpfs_options: [{ size: 64 * 2 ** 20 }] },
+    { type: 'tmpfs', target: '/run', tmpfs_options: [{ size: 64 * 2 ** 20, mode: 0o1777 }] },
   ]);
   for (const start of [
     'migrate: starts together',
     'front: starts together',
     'other: has the image of db',
-    'db: the option "mode=1777" of /run is left out',
+    'db: the option "exec" of /run is left out',
     'the network proxy of other stacks is not joined',
   ])
     assert.ok(
@@ -319,7 +319,12 @@ services:
   assert.deepEqual([network?.Hostname, network?.DNS?.Servers], ['mq1', ['10.0.0.2']]);
   const [a] = tasksOf(job);
   assert.deepEqual(a?.Config?.['entrypoint'], ['sh', '-c', 'a\nb\n']);
-  assert.deepEqual(a?.Config?.['extra_hosts'], ['b:127.0.0.1', 'other:127.0.0.1', 'database:127.0.0.1']);
+  assert.deepEqual(a?.Config?.['extra_hosts'], [
+    'a:127.0.0.1',
+    'b:127.0.0.1',
+    'other:127.0.0.1',
+    'database:127.0.0.1',
+  ]);
   assert.match(remarks.join('\n'), /b: "hostname" is mq1/);
 });
 
@@ -332,7 +337,7 @@ services:
     x-own: 1
     platform: linux/arm64
     future_key: 1
-    deploy: { replicas: 1, placement: { constraints: [x] } }
+    deploy: { replicas: 1, rollback_config: { delay: 1s } }
     ports: [{ target: 80, mode: host }]
     networks: { n: { ipv4_address: 10.0.0.9 } }
 networks: { n: { driver: macvlan } }
@@ -342,7 +347,7 @@ networks: { n: { driver: macvlan } }
     [
       'platform',
       'future_key',
-      'deploy.placement',
+      'deploy.rollback_config',
       'ports.0.mode',
       'networks.n.ipv4_address',
       'networks.n.driver',

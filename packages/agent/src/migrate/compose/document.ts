@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Loads a Compose file: resolves anchors, merge keys, variables and `extends`, and drops the services of other profiles.
+// Loads a Compose project: resolves variables, `extends`, `include` and override files, and drops the services of other
+// profiles. Pure.
 
-import { LineCounter, parseDocument } from 'yaml';
+import { posix } from 'node:path';
 import { AppError } from '#base';
+import { parseEnvFile } from './env-file.ts';
 import { type Interpolation, interpolate } from './interpolate.ts';
+import { composePathIn, mergeCompose, rebaseService, withoutMergeTags } from './merge.ts';
 import { isYamlMapping, mappingOf, scalarString, stringList, type YamlMapping } from './values.ts';
+import { parseComposeYaml } from './yaml-file.ts';
 
-/**
- * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are
- * rejected.
- */
-const maxAliasCount = 1_000;
-/** Maximum number of Compose services in one `extends` chain. Longer chains are rejected as circular. */
+/** Maximum length of a chain of `extends` or `include` in Compose files. Longer chains are rejected as circular. */
 const maxExtends = 20;
 /**
  * Maximum size of a Compose file after expanding aliases, variables and `extends`, in characters plus 16 per value.
@@ -19,14 +18,7 @@ const maxExtends = 20;
  */
 export const maxExpandedSize = 8 * 1024 * 1024;
 const sizePerValue = 16;
-
-/** State of one `readCompose` call. */
-interface Expansion {
-  /** @throws AppError once more than `maxExpandedSize` has been produced */
-  readonly charge: (size: number) => void;
-  /** Files that `extends` names, parsed once each. */
-  readonly files: Map<string, YamlMapping>;
-}
+const sections = ['services', 'volumes', 'configs', 'secrets', 'networks'] as const;
 
 /** A Compose file after aliases, variables, `extends` and profiles have been resolved. */
 export interface ComposeFile {
@@ -44,25 +36,40 @@ export interface ComposeFile {
   readonly expanded: readonly (readonly [name: string, value: string])[];
 }
 
-/** The source of a Compose file and what is needed to resolve it. */
-interface ComposeInput {
+/** The text of one Compose file. `filename` is used in errors. */
+export interface ComposeText {
   readonly text: string;
-  /** Used in errors. */
   readonly filename: string;
+}
+
+/** The source of a Compose file and what is needed to resolve it. */
+interface ComposeInput extends ComposeText {
+  /** Further files that are merged into it, in order. */
+  readonly overrides?: readonly ComposeText[] | undefined;
   readonly scope: Interpolation;
   readonly profiles: readonly string[];
-  /** Reads a file that `extends` names. */
+  /** Reads a file that `extends` or `include` names. Throws AppError `not-found` if it does not exist. */
   readonly readFile: (path: string) => string;
 }
 
+/** The file that is being loaded, and the state that all files of one `readCompose` call share. */
+interface Loading extends Pick<ComposeInput, 'filename' | 'scope' | 'readFile'> {
+  /** The base of its relative paths, relative to the project's directory. */
+  readonly directory: string;
+  readonly depth: number;
+  /** @throws AppError once more than `maxExpandedSize` has been produced */
+  readonly charge: (size: number) => void;
+  /** The services of files that `extends` names, parsed once each. */
+  readonly files: Map<string, YamlMapping>;
+}
+
 /** Parses and resolves a Compose file. @throws AppError `invalid` with the location */
-export function readCompose(source: ComposeInput): ComposeFile {
+export function readCompose(input: ComposeInput): ComposeFile {
   const expanded = new Map<string, string>();
   const onExpand = (name: string, text: string): void => {
     if (!expanded.has(name)) charge(sizePerValue + name.length + text.length);
     expanded.set(name, text);
   };
-  const input = { ...source, scope: { ...source.scope, onExpand } };
   let left = maxExpandedSize;
   const charge = (size: number): void => {
     left -= size;
@@ -72,16 +79,13 @@ export function readCompose(source: ComposeInput): ComposeFile {
       `aliases, variables and "extends" expand it to more than ${maxExpandedSize} characters: split it into several files`,
     );
   };
-  const expansion: Expansion = { charge, files: new Map() };
-  const top = parsed(input, expansion);
-  if (top['include'] !== undefined)
-    throw wrong(input, '"include" is not supported: use the output of "docker compose config"');
-  const services = mappingOf(top['services']);
-  if (Object.keys(services).length === 0) throw wrong(input, 'there are no services in it');
-  const whole = Object.entries(services).map(([name, service]) => {
-    if (!isYamlMapping(service)) throw wrong(input, `service "${name}" is not a mapping`);
-    return [name, extended(service, { input, services, depth: 0, expansion })] as const;
-  });
+  const scope = { ...input.scope, onExpand };
+  const loading: Loading = { ...input, scope, directory: '.', depth: 0, charge, files: new Map() };
+  const top = loadProject([input, ...(input.overrides ?? [])], loading);
+  const services = Object.entries(mappingOf(top['services'])).map(
+    ([name, service]) => [name, mappingOf(service)] as const,
+  );
+  if (services.length === 0) throw invalid(input, 'there are no services in it');
   const isWanted = (service: YamlMapping): boolean => {
     const own = stringList(service['profiles']);
     return (
@@ -90,47 +94,111 @@ export function readCompose(source: ComposeInput): ComposeFile {
   };
   return {
     name: scalarString(top['name']) ?? '',
-    services: Object.fromEntries(whole.filter(([, service]) => isWanted(service))),
+    services: Object.fromEntries(services.filter(([, service]) => isWanted(service))),
     volumes: mappingOf(top['volumes']),
     configs: mappingOf(top['configs']),
     secrets: mappingOf(top['secrets']),
     networks: mappingOf(top['networks']),
-    leftOut: whole.flatMap(([name, service]) => (isWanted(service) ? [] : [name])),
+    leftOut: services.flatMap(([name, service]) => (isWanted(service) ? [] : [name])),
     otherKeys: Object.keys(top).filter(
-      (key) => !/^(x-.*|version|name|services|volumes|configs|secrets|networks)$/.test(key),
+      (key) => !/^(x-.*|version|name)$/.test(key) && !sections.some((each) => each === key),
     ),
     expanded: [...expanded],
   };
 }
 
-const wrong = ({ filename }: ComposeInput, text: string): AppError =>
+/** Returns the `name` that the last of a project's Compose files sets, or ''. It needs no other variable or file. */
+export function composeNameIn(files: readonly ComposeText[], values: Interpolation['values']): string {
+  const names = files.flatMap(
+    ({ text, filename }) => scalarString(parseComposeYaml(text, filename)['name']) ?? [],
+  );
+  return interpolate(names.at(-1) ?? '', { values, onMissing: () => {} });
+}
+
+const invalid = ({ filename }: { readonly filename: string }, text: string): AppError =>
   new AppError('invalid', `${filename}: ${text}`);
 
-function parsed(input: ComposeInput, { charge }: Expansion): YamlMapping {
-  const lineCounter = new LineCounter();
-  const document = parseDocument(input.text.replace(/^\uFEFF/, ''), { merge: true, lineCounter });
-  const [error] = document.errors;
-  if (error) {
-    const { line, col } = lineCounter.linePos(error.pos[0]);
-    throw new AppError('invalid', `${input.filename}:${line}:${col}: ${error.message.split('\n')[0]}`);
+/** Loads files that share a directory, and merges each into the previous ones. */
+function loadProject(files: readonly ComposeText[], shared: Loading): YamlMapping {
+  let project: YamlMapping = {};
+  for (const { text, filename } of files) {
+    const loading = { ...shared, filename };
+    const { include, ...top } = parsed(text, loading);
+    const services = mappingOf(top['services']);
+    const whole = Object.entries(services).map(([name, service]) => {
+      if (!isYamlMapping(service)) throw invalid(loading, `service "${name}" is not a mapping`);
+      return [name, extended(service, services, loading)];
+    });
+    for (const entry of [include ?? []].flat()) project = mergeCompose(project, included(entry, loading));
+    const own = { ...top, ...rebasedFiles(top, loading), services: Object.fromEntries(whole) };
+    project = withoutMergeTags(mergeCompose(project, own));
   }
-  let value: unknown;
+  return project;
+}
+
+function rebasedFiles(top: YamlMapping, { directory }: Loading): YamlMapping {
+  const rebased = (item: unknown): unknown => {
+    const file = scalarString(mappingOf(item)['file']);
+    return file === undefined ? item : { ...mappingOf(item), file: composePathIn(directory, file) };
+  };
+  const section = (key: string): YamlMapping =>
+    Object.fromEntries(Object.entries(mappingOf(top[key])).map(([name, item]) => [name, rebased(item)]));
+  return { configs: section('configs'), secrets: section('secrets') };
+}
+
+/** Loads one entry of `include`. It has its own directory and `.env`, whose variables the project's override. */
+function included(entry: unknown, loading: Loading): YamlMapping {
+  if (loading.depth > maxExtends) throw invalid(loading, 'files include one another in a circle');
+  const options = isYamlMapping(entry) ? entry : { path: entry };
+  const paths = (key: string): string[] =>
+    stringList(options[key]).map((path) => composePathIn(loading.directory, path));
+  const files = paths('path').map((path) => ({ filename: path, text: read(path, 'include', loading) }));
+  const directory = paths('project_directory')[0] ?? posix.dirname(files[0]?.filename ?? '.');
+  const envFiles = options['env_file'] === undefined ? [composePathIn(directory, '.env')] : paths('env_file');
+  const own = envFiles.flatMap((path) => {
+    const text = read(path, options['env_file'] === undefined ? undefined : 'include', loading);
+    return Object.entries(parseEnvFile(text, path, loading.scope.values));
+  });
+  const scope = { ...loading.scope, values: { ...Object.fromEntries(own), ...loading.scope.values } };
+  const { name: _, ...project } = loadProject(files, {
+    ...loading,
+    scope,
+    directory,
+    depth: loading.depth + 1,
+    files: new Map(),
+  });
+  return project;
+}
+
+/** Reads a file that the key `by` names. Without `by`, the file is optional. */
+function read(path: string, by: string | undefined, loading: Loading): string {
+  let text: string;
   try {
-    value = document.toJS({ maxAliasCount });
+    text = loading.readFile(path);
   } catch (cause) {
-    throw wrong(input, AppError.from(cause).message);
+    const { code, message } = AppError.from(cause);
+    if (by === undefined && code === 'not-found') return '';
+    throw invalid(loading, `"${by ?? 'include'}" names ${path}, which cannot be read: ${message}`);
   }
-  if (!isYamlMapping(value)) throw wrong(input, 'not a Compose file: there is no "services" mapping');
-  // Variables are interpolated in values, never in keys.
-  return copied(input, { value, charge }, (text) => interpolate(text, input.scope));
+  // Reading costs even if the file has only comments.
+  loading.charge(text.length + 1_024);
+  return text;
+}
+
+/** Parses a file and interpolates its values. Keys are never interpolated. */
+function parsed(text: string, loading: Loading): YamlMapping {
+  return copied(parseComposeYaml(text, loading.filename), loading, (each) =>
+    interpolate(each, loading.scope),
+  );
 }
 
 /** Returns a deep copy with each string changed, and charges for its size: aliases share what a copy repeats. */
 function copied(
-  input: ComposeInput,
-  { value, charge }: { readonly value: YamlMapping; readonly charge: Expansion['charge'] },
+  value: YamlMapping,
+  loading: Loading,
   change: (text: string) => string = (text) => text,
 ): YamlMapping {
+  const { charge } = loading;
   const copy = (item: unknown): unknown => {
     charge(sizePerValue);
     if (typeof item === 'string') {
@@ -146,65 +214,35 @@ function copied(
   try {
     return copy(value) as YamlMapping;
   } catch (cause) {
-    throw wrong(
-      input,
+    throw invalid(
+      loading,
       cause instanceof RangeError ? 'an alias refers to itself' : AppError.from(cause).message,
     );
   }
 }
 
-function extended(
-  service: YamlMapping,
-  of: {
-    readonly input: ComposeInput;
-    readonly services: YamlMapping;
-    readonly depth: number;
-    readonly expansion: Expansion;
-  },
-): YamlMapping {
-  const { extends: base, ...own } = service;
-  if (base === undefined) return service;
-  const { input, services, depth, expansion } = of;
-  if (depth > maxExtends) throw wrong(input, 'services extend one another in a circle');
+/** Resolves the `extends` and the relative paths of one of the `services` of a file. */
+function extended(service: YamlMapping, services: YamlMapping, loading: Loading): YamlMapping {
+  const { extends: base, ...rest } = service;
+  const own = rebaseService(rest, loading.directory);
+  if (base === undefined) return own;
+  if (loading.depth > maxExtends) throw invalid(loading, 'services extend one another in a circle');
   const name = scalarString(base) ?? scalarString(mappingOf(base)['service']) ?? '';
-  const file = scalarString(mappingOf(base)['file']);
-  const there = file === undefined ? services : servicesIn(file, of);
+  const given = scalarString(mappingOf(base)['file']);
+  const file = given === undefined ? undefined : composePathIn(loading.directory, given);
+  const there = file === undefined ? services : servicesIn(file, loading);
   const found = Object.hasOwn(there, name) ? there[name] : undefined;
   if (!isYamlMapping(found))
-    throw wrong(input, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
-  // `depends_on` is not inherited.
-  const { depends_on: _, ...inherited } = extended(found, { ...of, services: there, depth: depth + 1 });
-  return merged(copied(input, { value: inherited, charge: expansion.charge }), own);
+    throw invalid(loading, `there is no service "${name}" to extend${file ? ` in ${file}` : ''}`);
+  const directory = file === undefined ? loading.directory : posix.dirname(file);
+  const inherited = extended(found, there, { ...loading, directory, depth: loading.depth + 1 });
+  return mergeCompose(copied(inherited, loading), own, ['services', name]);
 }
 
-function servicesIn(
-  file: string,
-  { input, expansion }: { readonly input: ComposeInput; readonly expansion: Expansion },
-): YamlMapping {
-  const services = expansion.files.get(file) ?? mappingOf(parsed(other(input, file), expansion)['services']);
-  expansion.files.set(file, services);
+function servicesIn(file: string, loading: Loading): YamlMapping {
+  const services =
+    loading.files.get(file) ??
+    mappingOf(parsed(read(file, 'extends', loading), { ...loading, filename: file })['services']);
+  loading.files.set(file, services);
   return services;
 }
-
-function other(input: ComposeInput, file: string): ComposeInput {
-  try {
-    return { ...input, filename: file, text: input.readFile(file) };
-  } catch (cause) {
-    throw wrong(input, `"extends" names ${file}, which cannot be read: ${AppError.from(cause).message}`);
-  }
-}
-
-/** Merges mappings, appends lists, and replaces anything else. */
-function merged(base: YamlMapping, own: YamlMapping): YamlMapping {
-  const out: Record<string, unknown> = { ...base };
-  for (const [key, value] of Object.entries(own)) {
-    const before = out[key];
-    if (isYamlMapping(before) && isYamlMapping(value)) out[key] = merged(before, value);
-    else if (Array.isArray(before) && Array.isArray(value) && !replaced.has(key))
-      out[key] = [...before, ...value];
-    else out[key] = value;
-  }
-  return out;
-}
-
-const replaced: ReadonlySet<string> = new Set(['command', 'entrypoint', 'test']);

@@ -3,48 +3,84 @@
 
 import { AppError } from '#base';
 import { attribute, type HclNode } from './hcl.ts';
-import { isSecretVariable } from './secrets.ts';
+import { containsCredential, isSecretVariable } from './secrets.ts';
 import type { ServiceContext } from './service-context.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from './values.ts';
 
 /** The names that a template with `env = true` can set. */
 const templateEnvName = /^[A-Za-z_][\w./]*$/;
+/** An option whose value, the next argument, is a secret. */
+const secretOption = /^--?[\w.-]{0,64}(pass(word|wd)?|secret|token|(api|access)[_-]?key|masterauth)$/i;
+/** Secrets of fewer characters are not searched for in other values, where they would match by chance. */
+const minSearchedLength = 4;
 
 /** The environment of one Compose service's task. */
 export class ServiceEnvironment {
   readonly #context: ServiceContext;
   readonly #plain = new Map<string, string>();
   readonly #secret = new Map<string, string>();
+  /** The secrets to search for, longest first. */
+  readonly #known: readonly (readonly [name: string, value: string])[];
 
   constructor(service: YamlMapping, context: ServiceContext) {
     this.#context = context;
-    const interpolated = [...context.secretVariables.values()];
-    for (const [name, value] of variablesOf(service, context)) {
-      const isSecret = isSecretVariable(name, value) || interpolated.some((each) => value.includes(each));
+    const variables = serviceVariables(service, context);
+    const own = [...variables].filter(([name, value]) => /^\w+$/.test(name) && isSecretVariable(name, value));
+    const searched = ([, value]: readonly [string, string]): boolean => value.length >= minSearchedLength;
+    const interpolated = [...context.secretVariables].filter(searched);
+    this.#known = [...own.filter(searched), ...interpolated].sort(([, a], [, b]) => b.length - a.length);
+    for (const [name, value] of variables) {
+      const isSecret = isSecretVariable(name, value) || interpolated.some(([, each]) => value.includes(each));
       if (isSecret && !templateEnvName.test(name))
         throw new AppError(
           'invalid',
           `the variable ${name} looks like a secret, but a template cannot set that name: rename it, or use Compose "secrets"`,
         );
-      (isSecret ? this.#secret : this.#plain).set(name, value);
+      // The client would replace ${NAME} in `env`, but not in a template's values.
+      const isVerbatim = /\$\{[\w.-]+\}/.test(value) && templateEnvName.test(name);
+      (isSecret || isVerbatim ? this.#secret : this.#plain).set(name, value);
     }
   }
 
-  /** Replaces the secrets in a command's arguments with variables, which the client expands when the task starts. */
-  conceal(words: readonly string[]): string[] {
-    const secrets = [...this.#context.secretVariables].sort(([, a], [, b]) => b.length - a.length);
-    const replace = (text: string, from: number): string => {
-      const at = secrets.findIndex(([, value], index) => index >= from && text.includes(value));
-      const [name, value] = secrets[at] ?? [];
-      if (name === undefined || value === undefined) return text;
-      const variable = this.#secret.get(name) === value ? name : `COMPOSE_${name}`;
-      this.#secret.set(variable, value);
-      return text
-        .split(value)
-        .map((part) => replace(part, at + 1))
-        .join(`\${${variable}}`);
-    };
-    return words.map((word) => replace(word, 0));
+  /**
+   * Replaces the secrets in a command's arguments with variables, which the client expands. `escapes` keeps it from
+   * expanding any other `${NAME}`; only a driver's `config` has that escape.
+   */
+  conceal(words: readonly string[], { escapes = true } = {}): string[] {
+    return words.map((word, at) => {
+      const followsOption = secretOption.test(words[at - 1] ?? '') && !/^(-|\$|$)/.test(word);
+      return this.#concealed(word, followsOption, escapes);
+    });
+  }
+
+  /** Replaces the secrets in the values of a map, such as labels, with variables. */
+  concealValues(map: Readonly<Record<string, string>>): Record<string, string> {
+    return Object.fromEntries(
+      Object.entries(map).map(([name, value]) => [
+        name,
+        this.#concealed(value, isSecretVariable(name.replace(/\W/g, '_'), value), true),
+      ]),
+    );
+  }
+
+  #concealed(text: string, isSecret: boolean, escapes: boolean): string {
+    const [name, value] = this.#known.find(([, each]) => text.includes(each)) ?? [];
+    const rest = value === undefined ? text : text.replaceAll(value, '$');
+    const hasMore = containsCredential(rest) || this.#known.some(([, each]) => rest.includes(each));
+    if (name !== undefined && value !== undefined && !hasMore && !text.replaceAll(value, '').includes('$')) {
+      const variable = this.#secret.get(name) === value ? name : this.#add(`COMPOSE_${name}`, value);
+      return text.replaceAll(value, () => `\${${variable}}`);
+    }
+    if (isSecret || hasMore || value !== undefined) return `\${${this.#add('COMPOSE_SECRET', text)}}`;
+    return escapes ? text.replaceAll('${', () => '$${') : text;
+  }
+
+  /** Adds a secret variable and returns its name, which starts with `base`. */
+  #add(base: string, value: string): string {
+    let name = base;
+    for (let count = 2; (this.#secret.get(name) ?? value) !== value; count++) name = `${base}_${count}`;
+    this.#secret.set(name, value);
+    return name;
   }
 
   /** Returns the task's `env` and the template for its secrets. Call it after `conceal`. */
@@ -60,19 +96,26 @@ export class ServiceEnvironment {
   }
 }
 
-function variablesOf(service: YamlMapping, context: ServiceContext): Map<string, string> {
+/** Returns the variables of a Compose service: those of its `env_file`, overridden by its `environment`. */
+export function serviceVariables(
+  service: YamlMapping,
+  context: Pick<ServiceContext, 'envFile' | 'variable' | 'remark'>,
+): Map<string, string> {
   const values = new Map<string, string>();
   for (const entry of [service['env_file'] ?? []].flat()) {
     const path = scalarString(entry) ?? scalarString(mappingOf(entry)['path']) ?? '';
     const isOptional = scalarString(mappingOf(entry)['required']) === 'false';
-    const read = context.envFile(path);
+    const read = context.envFile(path, mappingOf(entry)['format'] === 'raw');
     if (!read && !isOptional) throw new AppError('invalid', `its env_file ${path} does not exist`);
     for (const [name, value] of Object.entries(read ?? {})) values.set(name, value);
   }
   for (const [name, given] of Object.entries(keyValuePairs(service['environment']))) {
     const value = given ?? context.variable(name);
-    if (value === undefined) context.remark(`its variable ${name} has no value here and is left out`);
-    else values.set(name, value);
+    if (value !== undefined) values.set(name, value);
+    else {
+      values.delete(name);
+      context.remark(`its variable ${name} has no value here and is left out`);
+    }
   }
   return values;
 }

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's volumes, bind mounts, configs and secrets.
 
-import { AppError, shellQuote } from '#base';
+import { AppError } from '#base';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { containsCredential } from './secrets.ts';
-import type { ServiceContext } from './service-context.ts';
+import type { ComposeService, ServiceContext } from './service-context.ts';
 import {
   type ComposeMount,
+  fileMode,
   isYamlMapping,
   isYamlTrue,
   mappingOf,
   scalarString,
+  stringList,
   stringMap,
   tmpfsMounts,
   volumeMounts,
@@ -30,35 +32,93 @@ interface Mounts {
   readonly context: ServiceContext;
   readonly binds: string[];
   readonly blocks: HclNode[];
+  /** Blocks of the task: templates and volume mounts. */
   readonly templates: HclNode[];
 }
 
 /** Converts a Compose service's volumes, configs and secrets into mounts and templates. */
-export function mountedFiles(service: YamlMapping, context: ServiceContext): MountedFiles {
+export function mountedFiles(service: ComposeService, context: ServiceContext): MountedFiles {
+  const { section } = service;
   const mounts: Mounts = { context, binds: [], blocks: [], templates: [] };
-  for (const mount of [...volumeMounts(service['volumes']), ...tmpfsMounts(service['tmpfs'])]) {
-    const carried = mount.type === 'bind' ? bindOptions : mount.type === 'volume' ? /^nocopy$/ : /^$/;
-    for (const option of mount.options.filter((each) => !carried.test(each)))
+  for (const mount of mountsOf(service, context)) {
+    for (const option of mount.options.filter((each) => !carriedOptions[mount.type].test(each)))
       context.remark(`the option "${option}" of ${mount.target} is left out`);
     if (mount.type === 'bind') addBind(mount, mounts);
+    else if (isHostVolume(mount, context)) mounts.templates.push(hostVolumeMount(mount, context));
     else mounts.blocks.push(mountBlock(mount, context));
   }
-  for (const { source, target } of references(service['configs']))
-    addConfig(source, target ?? `/${source}`, mounts);
-  for (const { source, target } of references(service['secrets']))
-    addSecret(source, target?.startsWith('/') ? target : `/run/secrets/${target ?? source}`, mounts);
+  for (const { source, target, options } of references(section['configs']))
+    addConfig(source, { path: target ?? `/${source}`, options }, mounts);
+  for (const { source, target, options } of references(section['secrets']))
+    addSecret(
+      source,
+      { path: target?.startsWith('/') ? target : `/run/secrets/${target ?? source}`, options },
+      mounts,
+    );
   return { config: [...attribute('volumes', mounts.binds), ...mounts.blocks], task: mounts.templates };
 }
 
 const bindOptions = /^(z|Z|r?(shared|slave|private))$/;
+const carriedOptions = { bind: bindOptions, volume: /^nocopy$/, tmpfs: /^mode=[0-7]+$/ };
+/** Paths that every machine has, and that hold no data of the stack. */
+const systemPath =
+  /^\/((etc\/(localtime|timezone|machine-id|os-release))?$|(proc|sys|dev|run|var\/run|lib\/modules)(\/|$))/;
+
+/** Returns a service's mounts, one per target: its existing anonymous volumes, those of `volumes_from`, and its own. */
+function mountsOf({ name, section }: ComposeService, context: ServiceContext): ComposeMount[] {
+  const borrowed = stringList(section['volumes_from']).flatMap((entry) => {
+    const [other = '', mode] = entry.replace(/^service:/, '').split(':');
+    if (!Object.hasOwn(context.file.services, other))
+      throw new AppError(
+        'invalid',
+        `"volumes_from" ${entry} is not a service of this file: name its volumes instead`,
+      );
+    context.remark(`"volumes_from" shares only the named volumes and paths that ${other} lists`);
+    return volumeMounts(context.file.services[other]?.['volumes'])
+      .filter(({ source }) => source !== '')
+      .map((mount) => ({ ...mount, readOnly: mount.readOnly || mode === 'ro' }));
+  });
+  const all = [...borrowed, ...volumeMounts(section['volumes']), ...tmpfsMounts(section['tmpfs'])];
+  const byTarget = new Map(all.map((mount) => [mount.target.replace(/(?<=.)\/$/, ''), mount]));
+  for (const { service, name: source, target } of context.anonymousVolumes ?? []) {
+    const declared = byTarget.get(target) ?? {
+      type: 'volume',
+      source: '',
+      target,
+      readOnly: false,
+      options: [],
+    };
+    if (service === name && declared.type === 'volume' && declared.source === '')
+      byTarget.set(target, { ...declared, source });
+  }
+  return [...byTarget.values()];
+}
+
+/** Where a config or secret is mounted. `options` is its reference, which may set `mode`, `uid` and `gid`. */
+interface FileTarget {
+  readonly path: string;
+  readonly options: YamlMapping;
+}
 
 /** Reads references in the short (name) or long (source and target) syntax. */
-function references(value: unknown): { readonly source: string; readonly target: string | undefined }[] {
-  const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
-  return list.map((item) => ({
+function references(
+  value: unknown,
+): { readonly source: string; readonly target: string | undefined; readonly options: YamlMapping }[] {
+  return [value ?? []].flat().map((item) => ({
     source: scalarString(item) ?? scalarString(mappingOf(item)['source']) ?? '',
-    target: isYamlMapping(item) ? scalarString(item['target']) : undefined,
+    target: scalarString(mappingOf(item)['target']),
+    options: mappingOf(item),
   }));
+}
+
+/** Returns the attributes of a template for the `mode`, `uid` and `gid` of a config or secret. */
+function ownership({ mode, uid, gid }: YamlMapping): HclNode[] {
+  const id = (value: unknown): number | undefined => (scalarString(value) ? Number(value) : undefined);
+  return [
+    ...attribute('perms', fileMode(mode)?.toString(8).padStart(4, '0')),
+    ...attribute('uid', id(uid)),
+    ...attribute('gid', id(gid)),
+  ];
 }
 
 /** Mounts a file of the task's directory at `target`, and returns an unused path for it. */
@@ -69,24 +129,23 @@ function mountTaskFile(directory: 'local' | 'secrets', target: string, { binds }
   return path;
 }
 
-function embed(target: string, file: { readonly text: string; readonly mode: number }, mounts: Mounts): void {
-  const { text, mode } = file;
+function embed({ path, options }: FileTarget, text: string, mounts: Mounts): void {
   // Keep literal `{{` from being evaluated.
   const delimiters = text.includes('{{')
     ? [...attribute('left_delimiter', '[[[['), ...attribute('right_delimiter', ']]]]')]
     : [];
   const body: HclNode[] = [
-    ...attribute('destination', mountTaskFile('local', target, mounts)),
-    ...attribute('perms', mode === 0o644 ? undefined : mode.toString(8).padStart(4, '0')),
+    ...attribute('destination', mountTaskFile('local', path, mounts)),
+    ...ownership(options),
     ...delimiters,
     { kind: 'attribute', name: 'data', value: text },
   ];
   mounts.templates.push(block('template', [], body));
 }
 
-function mountItem(key: string, target: string, mounts: Mounts): void {
-  const destination = mountTaskFile('secrets', target, mounts);
-  mounts.templates.push(mounts.context.secrets.template(destination, `{{ .${key} }}`));
+function mountItem(key: string, { path, options }: FileTarget, mounts: Mounts): void {
+  const destination = mountTaskFile('secrets', path, mounts);
+  mounts.templates.push(mounts.context.secrets.template(destination, `{{ .${key} }}`, ownership(options)));
 }
 
 /** Embeds a small read-only file that everyone may read and that holds no secret. Anything else remains a bind mount. */
@@ -98,15 +157,17 @@ function addBind(
   const { context } = mounts;
   const { text, mode = 0 } = (readOnly ? context.localFile(source) : undefined) ?? {};
   const isPublic = (mode & 0o004) !== 0 && !/\.(key|env)$|htpasswd|secret|password|token/i.test(source);
-  if (text && isPublic && !containsCredential(text)) {
-    embed(target, { text, mode }, mounts);
-    context.remark(`${source} is now in the job: change it there`);
+  const isSystem = systemPath.test(source);
+  if (text && isPublic && !isSystem && !containsCredential(text)) {
+    embed({ path: target, options: mode === 0o644 ? {} : { mode } }, text, mounts);
+    context.remark(`${source} is copied into the job`);
     return;
   }
   const options = [...(readOnly ? ['ro'] : []), ...mount.options.filter((each) => bindOptions.test(each))];
   mounts.binds.push(
     [context.absolute(source), target, ...(options.length > 0 ? [options.join()] : [])].join(':'),
   );
+  if (isSystem) return;
   context.usesLocalData();
   context.remark(
     context.localFile(source)
@@ -115,14 +176,32 @@ function addBind(
   );
 }
 
-function addConfig(name: string, target: string, mounts: Mounts): void {
+function declarationOf(section: YamlMapping, name: string, key: string): YamlMapping {
+  if (Object.hasOwn(section, name)) return mappingOf(section[name]);
+  throw new AppError('invalid', `"${name}" is not defined in the top-level "${key}"`);
+}
+
+const isExternal = ({ external }: YamlMapping): boolean => isYamlTrue(external) || isYamlMapping(external);
+
+/** Adds an item whose value the user must supply, and returns its key. */
+function suppliedItem(name: string, variable: string, { secrets, remark, job }: ServiceContext): string {
+  const key = secrets.add(name, { variable });
+  remark(`${name} has no value here: it is the item ${key} of the variable nomad/jobs/${job}`);
+  return key;
+}
+
+function addConfig(name: string, target: FileTarget, mounts: Mounts): void {
   const { file, localFile, variable, secrets, secretVariables } = mounts.context;
-  const config = mappingOf(file.configs[name]);
+  const config = declarationOf(file.configs, name, 'configs');
+  if (isExternal(config)) {
+    mountItem(suppliedItem(name, name, mounts.context), target, mounts);
+    return;
+  }
   const path = scalarString(config['file']);
   if (path !== undefined) {
     if (!localFile(path))
       throw new AppError('invalid', `the config "${name}" is in ${path}, which does not exist`);
-    addBind({ source: path, target, readOnly: true, options: [] }, mounts);
+    addBind({ source: path, target: target.path, readOnly: true, options: [] }, mounts);
     return;
   }
   const content = scalarString(config['content']);
@@ -131,32 +210,74 @@ function addConfig(name: string, target: string, mounts: Mounts): void {
   const hasSecret =
     containsCredential(text) || [...secretVariables.values()].some((each) => text.includes(each));
   if (content === undefined || hasSecret) mountItem(secrets.add(name, { value: text }), target, mounts);
-  else embed(target, { text, mode: 0o644 }, mounts);
+  else embed(target, text, mounts);
 }
 
-function addSecret(name: string, target: string, mounts: Mounts): void {
-  const { file, localFile, absolute, variable, secrets, remark } = mounts.context;
-  const secret = mappingOf(file.secrets[name]);
-  const path = scalarString(secret['file']);
+function addSecret(name: string, target: FileTarget, mounts: Mounts): void {
+  const { file, localFile, absolute, variable, secrets } = mounts.context;
+  const secret = declarationOf(file.secrets, name, 'secrets');
+  const path = isExternal(secret) ? undefined : scalarString(secret['file']);
   if (path === undefined) {
     const from = scalarString(secret['environment']) ?? '';
+    if (from === '' && !isExternal(secret))
+      throw new AppError(
+        'invalid',
+        `the secret "${name}" needs a "file", an "environment" or "external: true"`,
+      );
     const value = variable(from);
-    if (value === undefined) remark(`the secret ${name} has no value here: supply it to "serai var put"`);
-    mountItem(secrets.add(name, value === undefined ? { variable: from } : { value }), target, mounts);
+    const key = value === undefined ? suppliedItem(name, from, mounts.context) : secrets.add(name, { value });
+    mountItem(key, target, mounts);
     return;
   }
   const found = localFile(path);
   // A variable holds only short text.
   if (found && found.text === undefined)
-    addBind({ source: path, target, readOnly: true, options: [] }, mounts);
-  else mountItem(secrets.add(name, { file: absolute(path) }), target, mounts);
+    addBind({ source: path, target: target.path, readOnly: true, options: [] }, mounts);
+  // Compose ignores the mode and owner of a secret that is a file.
+  else mountItem(secrets.add(name, { file: absolute(path) }), { ...target, options: {} }, mounts);
 }
+
+/** Whether a mount is a named volume that the project owns, and that a dynamic host volume replaces. */
+function isHostVolume({ type, source }: ComposeMount, { volumes, file }: ServiceContext): boolean {
+  if (volumes !== 'host' || type !== 'volume' || !Object.hasOwn(file.volumes, source)) return false;
+  const declared = mappingOf(file.volumes[source]);
+  const isLocal = (declared['driver'] ?? 'local') === 'local' && !declared['driver_opts'];
+  return isLocal && !isExternal(declared);
+}
+
+function hostVolumeMount({ source, target, readOnly }: ComposeMount, context: ServiceContext): HclNode {
+  if (!/^[\w.-]+$/.test(source))
+    throw new AppError('invalid', `${JSON.stringify(source)} is not a valid volume name`);
+  // Its volumes could be mistaken for those of another project.
+  if (context.job.includes('--'))
+    throw new AppError(
+      'invalid',
+      `a project with host volumes cannot have "--" in its name: rename ${context.job}`,
+    );
+  const name = `${hostVolumePrefix(context.namespace ?? 'default', context.job)}${source}`;
+  context.groupVolumes.set(source, name);
+  context.remark(`${source} is the host volume ${name}, which starts without the image's files at ${target}`);
+  return block(
+    'volume_mount',
+    [],
+    [
+      ...attribute('volume', source),
+      ...attribute('destination', target),
+      ...attribute('read_only', readOnly ? true : undefined),
+    ],
+  );
+}
+
+/** Returns how the names of a Compose stack's dynamic host volumes begin. Names are unique per node, not per namespace. */
+export const hostVolumePrefix = (namespace: string, job: string): string => `${namespace}--${job}--`;
 
 function mountBlock(mount: ComposeMount, context: ServiceContext): HclNode {
   const { type, source, target, readOnly, size } = mount;
   if (type === 'volume' && source === '')
     context.remark(`the anonymous volume at ${target} starts empty: name it to keep its data`);
-  const named = type === 'volume' && source !== '' ? namedVolume(source, context) : undefined;
+  const named = type === 'volume' && source !== '' ? namedVolume(source, target, context) : undefined;
+  const mode = type === 'tmpfs' ? mount.options.find((each) => carriedOptions.tmpfs.test(each)) : undefined;
+  const tmpfs = [...attribute('size', size), ...attribute('mode', fileMode(mode?.slice('mode='.length)))];
   const options = [
     ...attribute('no_copy', mount.options.includes('nocopy') ? true : undefined),
     ...(named?.options ?? []),
@@ -169,7 +290,7 @@ function mountBlock(mount: ComposeMount, context: ServiceContext): HclNode {
       ...attribute('source', named?.source),
       ...attribute('target', target),
       ...attribute('readonly', readOnly ? true : undefined),
-      ...(size === undefined ? [] : [block('tmpfs_options', [], attribute('size', size))]),
+      ...(tmpfs.length === 0 ? [] : [block('tmpfs_options', [], tmpfs)]),
       ...(options.length === 0 ? [] : [block('volume_options', [], options)]),
     ],
   );
@@ -178,22 +299,30 @@ function mountBlock(mount: ComposeMount, context: ServiceContext): HclNode {
 /** Resolves a named volume to the Docker volume that Compose uses, which holds its data. */
 function namedVolume(
   name: string,
-  { file, project, before, remark, usesLocalData }: ServiceContext,
+  target: string,
+  { file, project, requiredVolumes, anonymousVolumes, remark, usesLocalData }: ServiceContext,
 ): { readonly source: string; readonly options: readonly HclNode[] } {
-  const declared = mappingOf(file.volumes[name]);
-  const { external } = declared;
-  const isExternal = isYamlTrue(external) || isYamlMapping(external);
-  const source =
-    scalarString(declared['name'] ?? mappingOf(external)['name']) ??
-    (isExternal ? name : `${project}_${name}`);
   usesLocalData();
+  if (anonymousVolumes?.some((each) => each.name === name)) {
+    remark(
+      `${target} stays on the anonymous volume ${name}: declare it as an external volume, so that it is not forgotten`,
+    );
+    requiredVolumes.add(name);
+    return { source: name, options: [] };
+  }
+  const declared = declarationOf(file.volumes, name, 'volumes');
+  const source =
+    scalarString(declared['name'] ?? mappingOf(declared['external'])['name']) ??
+    (isExternal(declared) ? name : `${project}_${name}`);
   remark(`${name} is the Docker volume ${source}, with the data that it has on this machine`);
   const options = stringMap(declared['driver_opts']);
-  const hasSecret = Object.entries(options).some(([key, value]) => containsCredential(`${key}=${value}`));
+  const hasSecret = Object.entries(options).some(([key, value]) =>
+    containsCredential(`${key}=${value}`.replaceAll('$', 'S')),
+  );
   if (hasSecret) remark(`the "driver_opts" of ${name} hold a secret and are left out: the volume must exist`);
-  if (isExternal || hasSecret) {
+  if (isExternal(declared) || hasSecret) {
     // Docker would create a missing volume empty.
-    before(`docker volume inspect ${shellQuote(source)} >/dev/null`);
+    requiredVolumes.add(source);
     return { source, options: [] };
   }
   const driver = [...attribute('name', scalarString(declared['driver'])), ...attribute('options', options)];

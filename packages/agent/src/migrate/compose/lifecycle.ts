@@ -11,13 +11,17 @@ export function composeRestart(service: YamlMapping): {
 } {
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
   const [how = '', attempts] = (scalarString(service['restart'] ?? policy['condition']) ?? '').split(':');
-  if (how === '') return { kind: undefined, attempts };
-  if (how === 'on-failure') return { kind: how, attempts: attempts ?? scalarString(policy['max_attempts']) };
+  if (how === '') {
+    const isJob = scalarString(mappingOf(service['deploy'])['mode'])?.endsWith('-job');
+    return { kind: isJob ? 'on-failure' : undefined, attempts: scalarString(policy['max_attempts']) };
+  }
+  if (how === 'on-failure' || (how === 'any' && policy['max_attempts'] !== undefined))
+    return { kind: 'on-failure', attempts: attempts ?? scalarString(policy['max_attempts']) };
   return { kind: ['no', 'none', 'false'].includes(how) ? 'never' : 'always', attempts };
 }
 
-/** Returns a service's `depends_on` entries with their conditions. */
-const needsOf = ({
+/** Returns a Compose service's `depends_on` entries with their conditions. */
+export const dependenciesOf = ({
   depends_on: needs,
 }: YamlMapping): readonly (readonly [name: string, condition: string])[] =>
   isYamlMapping(needs)
@@ -27,10 +31,12 @@ const needsOf = ({
 /** Returns the services that may run once: Compose lets them exit, and they serve no port. */
 function oneOffsOf(group: readonly ComposeService[]): string[] {
   const othersRestart = group.some(({ section }) => composeRestart(section).kind === 'always');
-  return group.flatMap(({ name, section, ports }) => {
-    const { kind } = composeRestart(section);
+  const needed = new Set(group.flatMap(({ raw }) => dependenciesOf(raw).map(([name]) => name)));
+  return group.flatMap(({ name, raw, listens, routes }) => {
+    const { kind } = composeRestart(raw);
     const mayExit = kind === undefined ? othersRestart : kind !== 'always';
-    return mayExit && ports.length === 0 && !section['healthcheck'] ? [name] : [];
+    const serves = listens.length > 0 || routes?.length || raw['healthcheck'] || needed.has(name);
+    return mayExit && !serves ? [name] : [];
   });
 }
 
@@ -38,18 +44,19 @@ function oneOffsOf(group: readonly ComposeService[]): string[] {
 export function composeLifecycles(
   group: readonly ComposeService[],
   remarks: string[],
+  isBatch: boolean,
 ): ReadonlyMap<string, ComposeLifecycle> {
   const found = new Map<string, ComposeLifecycle>();
   const here = new Set(group.map(({ name }) => name));
   const all = group.flatMap(({ name, section }) =>
-    needsOf(section).map(([other, condition]) => ({ name, other, condition })),
+    dependenciesOf(section).map(([other, condition]) => ({ name, other, condition })),
   );
   for (const { name, other, condition } of all)
     if (!here.has(other)) remarks.push(`${name}: does not wait for ${other}, which is not in its group`);
     else if (condition === 'service_completed_successfully') found.set(other, 'first');
     else if (condition === 'service_healthy')
       remarks.push(`${name}: starts once ${other} runs, not once it is healthy; it has to try again`);
-  const oneOffs = oneOffsOf(group).filter((name) => !found.has(name));
+  const oneOffs = (isBatch ? [] : oneOffsOf(group)).filter((name) => !found.has(name));
   // A group needs at least one main task.
   if (found.size + oneOffs.length < group.length)
     for (const name of oneOffs) {
@@ -71,7 +78,7 @@ export function composeLifecycles(
     ({ name, section }) =>
       composeRestart(section).kind !== 'always' && (found.get(name) ?? 'beside') === 'beside',
   );
-  if (restarted.length > 0)
+  if (restarted.length > 0 && !isBatch)
     remarks.push(
       `${restarted.map(({ name }) => name).join(', ')}: expected to keep running, so even a clean exit restarts the task or replaces its group. For work that ends, use a batch job or a poststart task`,
     );

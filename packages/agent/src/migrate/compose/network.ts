@@ -59,25 +59,29 @@ export function applyComposeNetworks(
   });
 }
 
-/** Returns the names by which a Compose service reaches the others of its group, including the aliases of `links`. */
-export function peerNames(
-  service: ComposeService,
-  group: readonly ComposeService[],
-  remarks: string[],
-): string[] {
-  const names = group.flatMap((peer) => {
-    const { networks, container_name: container, hostname } = peer.section;
-    const aliases = Object.values(mappingOf(networks)).flatMap((each) =>
-      stringList(mappingOf(each)['aliases']),
-    );
-    return peer === service ? [] : [peer.name, ...stringList([container, hostname]), ...aliases];
+/** Whether two Compose services are on a common network, so that one may reach the other. */
+export function sharesComposeNetwork(a: ComposeService, b: ComposeService): boolean {
+  const names = networkNames(a.raw);
+  // A service in the network of another can be on any of them.
+  if ([a, b].some(({ raw }) => networkOwnerOf(raw) !== undefined)) return true;
+  return networkNames(b.raw).some((name) => names.includes(name));
+}
+
+/** Returns the names by which `caller` reaches a Compose service, including the aliases of the caller's `links`. */
+export function hostNamesOf({ name, section }: ComposeService, caller: ComposeService): string[] {
+  const { networks, container_name: container, hostname } = section;
+  const aliases = Object.values(mappingOf(networks)).flatMap((each) =>
+    stringList(mappingOf(each)['aliases']),
+  );
+  const links = stringList(caller.section['links']).flatMap((link) => {
+    const [target, alias] = link.split(':');
+    return target === name && alias ? [alias] : [];
   });
-  for (const link of stringList(service.section['links'])) {
-    const [target = '', alias = target] = link.split(':');
-    if (group.some(({ name }) => name === target)) names.push(alias);
-    else remarks.push(`${service.name}: "links" to ${link} is left out, since it is in another group`);
-  }
-  return [...new Set(names)];
+  // The group's host name resolves to its own address.
+  const own = name === caller.name ? [] : [hostname];
+  return [...new Set([name, ...stringList([container, ...own]), ...aliases, ...links])].filter(
+    (each) => /^[^\s:=]+$/.test(each) && (name !== caller.name || each !== hostname),
+  );
 }
 
 /** The `network` block of a group of Compose services. */
@@ -178,4 +182,18 @@ function portsOf(
 /** Returns the name of the Compose service whose network a service joins with `network_mode: service:NAME`. */
 export function networkOwnerOf({ network_mode: mode }: YamlMapping): string | undefined {
   return /^service:(.+)$/.exec(scalarString(mode) ?? '')?.[1];
+}
+
+/** Rewrites `network_mode: container:NAME` to `service:…` where NAME is the `container_name` of a Compose service. */
+export function withNetworkOwners(services: ComposeFile['services']): ComposeFile['services'] {
+  const entries = Object.entries(services);
+  const owners = new Map(
+    entries.map(([name, service]) => [`container:${scalarString(service['container_name'])}`, name]),
+  );
+  return Object.fromEntries(
+    entries.map(([name, service]) => {
+      const owner = owners.get(scalarString(service['network_mode']) ?? '');
+      return [name, owner === undefined ? service : { ...service, network_mode: `service:${owner}` }];
+    }),
+  );
 }

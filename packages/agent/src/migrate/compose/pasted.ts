@@ -77,10 +77,10 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
       variable: (variable) => (Object.hasOwn(values, variable) ? values[variable] : undefined),
     },
   });
-  if (hostname === '' && stack.hcl.includes('${attr.unique.hostname}'))
+  if (hostname === '' && stack.usesLocalData)
     throw new AppError('invalid', 'it has volumes: enter the host name of the node that keeps them');
-  const unset = stack.before.flatMap((command) =>
-    [...command.matchAll(/\$\{(\w+):\?/g)].map(([, variable]) => variable),
+  const unset = [...stack.secretItems].flatMap(([key, item]) =>
+    'variable' in item ? [item.variable || key] : [],
   );
   if (unset.length > 0) throw new AppError('invalid', `set these secrets in .env: ${unset.join(', ')}`);
   const notes = [

@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// The name of a Compose project and the files that it refers to.
+// Reads a Compose project from disk: its files, its `.env`, and the files that its services name.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, resolve } from 'node:path';
+import { basename, delimiter, join, resolve } from 'node:path';
+import { AppError, decodeTextFile } from '#base';
 import { parseEnvFile } from './env-file.ts';
-import type { ComposeFileAccess } from './service-context.ts';
+import type { ComposeProjectFiles } from './service-context.ts';
 
 /** Maximum size in bytes of a file that a Compose import embeds in the job. Larger files are mounted instead. */
 const maxEmbeddedBytes = 64 * 1024;
+/** Maximum size in bytes of a Compose file or env file. Larger files are rejected. */
+export const maxComposeBytes = 4 * 1024 * 1024;
+
+const defaultNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+
+type Variables = Readonly<Record<string, string | undefined>>;
 
 /** Converts a Compose project name to a job name that is also valid in variable paths. */
 export function composeJobName(text: string): string {
@@ -21,11 +28,7 @@ export function composeJobName(text: string): string {
 }
 
 /** Returns the name that Compose gives a project: from COMPOSE_PROJECT_NAME, the file's `name`, or its directory. */
-export function composeProjectName(
-  nameInFile: string,
-  directory: string,
-  values: Readonly<Record<string, string | undefined>>,
-): string {
+export function composeProjectName(nameInFile: string, directory: string, values: Variables): string {
   const name = values['COMPOSE_PROJECT_NAME'] || nameInFile || basename(directory);
   return name
     .toLowerCase()
@@ -33,25 +36,51 @@ export function composeProjectName(
     .replace(/^[_-]+/, '');
 }
 
-/** Reads the variables of a Compose project from `envFile` or, if that is undefined, from its optional `.env`. */
-export function readProjectEnv(directory: string, envFile: string | undefined): Record<string, string> {
+/**
+ * Returns the Compose files that Compose reads in `directory` without `-f`: those in COMPOSE_FILE, or else the default
+ * file and its override file. @throws AppError `not-found`
+ */
+export function defaultComposeFiles(directory: string, variables: Variables): string[] {
+  const listed = variables['COMPOSE_FILE'];
+  if (listed) return listed.split(variables['COMPOSE_PATH_SEPARATOR'] || delimiter);
+  const exists = (name: string): boolean => existsSync(join(directory, name));
+  const name = defaultNames.find(exists);
+  if (name === undefined)
+    throw new AppError('not-found', `there is no compose.yaml in ${directory}: name the file with -file`);
+  const overrides = ['yml', 'yaml'].map((ending) => name.replace(/ya?ml$/, `override.${ending}`));
+  return [name, ...overrides.filter(exists).slice(0, 1)];
+}
+
+/** Returns a Compose project's variables: `env` over those in `envFile` or, without one, in its optional `.env`. */
+export function readProjectEnv(directory: string, envFile: string | undefined, env: Variables): Variables {
   const path = envFile ?? resolve(directory, '.env');
-  if (envFile === undefined && !existsSync(path)) return {};
-  return parseEnvFile(readFileSync(path, 'utf8'), path);
+  // A Python virtual environment is often a directory of this name.
+  if (envFile === undefined && !statSync(path, { throwIfNoEntry: false })?.isFile()) return env;
+  return { ...parseEnvFile(readText(path), path, env), ...env };
+}
+
+function readText(path: string): string {
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (!found) throw new AppError('not-found', `${path} does not exist`);
+  try {
+    if (found.size > maxComposeBytes) throw new Error(`it is larger than ${maxComposeBytes} bytes`);
+    return decodeTextFile(readFileSync(path));
+  } catch (cause) {
+    throw new AppError('invalid', `cannot read ${path}: ${AppError.from(cause).message}`, { cause });
+  }
 }
 
 /** Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. */
-export function projectFiles(
-  directory: string,
-  values: Readonly<Record<string, string | undefined>>,
-): ComposeFileAccess {
+export function projectFiles(directory: string, values: Variables): ComposeProjectFiles {
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
   return {
     absolute,
-    envFile: (path) =>
-      existsSync(absolute(path))
-        ? parseEnvFile(readFileSync(absolute(path), 'utf8'), path, values)
-        : undefined,
+    readFile: (path) => readText(absolute(path)),
+    envFile: (path, isRaw) => {
+      if (!existsSync(absolute(path))) return undefined;
+      const text = readText(absolute(path));
+      return isRaw ? rawVariables(text) : parseEnvFile(text, path, values);
+    },
     variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
     localFile: (path) => {
       if (!existsSync(absolute(path))) return undefined;
@@ -61,6 +90,12 @@ export function projectFiles(
       return { mode: found.mode & 0o777, text: isSmall ? readableText(absolute(path)) : undefined };
     },
   };
+}
+
+/** Parses an env file with `format: raw`, in which quotes and dollar signs are part of the value. */
+function rawVariables(text: string): Record<string, string> {
+  const lines = text.matchAll(/^[ \t]*([^\s#=]+)=(.*)$/gm);
+  return Object.fromEntries([...lines].map(([, name = '', value = '']) => [name, value]));
 }
 
 function readableText(path: string): string | undefined {

@@ -7,7 +7,7 @@ import { attribute, block, type HclNode } from './hcl.ts';
 const secretName =
   /PASS(WORD|WD|PHRASE)|(^|_)(PASS|PWD?|SALT)$|SECRET|TOKEN|PRIVATE|CREDENTIAL|KEY(_BASE)?$/i;
 const credential =
-  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@]+@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}\S|requirepass\s/i;
+  /PRIVATE KEY|:\/\/[^\s/:@]*:[^\s/@$][^\s/@]*@|(pass(word|wd)?|secret|token|(api|private|access)[_-]?key)["']?[ \t]{0,40}[:=][ \t]{0,40}["']?[^\s$"']|(requirepass|--password)[ \t]["']?[^\s$"']|\$(apr1|2[aby])\$/i;
 
 /** Whether text from a Compose project appears to contain a password, token or private key. */
 export const containsCredential = (text: string): boolean => credential.test(text);
@@ -15,23 +15,35 @@ export const containsCredential = (text: string): boolean => credential.test(tex
 /** Whether an environment variable of a Compose project appears to be a secret, by its name or value. */
 export function isSecretVariable(name: string, value: string): boolean {
   const isSetting = /^(|true|false|yes|no|0|1)$/i.test(value) || /_(FILE|PATH|DIR)$/i.test(name);
-  return containsCredential(value) || (secretName.test(name) && !isSetting);
+  return (
+    containsCredential(value) ||
+    /:\/\/[^\s/:@]*:[^\s/@]+@/.test(value) ||
+    (secretName.test(name) && !isSetting)
+  );
 }
 
-/** Where the value of a secret is: known now, in a file, or in a shell variable that the user must set. */
-type SecretSource = { readonly value: string } | { readonly file: string } | { readonly variable: string };
+/** Where the value of a Compose secret is: known now, in a file, or in a shell variable that the user must set. */
+export type ComposeSecretSource =
+  | { readonly value: string }
+  | { readonly file: string }
+  | { readonly variable: string };
 
 /** The items of the one variable that holds all secrets of an imported Compose file. */
 export class ComposeSecrets {
   readonly #path: string;
-  readonly #items = new Map<string, SecretSource>();
+  readonly #items = new Map<string, ComposeSecretSource>();
 
   constructor(job: string) {
     this.#path = `nomad/jobs/${job}`;
   }
 
+  /** The items by key. */
+  get items(): ReadonlyMap<string, ComposeSecretSource> {
+    return this.#items;
+  }
+
   /** Adds an item and returns its key, which is unique and valid as a field in a template. */
-  add(name: string, source: SecretSource): string {
+  add(name: string, source: ComposeSecretSource): string {
     // Names such as `Keys` are methods of a variable in templates.
     const base = name.replace(/\W/g, '_').replace(/^(?=\d|[A-Z][a-z]|$)/, '_');
     for (let count = 1; ; count++) {

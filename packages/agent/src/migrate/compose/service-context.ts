@@ -7,7 +7,8 @@ import type { PortMapping, YamlMapping } from './values.ts';
 
 /** Access to the local files and variables that a Compose file refers to. */
 export interface ComposeFileAccess {
-  readonly envFile: (path: string) => Readonly<Record<string, string>> | undefined;
+  /** Returns undefined if the file does not exist. A raw file has no quoting or interpolation. */
+  readonly envFile: (path: string, isRaw?: boolean) => Readonly<Record<string, string>> | undefined;
   /** Returns undefined if the path does not exist. `text` is set only for a small, readable text file. */
   readonly localFile: (
     path: string,
@@ -17,11 +18,47 @@ export interface ComposeFileAccess {
   readonly variable: (name: string) => string | undefined;
 }
 
+/** Access to a Compose project's files, including those that `extends` and `include` name. */
+export interface ComposeProjectFiles extends ComposeFileAccess {
+  /** @throws AppError, `not-found` if the file does not exist */
+  readonly readFile: (path: string) => string;
+}
+
+/** A port of a Compose service with the `ingress.*` tags that publish it. */
+export interface ComposeRoute {
+  readonly port: number;
+  readonly tags: readonly string[];
+}
+
+/** A Docker volume without a name in the Compose file, in which a service's container has kept data so far. */
+export interface AnonymousVolume {
+  readonly service: string;
+  readonly name: string;
+  readonly target: string;
+}
+
+/** Where the volumes of a converted Compose stack are. */
+export interface ComposeVolumeOptions {
+  /** `docker` (the default) mounts Compose's Docker volumes; `host` uses dynamic host volumes of the namespace. */
+  readonly volumes?: 'docker' | 'host';
+  /** The job's namespace, which is part of the names of host volumes. Default: `default`. */
+  readonly namespace?: string;
+  /** The anonymous volumes to keep using. */
+  readonly anonymousVolumes?: readonly AnonymousVolume[];
+}
+
 /** A Compose service with the facts that decide its group. */
 export interface ComposeService {
   readonly name: string;
+  /** Its definition. A key that is read here counts as converted; all others are reported. */
   readonly section: YamlMapping;
+  /** The same definition, for reads that do not convert a key. */
+  readonly raw: YamlMapping;
   readonly ports: readonly PortMapping[];
+  /** The container ports in `ports` and `expose`. */
+  readonly listens: readonly number[];
+  /** Its ingress routes. Undefined if the stack's Traefik labels are not converted. */
+  readonly routes?: readonly ComposeRoute[];
   readonly count: number;
   /** `internal` is for services that reach only each other. */
   readonly network: 'bridge' | 'host' | 'none' | 'internal';
@@ -34,7 +71,7 @@ export type ComposeLifecycle = 'first' | 'beside' | 'after';
  * What converting one Docker Compose service to a task needs from the conversion of the whole file: the job and group,
  * the resolved Compose file, file access, and where notes for the user go.
  */
-export interface ServiceContext extends ComposeFileAccess {
+export interface ServiceContext extends ComposeFileAccess, ComposeVolumeOptions {
   readonly job: string;
   /** The Compose project name, which prefixes the names of its Docker volumes. */
   readonly project: string;
@@ -49,10 +86,16 @@ export interface ServiceContext extends ComposeFileAccess {
   readonly lifecycle: ComposeLifecycle | undefined;
   /** Adds a note for the user. */
   readonly remark: (text: string) => void;
-  /** Adds a command that must run before the job. */
-  readonly before: (command: string) => void;
+  /** Collects the Docker volumes that must exist. */
+  readonly requiredVolumes: Set<string>;
+  /** Collects the names of the host volumes that the group mounts, by label. */
+  readonly groupVolumes: Map<string, string>;
   /** Records that the task uses a volume or path of this machine. */
   readonly usesLocalData: () => void;
-  /** The label of the port that checks use, if it has one. */
-  readonly port: string | undefined;
+  /** The task's entry in service discovery. `port` is the label of its first published port. */
+  readonly registration: {
+    readonly name: string;
+    readonly provider: string;
+    readonly port: string | undefined;
+  };
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task.
 
+import { AppError } from '#base';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import { composeRestart } from './lifecycle.ts';
-import type { ServiceContext } from './service-context.ts';
+import type { ComposeService, ServiceContext } from './service-context.ts';
 import {
   commandWords,
   isYamlMapping,
@@ -24,29 +25,53 @@ const defaultCpuMhz = 100;
 /** The MHz that one Compose CPU corresponds to. */
 const cpuMhz = 1_000;
 
+/** The HCL of a Compose service's task, and its health check in the form that a service of the group needs. */
+interface ConvertedService {
+  readonly task: HclNode;
+  readonly groupCheck: readonly HclNode[];
+}
+
 /** Converts a Compose service to the HCL of a Docker task. */
-export function convertService(name: string, service: YamlMapping, conversion: ServiceContext): HclNode {
-  const environment = new ServiceEnvironment(service, conversion);
-  const container = containerOf(service, conversion, environment);
-  const check = checkOf(name, service, { ...conversion, environment });
+export function convertService(service: ComposeService, conversion: ServiceContext): ConvertedService {
+  const { name, section } = service;
+  const environment = new ServiceEnvironment(section, conversion);
+  const container = containerOf(section, conversion, environment);
+  const labels = environment.concealValues(labelsOf(service, conversion));
+  const check = checkOf(section, environment);
   const files = mountedFiles(service, conversion);
-  const stop = scalarString(service['stop_grace_period']);
-  return block(
+  const task = block(
     'task',
     [name],
     [
       ...attribute('driver', 'docker'),
-      ...attribute('user', scalarString(service['user'])),
-      ...attribute('kill_signal', scalarString(service['stop_signal'])),
-      ...attribute('kill_timeout', stop),
+      ...attribute('user', scalarString(section['user'])),
+      ...attribute('kill_signal', scalarString(section['stop_signal'])),
+      // Compose's default, twice that of a task.
+      ...attribute('kill_timeout', scalarString(section['stop_grace_period']) ?? '10s'),
       ...lifecycleOf(conversion.lifecycle),
-      block('config', [], [...container, ...files.config]),
+      block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
       ...files.task,
-      ...restartOf(service, conversion.lifecycle),
-      ...check,
-      block('resources', [], resourcesOf(service, conversion)),
+      ...restartOf(section, conversion.lifecycle),
+      ...registrationOf(conversion, check),
+      block('resources', [], [...resourcesOf(section, conversion), ...gpusOf(section, conversion)]),
     ],
+  );
+  return {
+    task,
+    groupCheck: check.length === 0 ? [] : [block('check', [], [...attribute('task', name), ...check])],
+  };
+}
+
+function labelsOf({ section, routes }: ComposeService, { envFile }: ServiceContext): Record<string, string> {
+  const fromFiles = stringList(section['label_file']).map((path) => {
+    const labels = envFile(path);
+    if (!labels) throw new AppError('invalid', `its label_file ${path} does not exist`);
+    return labels;
+  });
+  const all = [...fromFiles, stringMap(section['labels']), stringMap(mappingOf(section['deploy'])['labels'])];
+  return Object.fromEntries(
+    all.flatMap((each) => Object.entries(each)).filter(([key]) => !routes || !/^traefik\./i.test(key)),
   );
 }
 
@@ -117,17 +142,37 @@ function containerOf(
     ...flag('read_only', 'readonly_rootfs'),
     ...flag('tty'),
     ...flag('stdin_open', 'interactive'),
-    ...text('pid', 'pid_mode'),
-    ...text('ipc', 'ipc_mode'),
     ...text('userns_mode'),
+    ...text('uts', 'uts_mode'),
+    ...text('cgroup', 'cgroupns'),
     ...text('runtime'),
+    ...text('cpuset', 'cpuset_cpus'),
+    ...processOptions(service, conversion),
+    ...attribute('storage_opt', stringMap(service['storage_opt'])),
     ...attribute('shm_size', sizeInBytes(service['shm_size'], '"shm_size"')),
-    ...attribute('pids_limit', numberOf(service['pids_limit'])),
-    ...attribute('labels', stringMap(service['labels'])),
     ...attribute('sysctl', stringMap(service['sysctls'])),
     ...attribute('ulimit', ulimitsOf(service['ulimits'])),
-    ...loggingOf(service['logging']),
+    ...loggingOf(service['logging'], environment),
     ...devicesOf(service['devices']),
+  ];
+}
+
+function processOptions(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
+  const namespace = (key: string): readonly HclNode[] => {
+    const mode = scalarString(service[key]);
+    if (!mode?.includes(':')) return attribute(`${key}_mode`, mode);
+    remark(`"${key}" ${mode} is left out: tasks do not share this namespace`);
+    return [];
+  };
+  const score = numberOf(service['oom_score_adj']) ?? 0;
+  if (score < 0) remark(`"oom_score_adj" ${score} is left out: a task can only raise its score`);
+  const limits = mappingOf(mappingOf(mappingOf(service['deploy'])['resources'])['limits']);
+  return [
+    ...namespace('pid'),
+    ...namespace('ipc'),
+    ...attribute('oom_score_adj', score > 0 ? score : undefined),
+    ...attribute('pids_limit', numberOf(limits['pids'] ?? service['pids_limit'])),
+    ...(healthTestOf(service) === undefined ? [block('healthchecks', [], attribute('disable', true))] : []),
   ];
 }
 
@@ -156,12 +201,12 @@ function ulimitsOf(value: unknown): Record<string, HclValue> {
   return Object.fromEntries(entries) as Record<string, HclValue>;
 }
 
-function loggingOf(value: unknown): HclNode[] {
+function loggingOf(value: unknown, environment: ServiceEnvironment): HclNode[] {
   const { driver, options } = mappingOf(value);
   if (driver === undefined && options === undefined) return [];
   const body = [
     ...attribute('type', scalarString(driver) ?? 'json-file'),
-    ...attribute('config', stringMap(options)),
+    ...attribute('config', environment.concealValues(stringMap(options))),
   ];
   return [block('logging', [], body)];
 }
@@ -196,9 +241,12 @@ function restartOf(service: YamlMapping, lifecycle: ServiceContext['lifecycle'])
   const runsOnce = lifecycle === 'first' || lifecycle === 'after';
   if (runsOnce && service['depends_on'] && count === undefined)
     return [block('restart', [], dependencyRestart)];
-  if (kind === undefined) return [];
   const policy = mappingOf(mappingOf(service['deploy'])['restart_policy']);
-  const isEndless = kind === 'always';
+  // Swarm's default condition is `any`.
+  const isEndless =
+    kind === 'always' || (kind === undefined && count === undefined && Object.keys(policy).length > 0);
+  if (kind === undefined && count === undefined && !isEndless)
+    return service['depends_on'] ? [block('restart', [], dependencyRestart)] : [];
   const attempts = kind === 'never' ? 0 : Number(count ?? 3);
   return [
     block(
@@ -233,49 +281,51 @@ function resourcesOf(service: YamlMapping, { remark }: ServiceContext): HclNode[
   return [...attribute('cpu', cpu), ...attribute('memory', memory)];
 }
 
-/** Registers the service for discovery, with its health check. As in Compose, a failing check restarts nothing. */
-function checkOf(
-  name: string,
-  service: YamlMapping,
-  conversion: ServiceContext & { readonly environment: ServiceEnvironment },
-): HclNode[] {
+/** Converts `gpus` and the GPU reservations of `deploy` to `device` blocks. */
+function gpusOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
+  const reserved = mappingOf(mappingOf(mappingOf(service['deploy'])['resources'])['reservations'])['devices'];
+  const gpus = [service['gpus'] ?? []].flat();
+  return [...gpus, ...[reserved ?? []].flat()].flatMap((each, at) => {
+    const request = mappingOf(each);
+    const driver = scalarString(request['driver']) ?? 'nvidia';
+    if (driver !== 'nvidia' || (at >= gpus.length && !stringList(request['capabilities']).includes('gpu'))) {
+      remark(
+        `the reservation of a device of the driver ${driver} is left out: only NVIDIA GPUs are converted`,
+      );
+      return [];
+    }
+    const count = Math.max(1, numberOf(request['count']) ?? 1);
+    remark(`reserves ${count} of the node's GPUs for itself`);
+    return [block('device', ['nvidia/gpu'], attribute('count', count))];
+  });
+}
+
+/** Returns the command of a service's health check, which is empty if it has none, or undefined if it is disabled. */
+function healthTestOf(service: YamlMapping): string[] | undefined {
+  const { test, disable } = mappingOf(service['healthcheck']);
+  const [kind, ...rest] = typeof test === 'string' ? ['CMD-SHELL', test] : stringList(test);
+  if (isYamlTrue(disable) || kind === 'NONE') return undefined;
+  return kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
+}
+
+/** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
+function checkOf(service: YamlMapping, environment: ServiceEnvironment): HclNode[] {
+  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], { escapes: false });
+  if (command === undefined) return [];
   const health = mappingOf(service['healthcheck']);
-  const test =
-    typeof health['test'] === 'string' ? ['CMD-SHELL', health['test']] : stringList(health['test']);
-  const [kind, ...rest] = test;
-  const isOff = isYamlTrue(health['disable']) || kind === undefined || kind === 'NONE';
-  if (isOff && conversion.port === undefined) return [];
-  const words = kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
-  const [command = '', ...args] = isOff ? [] : conversion.environment.conceal(words);
-  const duration = (key: string, fallback: string): readonly HclNode[] =>
-    attribute(key, scalarString(health[key]) ?? fallback);
-  const check = block(
-    'check',
-    [],
-    [
-      ...attribute('type', 'script'),
-      ...attribute('command', command),
-      ...attribute('args', args),
-      ...duration('interval', '30s'),
-      ...duration('timeout', '30s'),
-    ],
-  );
   return [
-    block(
-      'service',
-      [],
-      [
-        ...attribute(
-          'name',
-          `${conversion.job}-${name}`
-            .replace(/[^A-Za-z0-9-]/g, '-')
-            .slice(0, 63)
-            .replace(/-$/, '0'),
-        ),
-        ...attribute('provider', 'nomad'),
-        ...attribute('port', conversion.port),
-        ...(isOff ? [] : [check]),
-      ],
-    ),
+    ...attribute('type', 'script'),
+    ...attribute('command', command),
+    ...attribute('args', args),
+    ...attribute('interval', scalarString(health['interval']) ?? '30s'),
+    ...attribute('timeout', scalarString(health['timeout']) ?? '30s'),
   ];
+}
+
+/** Registers a service for discovery if it has a published port or a health check. */
+function registrationOf({ registration }: ServiceContext, check: readonly HclNode[]): HclNode[] {
+  const { name, provider, port } = registration;
+  if (check.length === 0 && port === undefined) return [];
+  const body = [...attribute('name', name), ...attribute('provider', provider), ...attribute('port', port)];
+  return [block('service', [], [...body, ...(check.length === 0 ? [] : [block('check', [], check)])])];
 }

@@ -1,101 +1,182 @@
 // SPDX-License-Identifier: MPL-2.0
-// Converts all services of a Compose file to one job. Services that can share a network become tasks of one group and
-// still find each other by name. The others get their own groups.
+// Converts all services of a Compose file to one job. Pure.
 
-import { AppError } from '#base';
+import { AppError, shellQuote } from '#base';
+import { composeJobType, groupPlacement, groupUpdate, isPlacedOnHost } from './deploy.ts';
 import type { ComposeFile } from './document.ts';
+import { serviceVariables } from './environment.ts';
+import { groupServices } from './groups.ts';
 import { attribute, block, comment, type HclNode, writeHcl } from './hcl.ts';
 import { composeLifecycles } from './lifecycle.ts';
-import { applyComposeNetworks, composeGroupNetwork, networkOwnerOf, peerNames } from './network.ts';
-import { ComposeSecrets, containsCredential, isSecretVariable } from './secrets.ts';
+import { ComposeMeshLinks } from './mesh-links.ts';
+import {
+  applyComposeNetworks,
+  composeGroupNetwork,
+  hostNamesOf,
+  networkOwnerOf,
+  withNetworkOwners,
+} from './network.ts';
+import { type ComposeSecretSource, ComposeSecrets, isSecretVariable } from './secrets.ts';
 import { convertService } from './service.ts';
-import type { ComposeFileAccess, ComposeService } from './service-context.ts';
+import type { ComposeFileAccess, ComposeService, ComposeVolumeOptions } from './service-context.ts';
+import { applyTraefikLabels } from './traefik.ts';
 import { trackKeyReads } from './unread-keys.ts';
-import { mappingOf, portMappings, scalarString, stringList, type YamlMapping } from './values.ts';
+import {
+  checkComposePortCount,
+  mappingOf,
+  portMappings,
+  scalarString,
+  stringList,
+  type YamlMapping,
+} from './values.ts';
+
+/** Maximum number of services in a Compose project. Larger projects are rejected. */
+const maxServices = 200;
 
 /** How to convert a Compose file. */
-interface StackOptions {
+export interface StackOptions extends ComposeVolumeOptions {
   readonly job: string;
   /** The Compose project name, which prefixes the names of its Docker volumes. */
   readonly project: string;
-  /** The host name of this machine. Groups that use its volumes or paths are constrained to it. */
+  /** The host name of the machine with the project's volumes and paths, which groups that use them are constrained to. */
   readonly hostname: string;
   /** The path that the caller writes `ConvertedStack.secrets` to. */
   readonly secretsFile: string;
   /** Lets services of internal networks share a network that has outbound access. */
   readonly allowEgress: boolean;
+  /** Whether Traefik labels become ingress tags. Default: true. */
+  readonly ingress?: boolean;
   readonly files: ComposeFileAccess;
 }
 
-/** The job file converted from a Compose file, with notes for the user. */
+/** The job file converted from a Compose file, with what it needs and notes for the user. */
 export interface ConvertedStack {
+  /** The job's name. */
+  readonly job: string;
   readonly hcl: string;
   /** The secret values as a file for `var put`, if there are any. */
   readonly secrets: string | undefined;
+  /** The items that the job reads from the variable `nomad/jobs/<job>`. */
+  readonly secretItems: ReadonlyMap<string, ComposeSecretSource>;
   /** What was changed or omitted. */
   readonly remarks: readonly string[];
   /** Commands to run before `job run`. */
   readonly before: readonly string[];
   /** The CIDR of each `host_network` that the node must define, by name. */
   readonly hostNetworks: ReadonlyMap<string, string>;
+  /** The dynamic host volumes that must be created, all on one node. */
+  readonly hostVolumes: readonly string[];
+  /** The Docker volumes that must exist, since Docker would create them empty. */
+  readonly requiredVolumes: readonly string[];
+  /** Whether the job mounts Docker volumes or data directories of the machine. */
+  readonly usesLocalData: boolean;
 }
 
 interface StackContext extends StackOptions {
   readonly file: ComposeFile;
-  /** The services, for reads that do not count as converting a key. */
-  readonly untracked: ComposeFile['services'];
   readonly secrets: ComposeSecrets;
   readonly secretVariables: ReadonlyMap<string, string>;
   readonly remarks: string[];
-  readonly before: Set<string>;
   readonly hostNetworks: Map<string, string>;
+  readonly hostVolumes: Set<string>;
+  readonly requiredVolumes: Set<string>;
+  /** The services that mount Docker volumes or data directories of the machine. */
+  readonly local: Set<string>;
 }
 
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
-export function convertStack(source: ComposeFile, options: StackOptions): ConvertedStack {
+export function convertStack(file: ComposeFile, options: StackOptions): ConvertedStack {
+  const source = { ...file, services: withNetworkOwners(file.services) };
   const { services: sections, volumes, configs, secrets, networks } = source;
   const tracked = trackKeyReads({ services: sections, volumes, configs, secrets, networks });
   const context: StackContext = {
     ...options,
     file: { ...source, ...tracked.value },
-    untracked: sections,
     secrets: new ComposeSecrets(options.job),
     secretVariables: new Map(source.expanded.filter(([name, value]) => isSecretVariable(name, value))),
     remarks: [],
-    before: new Set(),
     hostNetworks: new Map(),
+    hostVolumes: new Set(),
+    requiredVolumes: new Set(),
+    local: new Set(),
   };
-  const { file, remarks } = context;
-  const declared = Object.entries(file.services).map(([name, service]) =>
-    inService(name, () => serviceOf(name, service, sections)),
-  );
-  refuseUnbuilt(declared);
-  const services = applyComposeNetworks(declared, context);
-  const groups = groupsOf(services, remarks).map((group, at) => groupBlock(group, context, at === 0));
+  const { remarks, job } = context;
+  const services = servicesOf(source, context);
+  const type = composeJobType(services, remarks);
+  const groups = groupServices(services, remarks);
+  const settingsOf = ({ name, raw }: ComposeService): string => {
+    const variables = inService(name, () => serviceVariables(raw, { ...options.files, remark: () => {} }));
+    return [...variables.values(), ...stringList(raw['command']), ...stringList(raw['entrypoint'])].join(
+      '\n',
+    );
+  };
+  const links = new ComposeMeshLinks(groups, { job, remarks, settingsOf });
+  const blocks = groups.map((group, at) => {
+    const isShared = at === 0 && group.length > 1 && !Object.hasOwn(sections, 'stack');
+    return groupBlock(isShared ? 'stack' : (group[0]?.name ?? ''), group, { ...context, links, type });
+  });
   if (services.some(({ ports, network }) => ports.length > 0 && network === 'bridge'))
     remarks.push('each published port accepts both TCP and UDP');
-  for (const name of file.leftOut)
+  for (const name of source.leftOut)
     remarks.push(`${name}: left out, since it belongs to another profile (-profile)`);
-  remarks.push(...unreadRemarks([...tracked.unread(), ...file.otherKeys.map((key) => [key])]));
+  const unread = [...tracked.unread(), ...source.otherKeys.map((key) => [key])];
+  remarks.push(...unreadRemarks(unread, new Set(services.map(({ name }) => name))));
+  const meta = { compose_project: options.project, compose_volumes: options.volumes ?? 'docker' };
+  const head = [...attribute('type', type), ...attribute('meta', meta)];
   const hcl = writeHcl([
     comment(`From a Compose file. Run it with: serai job run <this file>`),
-    block('job', [options.job], [...attribute('type', 'service'), ...groups]),
+    block('job', [job], [...head, ...blocks]),
   ]);
   return {
+    job,
     hcl,
     secrets: context.secrets.fileText(),
+    secretItems: context.secrets.items,
     remarks: [...new Set(remarks)],
-    before: [...context.before, ...context.secrets.commands(options.secretsFile)],
+    before: [...volumeCommands(context), ...context.secrets.commands(options.secretsFile)],
     hostNetworks: context.hostNetworks,
+    hostVolumes: [...context.hostVolumes],
+    requiredVolumes: [...context.requiredVolumes],
+    usesLocalData: context.local.size > 0,
   };
 }
 
-function unreadRemarks(paths: readonly (readonly string[])[]): string[] {
+function servicesOf(source: ComposeFile, context: StackContext): readonly ComposeService[] {
+  const entries = Object.entries(context.file.services);
+  if (entries.length === 0)
+    throw new AppError('invalid', 'all services belong to profiles: select one with -profile');
+  if (entries.length > maxServices)
+    throw new AppError('invalid', `it has more than ${maxServices} services: split it into several projects`);
+  const declared = entries.map(([name, service]) =>
+    inService(name, () => serviceOf(name, service, source.services)),
+  );
+  checkComposePortCount(declared.reduce((sum, { listens }) => sum + listens.length, 0));
+  refuseUnbuilt(declared);
+  const services = applyComposeNetworks(declared, context);
+  return context.ingress === false ? services : applyTraefikLabels(services, context.remarks);
+}
+
+function volumeCommands({ requiredVolumes, hostVolumes, namespace = 'default' }: StackContext): string[] {
+  const create = (name: string): string => {
+    const spec = [
+      `type = "host"\\nplugin_id = "mkdir"\\nname = "${name}"\\nnamespace = "${namespace}"`,
+      'parameters { mode = "0777" }',
+      'capability {\\naccess_mode = "single-node-multi-writer"\\nattachment_mode = "file-system"\\n}\\n',
+    ];
+    return `printf ${shellQuote(spec.join('\\n'))} | serai volume create -`;
+  };
+  return [
+    ...[...requiredVolumes].map((name) => `docker volume inspect ${shellQuote(name)} >/dev/null`),
+    ...[...hostVolumes].map(create),
+  ];
+}
+
+function unreadRemarks(paths: readonly (readonly string[])[], services: ReadonlySet<string>): string[] {
   return paths.flatMap((path) => {
-    const [section, name, ...keys] = path;
+    const [section, name = '', ...keys] = path;
     if (section !== 'services') return [`"${path.join('.')}" is left out`];
     // Profiles were applied when the file was read.
-    return keys[0] === 'profiles' ? [] : [`${name}: "${keys.join('.')}" is left out`];
+    return keys[0] === 'profiles' || !services.has(name) ? [] : [`${name}: "${keys.join('.')}" is left out`];
   });
 }
 
@@ -109,7 +190,9 @@ function inService<T>(name: string, work: () => T): T {
 }
 
 function serviceOf(name: string, section: YamlMapping, all: ComposeFile['services']): ComposeService {
-  const replicas = scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']);
+  const count = Number(scalarString(mappingOf(section['deploy'])['replicas'] ?? section['scale']) ?? 1);
+  if (!Number.isInteger(count) || count < 0)
+    throw new AppError('invalid', 'its "replicas" is not a whole number');
   const mode = scalarString(section['network_mode']) ?? 'bridge';
   const owner = networkOwnerOf(section);
   const isKnown =
@@ -121,29 +204,16 @@ function serviceOf(name: string, section: YamlMapping, all: ComposeFile['service
       'invalid',
       `network_mode ${mode} cannot be converted: use bridge, host, none, or service:NAME of a service that has its own network`,
     );
+  const ports = portMappings(section['ports']);
   return {
     name,
     section,
-    ports: portMappings(section['ports']),
-    count: replicas === undefined ? 1 : Number(replicas),
+    raw: mappingOf(all[name]),
+    ports,
+    listens: [...ports, ...portMappings(section['expose'])].map(({ target }) => target),
+    count,
     network: mode === 'host' || mode === 'none' ? mode : 'bridge',
   };
-}
-
-/** Warns about services with the same image and command, which probably listen on the same port. */
-function twinRemarks(services: readonly ComposeService[]): string[] {
-  const seen = new Map<string, string>();
-  return services.flatMap(({ name, section: service }) => {
-    if (service['command'] || service['entrypoint'] || service['network_mode']) return [];
-    const image = scalarString(service['image'])?.replace(/[:@][^/]*$/, '') ?? '';
-    const twin = seen.get(image);
-    seen.set(image, twin ?? name);
-    return twin === undefined
-      ? []
-      : [
-          `${name}: has the image of ${twin}, and one network with it: give one of them another port to listen on`,
-        ];
-  });
 }
 
 function refuseUnbuilt(services: readonly ComposeService[]): void {
@@ -161,96 +231,93 @@ function refuseUnbuilt(services: readonly ComposeService[]): void {
   );
 }
 
-/** Groups the services. Two that listen on the same port cannot share a network. */
-function groupsOf(services: readonly ComposeService[], remarks: string[]): ComposeService[][] {
-  const shared = new Map<string, ComposeService[]>();
-  const alone: ComposeService[][] = [];
-  const taken = new Map<string, string>();
-  for (const service of services.filter(({ section }) => networkOwnerOf(section) === undefined)) {
-    const { name, network, count, ports, section } = service;
-    const inside = [
-      ...ports.map(({ target }) => target),
-      ...stringList(section['expose']).map((port) => Number.parseInt(port, 10)),
-    ].map((port) => `${network} ${port}`);
-    const rival = inside.map((port) => taken.get(port)).find((other) => other !== undefined);
-    if (count === 1 && (network === 'bridge' || network === 'internal') && rival === undefined) {
-      for (const port of inside) taken.set(port, name);
-      shared.set(network, [...(shared.get(network) ?? []), service]);
-      continue;
-    }
-    alone.push([service]);
-    if (network === 'none') continue;
-    const why =
-      network === 'host'
-        ? 'it uses the network of the machine'
-        : rival === undefined
-          ? `it runs ${count} times`
-          : `it listens on the same port as ${rival}`;
-    remarks.push(
-      `${name}: a group of its own, since ${why}. Others find it by a template with nomadService, not by its name`,
-    );
-  }
-  return [...shared.values(), ...alone].map((group) => [
-    ...group,
-    ...group.flatMap(({ name, network }) =>
-      services
-        .filter(({ section }) => networkOwnerOf(section) === name)
-        .map((each) => ({ ...each, network })),
-    ),
-  ]);
-}
-
-function groupBlock(group: readonly ComposeService[], context: StackContext, isFirst: boolean): HclNode {
-  const { remarks, hostname } = context;
-  const [first] = group;
-  const name = group.length > 1 && isFirst ? 'stack' : (first?.name ?? 'stack');
-  const lifecycles = composeLifecycles(group, remarks);
-  remarks.push(...twinRemarks(group));
+function groupBlock(
+  name: string,
+  group: readonly ComposeService[],
+  context: StackContext & { readonly links: ComposeMeshLinks; readonly type: string },
+): HclNode {
+  const { remarks, links, type } = context;
+  const lifecycles = composeLifecycles(group, remarks, type.endsWith('batch'));
   const network = composeGroupNetwork(group, context);
-  const local = new Set<string>();
+  const volumes = new Map<string, string>();
   const tasks = group.map((service) => {
-    const remark = (text: string): void => void remarks.push(`${service.name}: ${text}`);
-    const task = inService(service.name, () =>
-      convertService(service.name, service.section, {
+    const near = group.flatMap((peer) => hostNamesOf(peer, service)).map((host) => `${host}:127.0.0.1`);
+    return inService(service.name, () =>
+      convertService(service, {
         ...context,
         ...context.files,
-        hosts: peerNames(service, group, remarks).map((host) => `${host}:127.0.0.1`),
+        hosts: [...new Set(near), ...links.hosts(service)],
         sharesNetwork: service.network !== 'host',
         lifecycle: lifecycles.get(service.name),
-        port: network.firstPorts.get(service.name),
-        remark,
-        before: (command) => void context.before.add(command),
-        usesLocalData: () => void local.add(service.name),
+        registration: {
+          name: links.serviceName(service.name),
+          provider: links.isUsedBy(group) ? 'consul' : 'nomad',
+          port: network.firstPorts.get(service.name),
+        },
+        remark: (text) => void remarks.push(`${service.name}: ${text}`),
+        usesLocalData: () => void context.local.add(service.name),
+        groupVolumes: volumes,
       }),
     );
-    for (const key of keysWithSecrets(service.name, context))
-      remark(`"${key}" appears to hold a secret, which anyone who can read the job sees`);
-    return task;
   });
-  if (local.size > 0)
+  for (const source of volumes.values()) context.hostVolumes.add(source);
+  const count = group[0]?.count ?? 1;
+  const isLocal = group.some((service) => context.local.has(service.name));
+  const hasStaticPorts = group.some(
+    ({ ports, network }) => network === 'host' || ports.some(({ published }) => published),
+  );
+  if (count > 1 && hasStaticPorts)
     remarks.push(
-      `group ${name} runs only on ${hostname}, where its data is. Stop the Compose stack first, without removing its volumes`,
+      `${name}: each replica needs a node of its own for its published ports; to balance one port over replicas, use Traefik labels`,
     );
-  const constraint = [...attribute('attribute', '${attr.unique.hostname}'), ...attribute('value', hostname)];
+  const isExclusive = isLocal || volumes.size > 0 || hasStaticPorts || type !== 'service';
   return block(
     'group',
     [name],
     [
-      ...attribute('count', first?.count === 1 ? undefined : first?.count),
-      ...(local.size > 0 ? [block('constraint', [], constraint)] : []),
+      ...attribute('count', count === 1 ? undefined : count),
+      ...(isLocal && !type.startsWith('sys') && !group.some(isPlacedOnHost)
+        ? hostConstraint(name, context)
+        : []),
+      ...groupPlacement(group, remarks),
+      ...(type.endsWith('batch') ? [] : groupUpdate(group, { remarks, isExclusive })),
+      ...[...volumes].map(volumeBlock),
       network.block,
-      ...tasks,
+      ...links.blocks(
+        group,
+        new Map(group.map((service, at) => [service.name, tasks[at]?.groupCheck ?? []])),
+      ),
+      ...tasks.map(({ task }) => task),
     ],
   );
 }
 
-/** Returns the keys of a service that hold a secret that could not be moved to the job's variable. */
-function keysWithSecrets(name: string, { untracked, secretVariables }: StackContext): string[] {
-  const secrets = [...secretVariables.values()];
-  return ['command', 'entrypoint', 'healthcheck', 'labels', 'logging'].filter((key) => {
-    const text = JSON.stringify(untracked[name]?.[key] ?? '');
-    const hasVariable = secrets.some((secret) => text.includes(JSON.stringify(secret).slice(1, -1)));
-    // Variables are replaced in commands.
-    return hasVariable ? ['labels', 'logging'].includes(key) : containsCredential(text);
-  });
+function volumeBlock([label, source]: readonly [string, string]): HclNode {
+  return block(
+    'volume',
+    [label],
+    [
+      ...attribute('type', 'host'),
+      ...attribute('source', source),
+      ...attribute('access_mode', 'single-node-multi-writer'),
+      ...attribute('attachment_mode', 'file-system'),
+    ],
+  );
+}
+
+function hostConstraint(group: string, { hostname, remarks }: StackContext): HclNode[] {
+  if (hostname === '') {
+    remarks.push(
+      `group ${group} keeps data on its node: with several nodes, constrain it to the one that has the data`,
+    );
+    return [];
+  }
+  remarks.push(`group ${group} runs only on ${hostname}, where its data is`);
+  return [
+    block(
+      'constraint',
+      [],
+      [...attribute('attribute', '${attr.unique.hostname}'), ...attribute('value', hostname)],
+    ),
+  ];
 }

@@ -100,11 +100,33 @@ export interface PortMapping {
   readonly protocol: string;
 }
 
+/** Maximum number of ports in the `ports` and `expose` of all services of a Compose project. More are rejected. */
+const maxProjectPorts = 1_024;
+
+/** @throws AppError `invalid` if a Compose project has too many ports */
+export function checkComposePortCount(count: number): void {
+  if (count > maxProjectPorts)
+    throw new AppError(
+      'invalid',
+      `there are more than ${maxProjectPorts} ports: use network_mode host for large ranges`,
+    );
+}
+
 /** Reads a Compose service's `ports`: `8080:80`, `127.0.0.1:5000-5002:5000-5002/udp`, or the long syntax. */
 export function portMappings(value: unknown): PortMapping[] {
-  const list = Array.isArray(value) ? (value as readonly unknown[]) : value === undefined ? [] : [value];
+  const list = Array.isArray(value)
+    ? (value as readonly unknown[])
+    : value === undefined || value === null
+      ? []
+      : [value];
+  let count = 0;
   return list.flatMap((item) => {
-    if (!isYamlMapping(item)) return portRange(scalarString(item) ?? '');
+    if (!isYamlMapping(item)) {
+      const range = portRange(scalarString(item) ?? '');
+      count += range.length;
+      checkComposePortCount(count);
+      return range;
+    }
     const target = Number(scalarString(item['target']));
     const published = scalarString(item['published']);
     const protocol = scalarString(item['protocol']) ?? 'tcp';
@@ -116,12 +138,13 @@ export function portMappings(value: unknown): PortMapping[] {
 }
 
 /** Maximum number of ports in one Compose port range. Larger ranges are rejected. */
-const maxPorts = 100;
+const maxPorts = 256;
 
 function portRange(text: string): PortMapping[] {
-  const match = /^(?:(\[[^\]]+\]|\d+(?:\.\d+){3}):)?(?:(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(
-    text.trim(),
-  );
+  const match =
+    /^(?:(\[[^\]]+\]|\d+(?:\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:]*?(?=:\d*(?:-\d+)?:\d[^:]*$))?:)?(?:(\d+(?:-\d+)?)?:)?(\d+(?:-\d+)?)(?:\/(\w+))?$/.exec(
+      text.trim(),
+    );
   if (!match)
     throw new AppError('invalid', `${JSON.stringify(text)} is not a port mapping: use the form "8080:80"`);
   const [, address = '', outer, inner = '', protocol = 'tcp'] = match;
@@ -172,22 +195,44 @@ export function tmpfsMounts(value: unknown): ComposeMount[] {
   });
 }
 
+/** Reads a Compose file mode: a YAML number, or a string of octal digits. */
+export function fileMode(value: unknown): number | undefined {
+  if (typeof value === 'number') return value;
+  const digits = /^(?:0o)?([0-7]{1,5})$/.exec(scalarString(value) ?? '')?.[1];
+  if (digits === undefined && value !== undefined && value !== null)
+    throw new AppError('invalid', `${JSON.stringify(value)} is not a file mode such as 0440`);
+  return digits === undefined ? undefined : Number.parseInt(digits, 8);
+}
+
+/** Returns the options of a mount in the long syntax as the short syntax writes them. */
+function longOptions(type: ComposeMount['type'], item: YamlMapping): string[] {
+  const options = mappingOf(item[type]);
+  if (type === 'bind') return stringList([options['propagation'], options['selinux']]);
+  if (type === 'tmpfs')
+    return options['mode'] === undefined ? [] : [`mode=${fileMode(options['mode'])?.toString(8)}`];
+  // Mounting the whole volume instead would expose the rest of it, and hide the data.
+  if (options['subpath'])
+    throw new AppError('invalid', 'a volume with "subpath" is not supported: use a volume of its own');
+  return isYamlTrue(options['nocopy']) ? ['nocopy'] : [];
+}
+
 /** Reads a Compose service's `volumes`, in the short or long syntax. */
 export function volumeMounts(value: unknown): ComposeMount[] {
-  const list = Array.isArray(value) ? (value as readonly unknown[]) : [];
+  const list: readonly unknown[] = [value ?? []].flat();
   return list.map((item) => {
     if (isYamlMapping(item)) {
       const type = scalarString(item['type']) ?? 'volume';
       if (type !== 'volume' && type !== 'bind' && type !== 'tmpfs')
         throw new AppError('invalid', `volume type ${JSON.stringify(type)} is not supported`);
       const source = scalarString(item['source']) ?? '';
-      const size = sizeInBytes(mappingOf(item['tmpfs'])['size'], 'the size of a tmpfs');
+      const size =
+        type === 'tmpfs' ? sizeInBytes(mappingOf(item['tmpfs'])['size'], 'the size of a tmpfs') : undefined;
       return {
         type,
         source,
         target: scalarString(item['target']) ?? '',
         readOnly: isYamlTrue(item['read_only']),
-        options: type === 'volume' && isYamlTrue(mappingOf(item['volume'])['nocopy']) ? ['nocopy'] : [],
+        options: longOptions(type, item),
         size,
       };
     }

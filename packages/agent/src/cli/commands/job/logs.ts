@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type JobLogLine, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { shortId } from '../../output/format.ts';
-import { type Color, paint } from '../../output/ui.ts';
-
-const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
+import { printJobLogs } from '../../output/job-logs.ts';
 
 /** The `serai job logs` command. */
 export const command: Command = {
@@ -49,23 +46,7 @@ follows the logs, including those of new allocations.`,
       bytes: flags.int('bytes'),
     };
     const response = await api.client.open(routes.overview.logs, { ...target, query });
-    let rest = '';
-    for await (const text of response.textChunks()) {
-      const lines = (rest + text).split('\n');
-      rest = lines.pop() ?? '';
-      for (const line of lines) {
-        const found = JSON.parse(line) as Partial<JobLogLine>;
-        if (found.Alloc === undefined) continue;
-        if (flags.bool('json')) context.ui.output(line);
-        else {
-          const color = colors[Number.parseInt(found.Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
-          const lineText = found.Error ? `(log ended: ${found.Error})` : found.Text;
-          context.ui.output(
-            `${paint(context.ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${lineText}`,
-          );
-        }
-      }
-    }
+    await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json') });
     return 0;
   },
 };

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: MPL-2.0
+// Validates the job converted from a Compose project, and lists the node settings that it needs.
+
+import type { Input, Job, JobSpec } from '@serai/api';
+import { AppError, systemRandom } from '#base';
+import { formatHcl, localFiles, parseJob } from '#jobspec';
+import type { ConvertedStack } from '#migrate';
+import { canonicalizeJob, privilegeRequests, safeLogDrivers, validateJob } from '#model';
+
+/** The valid job of a Compose project. */
+export interface ComposeJob {
+  /** The formatted job file. */
+  readonly hcl: string;
+  readonly spec: Input<JobSpec>;
+  /** The job with its defaults. */
+  readonly job: Job;
+  /** A paragraph with the node settings that it needs, or '' if it needs none. */
+  readonly requirements: string;
+}
+
+/** Parses the job of a converted Compose project. @throws AppError `invalid` if `job validate` would reject it */
+export function composeJobOf(stack: ConvertedStack, directory: string): ComposeJob {
+  const filename = `${stack.job}.nomad.hcl`;
+  const hcl = formatHcl(stack.hcl, filename);
+  const { job: spec } = parseJob(
+    { source: hcl, filename, variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+    { random: systemRandom, files: localFiles(directory) },
+  );
+  const job = canonicalizeJob(spec);
+  const { errors } = validateJob(job);
+  if (errors.length > 0)
+    throw new AppError('invalid', `the converted job is not valid:\n${errors.join('\n')}`);
+  const needs = nodeRequirements(job, stack.hostNetworks).map((line) => `\n  ${line}`);
+  return {
+    hcl,
+    spec,
+    job,
+    requirements: needs.length > 0 ? `The node's configuration must allow:${needs.join('')}` : '',
+  };
+}
+
+/** The attributes of a node that allows nothing optional. */
+const strictNode = {
+  'driver.docker.allow_memory_hard_limit': 'false',
+  'driver.docker.caps': '',
+  'driver.docker.log_drivers': safeLogDrivers.join(),
+};
+
+/** Returns the client settings that the job depends on, each with the tasks that need it. */
+function nodeRequirements(job: Job, hostNetworks: ReadonlyMap<string, string>): string[] {
+  const users = new Map<string, Set<string>>();
+  for (const group of job.TaskGroups ?? [])
+    for (const task of group.Tasks ?? [])
+      for (const { setting, isAgentSetting, driver, isAllowed } of privilegeRequests(task, group)) {
+        if (isAllowed(strictNode)) continue;
+        const line = isAgentSetting ? setting : `${setting} in the config of plugin "${driver}"`;
+        users.set(line, (users.get(line) ?? new Set<string>()).add(task.Name));
+      }
+  return [
+    ...[...users].map(([line, tasks]) => `${line}, for ${[...tasks].join(', ')}`),
+    ...[...hostNetworks].map(
+      ([name, cidr]) =>
+        `host_network "${name}" { cidr = "${cidr}" } in the client block, for ports on that address only`,
+    ),
+  ];
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { routes } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
+import { attempting } from '../../failure.ts';
+import { composeProjectFlags, findComposeJob, selectedComposeNames } from './project.ts';
+import { stopComposeJob } from './stop.ts';
+import { composeHostVolumes } from './volumes.ts';
+
+/** The `serai compose down` command. */
+export const command: Command = {
+  usage: 'compose down [options]',
+  help: `
+Stops the job of a Compose project and waits until its tasks have stopped. Its volumes and secrets remain for the next
+"compose up", unless -purge deletes them. Docker volumes are never deleted.`,
+  flags: {
+    ...composeProjectFlags,
+    purge: { kind: 'bool', help: 'Also delete the job, its variable, and its host volumes with their data.' },
+    rollback: {
+      kind: 'bool',
+      help: 'Undo "compose up -migrate": start the containers of Docker Compose again.',
+    },
+  },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    if (args.length > 0) throw new UsageError('this command takes no arguments');
+    const { project, job: id } = await selectedComposeNames(context, flags);
+    const { LocalComposeProject } = await import('#migrate');
+    const local = flags.bool('rollback') ? await LocalComposeProject.find(project, context) : undefined;
+    if (flags.bool('rollback') && !local?.containers.length)
+      throw new AppError(
+        'not-found',
+        `Docker on this machine has no containers of the Compose project "${project}"`,
+      );
+    const api = connect(context, flags);
+    const job = await findComposeJob(api, id);
+    // After a migration into another namespace, both would run on the same volumes.
+    const sharing = (!job || job.Stop) && local ? await local.otherUsersOfVolumes() : [];
+    if (sharing.length > 0)
+      throw new AppError(
+        'conflict',
+        `job "${id}" does not run in namespace "${api.namespace}", but its volumes are in use by ${sharing.join(', ')}: check -namespace`,
+      );
+    if (job) await stopComposeJob(api, context, id);
+    context.ui.output(
+      job ? `==> Job "${id}" is stopped` : `==> There is no job "${id}" in namespace "${api.namespace}"`,
+    );
+    if (local) {
+      await local.change('start', local.containers);
+      context.ui.output('==> Started the containers of Docker Compose');
+    }
+    if (flags.bool('purge')) await purge(api, context, { id, hasJob: job !== undefined });
+    return 0;
+  },
+};
+
+async function purge(
+  api: Api,
+  { ui }: CommandContext,
+  { id, hasJob }: { readonly id: string; readonly hasJob: boolean },
+): Promise<void> {
+  const { client } = api;
+  const volumes = await composeHostVolumes(api, id);
+  if (!volumes) ui.warn('This token may not list host volumes, so none is deleted.');
+  for (const { ID, Name } of volumes ?? []) {
+    await attempting(
+      `Error deleting volume ${Name}`,
+      client.value(routes.volumes.deleteHost, { params: { id: ID } }),
+    );
+    ui.output(`==> Deleted host volume ${Name}`);
+  }
+  const path = `nomad/jobs/${id}`;
+  // Without the job, nothing shows that the variable belongs to a Compose project.
+  if (!hasJob) {
+    ui.output(`If the project had secrets, delete them with "serai var purge ${path}".`);
+    return;
+  }
+  await attempting(
+    `Error deleting variable ${path}`,
+    undefinedIfNotFound(client.value(routes.variables.delete, { params: { path } })),
+  );
+  await attempting(
+    'Error purging job',
+    client.value(routes.jobs.deregister, { params: { id }, query: { purge: true } }),
+  );
+  ui.output(`==> Deleted job "${id}" and variable ${path}`);
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { routes } from '@serai/api';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
+import { connect } from '../../connection/api.ts';
+import { printJobLogs } from '../../output/job-logs.ts';
+import { composeProjectFlags, requireComposeJob, selectedComposeNames } from './project.ts';
+
+const { alias: _, ...fileFlag } = composeProjectFlags.file;
+
+/** The `serai compose logs` command. */
+export const command: Command = {
+  usage: 'compose logs [options] [<service>...]',
+  help: `
+Merges the output of the services of a Compose project, or of those named, into one stream. Each line is prefixed with
+its allocation and service.`,
+  flags: {
+    ...composeProjectFlags,
+    file: fileFlag,
+    follow: { kind: 'bool', alias: 'f', help: 'Follow the logs until interrupted.' },
+    bytes: {
+      kind: 'int',
+      hint: 'number',
+      default: 20_000,
+      help: 'Number of bytes to read from the end of each log.',
+    },
+    json: { kind: 'bool', help: 'Print one JSON object per line.' },
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    const { job: id } = await selectedComposeNames(context, flags);
+    const api = connect(context, flags);
+    const job = await requireComposeJob(api, id);
+    const services = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).map(({ Name }) => Name);
+    const unknown = args.find((name) => !services.includes(name));
+    if (unknown !== undefined)
+      throw new UsageError(`there is no service "${unknown}": the project has ${services.join(', ')}`);
+    const query = {
+      task: args.length === 1 ? (args[0] ?? '') : '',
+      follow: flags.bool('follow'),
+      bytes: flags.int('bytes'),
+    };
+    const response = await api.client.open(routes.overview.logs, { params: { id }, query });
+    await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json'), tasks: args });
+    return 0;
+  },
+};

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: MPL-2.0
+// Flags and loading of a Compose project, shared by `serai compose` and `import compose`.
+
+import { hostname } from 'node:os';
+import { basename, dirname, resolve } from 'node:path';
+import { type Job, routes } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import type { ComposeProject } from '#migrate';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
+import type { FlagSpecs, Flags } from '../../flags.ts';
+
+/** The flags that select a Compose project. */
+export const composeProjectFlags = {
+  file: {
+    kind: 'list',
+    alias: 'f',
+    hint: 'path',
+    help: 'Compose file. Repeat it to merge files. Default: compose.yaml or docker-compose.yml, and its override file.',
+  },
+  'project-name': {
+    kind: 'text',
+    alias: 'p',
+    hint: 'name',
+    help: 'Name of the project and its job. Default: the name in the file, or else its directory.',
+  },
+  'env-file': { kind: 'text', hint: 'path', help: 'File to read instead of .env.' },
+} as const satisfies FlagSpecs;
+
+/** The flags that decide how a Compose project is converted to a job. */
+export const composeConversionFlags: FlagSpecs = {
+  profile: { kind: 'list', hint: 'name', help: 'Include the services of this profile; * for all.' },
+  hostname: {
+    kind: 'text',
+    hint: 'name',
+    help: "Host name of the node that has the project's Docker volumes and paths. Default: this machine's.",
+  },
+  ingress: { kind: 'bool', default: true, help: 'Convert Traefik labels to ingress tags.' },
+  'open-internal-networks': {
+    kind: 'bool',
+    help: 'Let services of internal networks share a network that has outbound access.',
+  },
+};
+
+/** Reads the Compose project in `paths`, or without any the one in the working directory. */
+export async function readComposeProject(
+  context: CommandContext,
+  flags: Flags,
+  paths: readonly string[],
+): Promise<ComposeProject> {
+  const { defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } = await import('#migrate');
+  const { cwd } = context;
+  const envFile = flags.text('env-file') ? resolve(cwd, flags.text('env-file')) : undefined;
+  const given = flags.declares('project-name') ? flags.text('project-name') : '';
+  const env = given ? { ...context.env, COMPOSE_PROJECT_NAME: given } : context.env;
+  const names = paths.length > 0 ? paths : defaultComposeFiles(cwd, readProjectEnv(cwd, envFile, env));
+  const texts = [];
+  for (const name of names)
+    try {
+      const text = await context.readInput(name === '-' ? name : resolve(cwd, name), maxComposeBytes);
+      texts.push({ text, filename: name === '-' ? 'stdin' : name });
+    } catch (cause) {
+      throw new AppError('invalid', `cannot read ${name}: ${AppError.from(cause).message}`, { cause });
+    }
+  const [first = { text: '' }, ...overrides] = texts;
+  const directory = dirname(resolve(cwd, names[0] ?? '-'));
+  const variables = readProjectEnv(directory, envFile, env);
+  const files = projectFiles(directory, variables);
+  return { ...first, overrides, variables, files, directoryName: basename(directory) };
+}
+
+/** Returns the options of a Compose conversion that `composeConversionFlags` set. */
+export function composeConversionOptions(flags: Flags): Omit<ComposeProject, 'text'> {
+  return {
+    profiles: flags.list('profile'),
+    hostname: flags.text('hostname') || hostname(),
+    ingress: flags.bool('ingress'),
+    allowEgress: flags.bool('open-internal-networks'),
+  };
+}
+
+/** Returns the names of the selected Compose project and its job. With `-project-name`, no file is needed. */
+export async function selectedComposeNames(
+  context: CommandContext,
+  flags: Flags,
+): Promise<{ readonly project: string; readonly job: string }> {
+  const { composeNames } = await import('#migrate');
+  const name = flags.text('project-name');
+  if (name) return composeNames({ text: '', variables: { COMPOSE_PROJECT_NAME: name } });
+  return composeNames(await readComposeProject(context, flags, flags.list('file')));
+}
+
+/** Returns a Compose project's job, if it exists. Throws if the job of that name did not come from a Compose file. */
+export async function findComposeJob(api: Api, id: string): Promise<Job | undefined> {
+  if (api.namespace === '*')
+    throw new UsageError('a Compose project is in one namespace: name it with -namespace');
+  const job = await undefinedIfNotFound(api.client.value(routes.jobs.get, { params: { id } }));
+  if (job && job.Meta?.['compose_project'] === undefined)
+    throw new AppError(
+      'conflict',
+      `job "${id}" in namespace "${api.namespace}" is not a Compose project: choose another name with -project-name, or purge the job`,
+    );
+  return job;
+}
+
+/** Returns a Compose project's job. Throws if it does not exist. */
+export async function requireComposeJob(api: Api, id: string): Promise<Job> {
+  const job = await findComposeJob(api, id);
+  if (job) return job;
+  throw new AppError(
+    'not-found',
+    `there is no project "${id}" in namespace "${api.namespace}": start it with "serai compose up"`,
+  );
+}

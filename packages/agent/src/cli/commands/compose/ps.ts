@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { type AllocListStub, type Job, routes } from '@serai/api';
+import { UsageError } from '#base';
+import type { Command } from '../../command.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { dataFlags, printData } from '../../output/data.ts';
+import { shortId } from '../../output/format.ts';
+import { formatList } from '../../output/ui.ts';
+import { composeProjectFlags, requireComposeJob, selectedComposeNames } from './project.ts';
+
+/** One instance of a Compose service, as `-json` prints it. */
+interface ServiceInstance {
+  readonly Service: string;
+  readonly Allocation: string;
+  readonly Node: string;
+  readonly State: string;
+  /** Empty without a health check. */
+  readonly Health: string;
+  readonly Restarts: number;
+  readonly Ports: readonly string[];
+}
+
+/** The `serai compose ps` command. */
+export const command: Command = {
+  usage: 'compose ps [options]',
+  help: 'Lists the instances of the services of a Compose project, with their state, health and published ports.',
+  flags: {
+    ...composeProjectFlags,
+    all: { kind: 'bool', alias: 'a', help: 'Include instances that were stopped or replaced.' },
+    ...dataFlags,
+  },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    if (args.length > 0) throw new UsageError('this command takes no arguments');
+    const { job: id } = await selectedComposeNames(context, flags);
+    const api = connect(context, flags);
+    const job = await requireComposeJob(api, id);
+    const allocs = ((await api.client.value(routes.jobs.allocations, { params: { id } })) ?? []).filter(
+      (alloc) =>
+        flags.bool('all') ||
+        alloc.ClientStatus === 'running' ||
+        (alloc.DesiredStatus === 'run' && !alloc.NextAllocation),
+    );
+    const instances: ServiceInstance[] = [];
+    for (const alloc of allocs) instances.push(...(await instancesOf(api, job, alloc)));
+    instances.sort((a, b) => a.Service.localeCompare(b.Service));
+    if (await printData(context, flags, { value: instances })) return 0;
+    const rows = instances.map(({ Service, Allocation, Node, State, Health, Restarts, Ports }) => [
+      Service,
+      shortId(Allocation),
+      Node,
+      Health === '' ? State : `${State} (${Health})`,
+      String(Restarts),
+      Ports.join(', ') || '-',
+    ]);
+    const header = ['Service', 'Allocation', 'Node', 'State', 'Restarts', 'Ports'];
+    context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
+    return 0;
+  },
+};
+
+async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Promise<ServiceInstance[]> {
+  const input = { params: { id: alloc.ID } };
+  const isRunning = alloc.ClientStatus === 'running';
+  const details = isRunning ? await client.value(routes.allocations.get, input) : undefined;
+  // The node may be unreachable.
+  const checks = isRunning ? await client.value(routes.services.checks, input).catch(() => undefined) : {};
+  const group = job.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
+  const names = alloc.TaskStates
+    ? Object.keys(alloc.TaskStates)
+    : (group?.Tasks ?? []).map(({ Name }) => Name);
+  return names.map((name) => {
+    const { State = 'pending', Failed = false, Restarts = 0 } = alloc.TaskStates?.[name] ?? {};
+    const statuses = Object.values(checks ?? {}).flatMap(({ Task, Status }) =>
+      Task === name ? [Status] : [],
+    );
+    const health = statuses.includes('failure')
+      ? 'unhealthy'
+      : statuses.includes('pending')
+        ? 'starting'
+        : 'healthy';
+    // The converter labels a port like `web_80` or `web_53_udp`.
+    const label = new RegExp(`^${name.replace(/\W/g, '_')}_\\d+(_[a-z]+)?(_\\d)?$`);
+    const ports = (details?.AllocatedResources?.Shared.Ports ?? []).filter(({ Label }) => label.test(Label));
+    return {
+      Service: name,
+      Allocation: alloc.ID,
+      Node: alloc.NodeName,
+      State:
+        alloc.ClientStatus === 'lost' ? 'lost' : State === 'dead' ? (Failed ? 'failed' : 'exited') : State,
+      Health: checks === undefined ? 'unknown' : statuses.length === 0 || State !== 'running' ? '' : health,
+      Restarts,
+      Ports: ports.map(({ HostIP, Value, To }) => `${HostIP}:${Value}->${To > 0 ? To : Value}`),
+    };
+  });
+}

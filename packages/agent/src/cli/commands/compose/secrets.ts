@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MPL-2.0
+// Stores the secrets of a Compose project in its job's variable.
+
+import { make, routes, Variable } from '@serai/api';
+import { AppError } from '#base';
+import type { ConvertedStack } from '#migrate';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
+import { attempting } from '../../failure.ts';
+
+/**
+ * Reads the secrets of a Compose project, and returns a function that stores them. Items that the variable already has
+ * are kept, since older job versions and external secrets need them. Throws if a secret has no value.
+ */
+export async function prepareComposeSecrets(
+  { client }: Api,
+  context: CommandContext,
+  { job, secretItems }: ConvertedStack,
+): Promise<() => Promise<void>> {
+  if (secretItems.size === 0) return async () => {};
+  const path = `nomad/jobs/${job}`;
+  const stored = await attempting(
+    `Error reading variable ${path}`,
+    undefinedIfNotFound(client.value(routes.variables.get, { params: { path } })),
+  );
+  const before = new Map(Object.entries(stored?.Items ?? {}));
+  const items = new Map(before);
+  for (const [key, source] of secretItems)
+    if ('value' in source) items.set(key, source.value);
+    else if ('file' in source) {
+      const bytes = await attempting(
+        `Error reading the secret in ${source.file}`,
+        context.readBytes(source.file),
+      );
+      items.set(key, Buffer.from(bytes).toString());
+    } else if (!items.has(key))
+      throw new AppError(
+        'invalid',
+        `the secret ${key} has no value: add it as an item of the variable, as in "serai var put ${path} ${key}=…"`,
+      );
+  return async () => {
+    if ([...items].every(([key, value]) => before.get(key) === value)) return;
+    const body = make(Variable, { Path: path, Items: Object.fromEntries(items) });
+    const query = { cas: stored?.ModifyIndex ?? 0 };
+    await attempting(
+      `Error writing variable ${path}`,
+      client.value(routes.variables.put, { params: { path }, query, body }),
+    );
+    context.ui.output(`==> Stored the secrets in variable ${path}`);
+  };
+}

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { type HostVolumeStub, type Job, routes } from '@serai/api';
+import { AppError, UsageError } from '#base';
+import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
+import type { Command, CommandContext } from '../../command.ts';
+import { verboseFlag } from '../../common-flags.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { attempting } from '../../failure.ts';
+import type { Flags } from '../../flags.ts';
+import { monitorExit } from '../../monitor/evaluation-monitor.ts';
+import { followUnlessDetached } from '../../monitor/follow.ts';
+import { failedGroups } from '../../sections/placement-failures.ts';
+import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import {
+  composeConversionFlags,
+  composeConversionOptions,
+  composeProjectFlags,
+  findComposeJob,
+  readComposeProject,
+} from './project.ts';
+import { prepareComposeSecrets } from './secrets.ts';
+import { stopComposeJob } from './stop.ts';
+import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
+
+/** What exists of a Compose project before `compose up`. */
+interface Existing {
+  readonly job: Job | undefined;
+  /** Undefined if the token may not list them. */
+  readonly hostVolumes: readonly HostVolumeStub[] | undefined;
+  /** Undefined without access to a Docker daemon on this machine. */
+  readonly local: LocalComposeProject | undefined;
+}
+
+/** The `serai compose up` command. */
+export const command: Command = {
+  usage: 'compose up [options]',
+  help: `
+Runs or updates the Compose project in the working directory as a job. It stores the project's secrets in the job's
+variable, creates its volumes, and waits until the services are healthy. It lists what behaves differently from Compose.
+
+-migrate takes over a project that Docker Compose runs on this machine, with the data in its volumes. It stops the
+containers only after the cluster has accepted the job's plan, and starts them again if the job fails.
+
+Exits with 2, before any secret or job is written, if no node can run the job, and with 1 on any other error.`,
+  flags: {
+    ...composeProjectFlags,
+    ...composeConversionFlags,
+    volumes: {
+      kind: 'text',
+      hint: 'docker|host',
+      help: 'Keep named volumes in the Docker volumes of Compose, or in host volumes of the namespace. Default: as before; for a new project, docker in the namespace "default" and host in others.',
+    },
+    migrate: {
+      kind: 'bool',
+      help: "Stop the project's containers in Docker Compose, and take over their volumes.",
+    },
+    detach: { kind: 'bool', alias: 'd', help: 'Return once the job is registered.' },
+    ...verboseFlag,
+  },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    if (args.length > 0)
+      throw new UsageError('this command takes no arguments: select services with -profile');
+    if (flags.bool('migrate') && flags.bool('detach'))
+      throw new UsageError('-migrate waits for the result, so it cannot be combined with -detach');
+    const { composeNames, convertCompose, LocalComposeProject } = await import('#migrate');
+    const source = await readComposeProject(context, flags, flags.list('file'));
+    const names = composeNames(source);
+    const api = connect(context, flags);
+    const existing: Existing = {
+      job: await findComposeJob(api, names.job),
+      hostVolumes: await composeHostVolumes(api, names.job),
+      local: flags.has('hostname') ? undefined : await LocalComposeProject.find(names.project, context),
+    };
+    const volumes = volumeMode(flags, api.namespace, existing);
+    const stack = convertCompose({
+      ...source,
+      ...composeConversionOptions(flags),
+      namespace: api.namespace,
+      volumes,
+      anonymousVolumes: volumes === 'docker' ? anonymousVolumesOf(existing) : [],
+    });
+    const converted = composeJobOf(stack, context.cwd);
+    for (const remark of stack.remarks) context.ui.output(`note  ${remark}`);
+    checkExisting(stack, { context, flags, existing });
+    const storeSecrets = await prepareComposeSecrets(api, context, stack);
+    if (!(await prepareCluster(api, context, { stack, converted, existing })))
+      return monitorExit.placementFailure;
+    await storeSecrets();
+    const run = (): Promise<number> => runJob(api, context, { flags, converted, previous: existing.job });
+    if (!flags.bool('migrate') || !existing.local) return await run();
+    return await migrate(api, context, { local: existing.local, job: stack.job, run });
+  },
+};
+
+const tasksOf = (job: Job | undefined): NonNullable<NonNullable<Job['TaskGroups']>[number]['Tasks']> =>
+  (job?.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
+
+/** Returns the Docker volumes that a job's tasks mount by name. */
+function dockerVolumesOf(job: Job | undefined): AnonymousVolume[] {
+  return tasksOf(job).flatMap(({ Name: service, Config }) =>
+    ((Config?.['mount'] ?? []) as readonly Readonly<Record<string, unknown>>[]).flatMap(
+      ({ source, target }) =>
+        typeof source === 'string' ? [{ service, name: source, target: String(target) }] : [],
+    ),
+  );
+}
+
+/** Decides where named volumes are. Existing data is never replaced by empty volumes unless the user asks for it. */
+function volumeMode(
+  flags: Flags,
+  namespace: string,
+  { job, hostVolumes, local }: Existing,
+): 'docker' | 'host' {
+  const given = flags.text('volumes');
+  if (given === 'host' && flags.bool('migrate'))
+    throw new UsageError('-migrate keeps the Docker volumes, so it cannot be combined with -volumes=host');
+  if (given === 'docker' || given === 'host') return given;
+  if (given !== '') throw new UsageError('-volumes takes docker or host');
+  if (flags.bool('migrate')) return 'docker';
+  const recorded = job?.Meta?.['compose_volumes'];
+  if (recorded !== undefined) return recorded === 'host' ? 'host' : 'docker';
+  if (hostVolumes?.length) return 'host';
+  if (namespace === 'default') return 'docker';
+  if (local?.ownVolumes.length)
+    throw new AppError(
+      'conflict',
+      `Docker on this machine has volumes of this project (${local.ownVolumes.join(', ')}): use them with -volumes=docker, or start with empty ones with -volumes=host`,
+    );
+  return 'host';
+}
+
+/** Returns the anonymous volumes of Compose's containers, and those that the job took over from them earlier. */
+function anonymousVolumesOf({ job, local }: Existing): AnonymousVolume[] {
+  return [
+    ...dockerVolumesOf(job).filter(({ name }) => /^[0-9a-f]{64}$/.test(name)),
+    ...(local?.containers ?? []).flatMap(({ anonymousVolumes }) => anonymousVolumes),
+  ];
+}
+
+/** Throws if the job would start on volumes that are missing or in use. */
+function checkExisting(
+  stack: ConvertedStack,
+  {
+    context,
+    flags,
+    existing,
+  }: { readonly context: CommandContext; readonly flags: Flags; readonly existing: Existing },
+): void {
+  const { local, hostVolumes } = existing;
+  if (stack.hostVolumes.length > 0 && !hostVolumes)
+    throw new AppError(
+      'denied',
+      'the project has volumes: the token needs host-volume-read and host-volume-create in its namespace',
+    );
+  if (flags.bool('migrate') && !local?.containers.length)
+    throw new AppError(
+      'not-found',
+      'Docker on this machine has no containers of this project, or this user has no access to it. If you ran "docker compose -p", pass -project-name',
+    );
+  if (!local) {
+    if (stack.usesLocalData)
+      context.ui.warn(
+        'Docker was not checked: make sure that Compose does not run on the same data, and that external volumes exist.',
+      );
+    return;
+  }
+  const missing = stack.requiredVolumes.filter((name) => !local.allVolumes.has(name));
+  if (missing.length > 0)
+    throw new AppError(
+      'not-found',
+      `Docker has no volume ${missing.join(', ')}: create it, or correct its name`,
+    );
+  if (stack.usesLocalData && !flags.bool('migrate') && local.containers.some(({ isRunning }) => isRunning))
+    throw new AppError(
+      'conflict',
+      'Docker Compose is running this project on the same data: take it over with -migrate, or run "docker compose stop"',
+    );
+}
+
+/** Plans the job and creates its volumes. Returns false, after printing why, if it cannot be placed. */
+async function prepareCluster(
+  api: Api,
+  context: CommandContext,
+  of: { readonly stack: ConvertedStack; readonly converted: ComposeJob; readonly existing: Existing },
+): Promise<boolean> {
+  const { stack, converted } = of;
+  const existing = of.existing.hostVolumes ?? [];
+  const input = { params: { id: stack.job }, body: { Job: converted.spec, Diff: false } };
+  const plan = async (): Promise<ReturnType<typeof failedGroups>> => {
+    try {
+      const { FailedTGAllocs } = await attempting(
+        'Error planning job',
+        api.client.value(routes.jobs.plan, input),
+      );
+      return failedGroups(FailedTGAllocs, converted.spec);
+    } catch (error) {
+      if (converted.requirements !== '') context.ui.error(converted.requirements);
+      if (dockerVolumesOf(converted.job).length > 0)
+        context.ui.error('With -volumes=host, named volumes need no node setting, but start empty.');
+      throw error;
+    }
+  };
+  let failed = await plan();
+  if (stack.hostVolumes.some((name) => !existing.some(({ Name }) => Name === name))) {
+    await createComposeVolumes(api, context, { job: converted.job, existing });
+    failed = await plan();
+  }
+  for (const { title, reasons } of failed) context.ui.error([title, ...reasons].join('\n  '));
+  if (failed.length > 0 && converted.requirements !== '') context.ui.error(converted.requirements);
+  return failed.length === 0;
+}
+
+async function runJob(
+  api: Api,
+  context: CommandContext,
+  of: { readonly flags: Flags; readonly converted: ComposeJob; readonly previous: Job | undefined },
+): Promise<number> {
+  const { flags, converted, previous } = of;
+  const { spec, hcl } = converted;
+  const last = previous && (await api.client.value(routes.jobs.deployment, { params: { id: previous.ID } }));
+  // An unchanged job would not be deployed again after a failure, although a secret or an image may have been fixed.
+  const retry = last?.Status === 'failed' ? last.ID : previous?.Meta?.['compose_retry'];
+  const Job = retry === undefined ? spec : { ...spec, Meta: { ...spec.Meta, compose_retry: retry } };
+  const body = { Job, Submission: { Source: hcl, Format: 'hcl2' } };
+  const { EvalID, Warnings } = await attempting(
+    'Error submitting job',
+    api.client.value(routes.jobs.register, { body }),
+  );
+  if (Warnings !== '') context.ui.warn(`Job Warnings:\n${Warnings}\n`);
+  const done = `==> Registered job "${converted.job.ID}"`;
+  return await followUnlessDetached(api, context, { flags, evalId: EvalID, printedWarnings: Warnings, done });
+}
+
+/** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */
+async function migrate(
+  api: Api,
+  context: CommandContext,
+  of: { readonly local: LocalComposeProject; readonly job: string; readonly run: () => Promise<number> },
+): Promise<number> {
+  const { local, job, run } = of;
+  const { ui } = context;
+  const running = local.containers.filter(({ isRunning }) => isRunning);
+  ui.output(
+    `==> Stopping ${running.length} containers of Docker Compose. To go back: serai compose down -rollback`,
+  );
+  let code: number = monitorExit.error;
+  try {
+    await local.change('stop', running);
+    context.signal.throwIfAborted();
+    code = await run();
+  } finally {
+    if (code !== monitorExit.ok) {
+      // The user's interrupt must not cancel the wait for the tasks.
+      const restoring = { ...context, signal: new AbortController().signal };
+      if (await findComposeJob(api, job)) await stopComposeJob(api, restoring, job);
+      await local.change('start', running);
+      ui.error('==> The migration failed. The containers of Docker Compose are running again.');
+    }
+  }
+  if (code === monitorExit.ok)
+    ui.output(
+      '==> Migrated. Remove the stopped containers with "docker compose down", without -v: Docker starts those with "restart: always" again at its next start.',
+    );
+  return code;
+}

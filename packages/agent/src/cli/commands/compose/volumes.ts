@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// The dynamic host volumes of a Compose project.
+
+import {
+  ApiError,
+  HostVolume,
+  type HostVolumeStub,
+  hostVolumeStates,
+  type Job,
+  make,
+  routes,
+} from '@serai/api';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { attempting } from '../../failure.ts';
+
+/** Returns the host volumes of a Compose project's job, or undefined if the token may not list volumes. */
+export async function composeHostVolumes(api: Api, job: string): Promise<HostVolumeStub[] | undefined> {
+  const { hostVolumePrefix } = await import('#migrate');
+  try {
+    const all = await api.client.value(routes.volumes.list, { query: { type: 'host' } });
+    const prefix = hostVolumePrefix(api.namespace, job);
+    return ((all ?? []) as readonly HostVolumeStub[]).filter(({ Name }) => Name.startsWith(prefix));
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 403) return undefined;
+    throw error;
+  }
+}
+
+/** Creates the host volumes that a Compose project's job lacks, each on a node that its group can use. */
+export async function createComposeVolumes(
+  { client }: Api,
+  { ui, signal }: CommandContext,
+  { job, existing }: { readonly job: Job; readonly existing: readonly HostVolumeStub[] },
+): Promise<void> {
+  const nodes = new Map(existing.map(({ Name, NodeID }) => [Name, NodeID]));
+  for (const group of job.TaskGroups ?? []) {
+    const names = Object.values(group.Volumes ?? {}).map(({ Source }) => Source);
+    for (const Name of names.filter((name) => !nodes.has(name))) {
+      const Volume = make(HostVolume, {
+        Name,
+        PluginID: 'mkdir',
+        NodeID: names.map((name) => nodes.get(name)).find(Boolean) ?? '',
+        // The image decides which user writes to it.
+        Parameters: { mode: '0777' },
+        RequestedCapabilities: [{ AccessMode: 'single-node-multi-writer', AttachmentMode: 'file-system' }],
+        Constraints: [
+          { LTarget: '${attr.driver.docker}', Operand: 'is_set', RTarget: '' },
+          ...(group.Constraints ?? []).filter(({ Operand }) => Operand === '=' || Operand === '!='),
+        ],
+      });
+      const created = await attempting(
+        `Error creating volume ${Name}`,
+        client.value(routes.volumes.createHost, { body: { Volume, PolicyOverride: false } }),
+      );
+      const input = { params: { id: created.Volume?.ID ?? '' }, signal };
+      for await (const { value } of client.follow(routes.volumes.getHost, input)) {
+        if (value.State === hostVolumeStates.pending) continue;
+        nodes.set(Name, value.NodeID);
+        break;
+      }
+      ui.output(`==> Created host volume ${Name}`);
+    }
+  }
+}

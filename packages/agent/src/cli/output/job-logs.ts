@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+// Prints the merged logs of a job's allocations.
+
+import type { JobLogLine } from '@serai/api';
+import { shortId } from './format.ts';
+import { type Color, paint, type Ui } from './ui.ts';
+
+const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
+
+/** Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those. */
+export async function printJobLogs(
+  ui: Ui,
+  chunks: AsyncIterable<string>,
+  { json, tasks = [] }: { readonly json: boolean; readonly tasks?: readonly string[] },
+): Promise<void> {
+  let rest = '';
+  for await (const text of chunks) {
+    const lines = (rest + text).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      const found = JSON.parse(line) as Partial<JobLogLine>;
+      if (found.Alloc === undefined || (tasks.length > 0 && !tasks.includes(found.Task ?? ''))) continue;
+      const color = colors[Number.parseInt(found.Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
+      const lineText = found.Error ? `(log ended: ${found.Error})` : found.Text;
+      ui.output(json ? line : `${paint(ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${lineText}`);
+    }
+  }
+}

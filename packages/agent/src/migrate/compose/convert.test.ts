@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Job, Task } from '@serai/api';
+import { AppError, systemRandom } from '#base';
+import { parseJob } from '#jobspec';
+import { canonicalizeJob, validateJob } from '#model';
+import { type ComposeProject, convertCompose } from './convert.ts';
+import type { ConvertedStack } from './stack.ts';
+
+type Result = ConvertedStack & {
+  readonly parsed: Job;
+  readonly tasks: readonly Task[];
+  readonly notes: string;
+};
+
+function convert(text: string, options: Omit<ComposeProject, 'text'> = {}): Result {
+  const stack = convertCompose({ text, directoryName: 'shop', ...options });
+  const { job } = parseJob(
+    { source: stack.hcl, filename: 'x.hcl', variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
+    { random: systemRandom, files: { read: () => assert.fail('reads nothing') } as never },
+  );
+  const parsed = canonicalizeJob(job);
+  assert.deepEqual(validateJob(parsed).errors, []);
+  const tasks = (parsed.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
+  return { ...stack, parsed, tasks, notes: stack.remarks.join('\n') };
+}
+
+const filesOf = (texts: Readonly<Record<string, string>>): NonNullable<ComposeProject['files']> => ({
+  absolute: (path) => path.replace(/^\./, '/srv'),
+  readFile: (path) => {
+    if (texts[path] === undefined) throw new AppError('not-found', 'no such file');
+    return texts[path];
+  },
+  envFile: () => undefined,
+  localFile: () => undefined,
+  variable: () => undefined,
+});
+
+const routesOf = ({ parsed }: Result): string[] =>
+  (parsed.TaskGroups ?? [])
+    .flatMap(({ Services }) => Services ?? [])
+    .flatMap(({ PortLabel, Tags }) =>
+      Tags?.length ? [`${PortLabel} ${Tags.join(' ').replaceAll('ingress.', '')}`] : [],
+    );
+
+const labeled = (...labels: readonly string[]): string =>
+  JSON.stringify({
+    services: {
+      web: {
+        image: 'web',
+        expose: [3000],
+        labels: ['enable=true', ...labels].map((each) => `traefik.${each}`),
+      },
+    },
+  });
+
+test('a pasted file needs no other file, and a relative path is an error', () => {
+  const { job, secretItems } = convertCompose({
+    text: 'name: My.Shop\nservices: { a: { image: a, environment: { PASSWORD: x } } }',
+  });
+  assert.deepEqual([job, [...secretItems]], ['my-shop', [['PASSWORD', { value: 'x' }]]]);
+  assert.throws(
+    () => convert('services: { a: { image: a, volumes: ["./x:/x"] } }'),
+    /\.\/x is a relative path/,
+  );
+});
+
+test('override files merge by name and target, and !reset closes a port', () => {
+  const { tasks, parsed } = convert(
+    'services: { a: { image: a, ports: ["1:1"], dns: 10.0.0.1, environment: [A=1, B=2], volumes: ["/a:/x", "/a:/y"], cap_drop: [kill] } }',
+    {
+      overrides: [
+        {
+          filename: 'override.yaml',
+          text: 'services:\n  a:\n    ports: !reset []\n    cap_drop: !override [chown]\n    dns: 10.0.0.2\n    environment: { B: 3 }\n    volumes: ["/b:/x"]',
+        },
+      ],
+    },
+  );
+  const [network] = parsed.TaskGroups?.[0]?.Networks ?? [];
+  assert.deepEqual([network?.ReservedPorts ?? [], network?.DNS?.Servers], [[], ['10.0.0.1', '10.0.0.2']]);
+  const { Env, Config } = tasks[0] ?? {};
+  assert.deepEqual(
+    [Env, Config?.['volumes'], Config?.['cap_drop']],
+    [{ A: '1', B: '3' }, ['/b:/x', '/a:/y'], ['chown']],
+  );
+});
+
+test('included and extended files have their own directory and variables', () => {
+  const files = filesOf({
+    'db/compose.yaml': 'services: { db: { image: "db:${TAG}", volumes: ["./data:/data"] } }',
+    './db/.env': 'TAG=16',
+    'lib/base.yaml':
+      'services: { base: { image: "${COMPOSE_PROJECT_NAME}", volumes: ["../up:/up", ".:/lib"] } }',
+    'loop.yaml': 'include: [loop.yaml]',
+  });
+  const { tasks } = convert(
+    'include: [db/compose.yaml]\nservices: { a: { extends: { file: lib/base.yaml, service: base } } }',
+    { files },
+  );
+  assert.deepEqual(
+    tasks.map(({ Config }) => [Config?.['image'], Config?.['volumes']]),
+    [
+      ['db:16', ['/srv/db/data:/data']],
+      ['shop', ['/srv/up:/up', '/srv/lib:/lib']],
+    ],
+  );
+  assert.throws(() => convert('include: [loop.yaml]', { files }), /in a circle/);
+});
+
+test('numbers mean what they mean to Compose', () => {
+  const { tasks } = convert(
+    'services: { a: { image: a, environment: { A: 0123, B: 123456789012345678, C: 1_000 } } }',
+  );
+  assert.deepEqual(tasks[0]?.Env, { A: '83', B: '123456789012345678', C: '1000' });
+});
+
+test('secrets that are written into commands, checks and labels stay out of the job', () => {
+  const { hcl, notes, tasks } = convert(`
+services:
+  a:
+    image: a
+    command: [serve, --requirepass, hunter1, "--url=pg://u:hunter2@db", "echo $\${HOME}", "PASSWORD=$$(cat /x)"]
+    environment: { ROOT_PASSWORD: hunter3 }
+    healthcheck: { test: "ping -phunter3" }
+    labels: { widget.token: hunter4 }
+    logging: { driver: splunk, options: { splunk-token: hunter5 } }
+`);
+  assert.doesNotMatch(hcl + notes, /hunter/);
+  assert.deepEqual((tasks[0]?.Config?.['args'] as string[] | undefined)?.slice(3), [
+    'echo $${HOME}',
+    'PASSWORD=$(cat /x)',
+  ]);
+  assert.deepEqual(tasks[0]?.Services?.[0]?.Checks?.[0]?.Args, ['-c', 'ping -p${ROOT_PASSWORD}']);
+});
+
+test('host volumes are named by namespace, and external and anonymous volumes stay in Docker', () => {
+  const text =
+    'services: { a: { image: a, volumes: ["own:/a", "old:/b"] } }\nvolumes: { own: , old: { external: true } }';
+  const { hostVolumes, requiredVolumes } = convert(text, { volumes: 'host', namespace: 'dev' });
+  assert.deepEqual([hostVolumes, requiredVolumes], [['dev--shop--own'], ['old']]);
+  const { tasks } = convert('services: { a: { image: a }, b: { image: b } }', {
+    anonymousVolumes: [{ service: 'a', name: 'f00', target: '/data' }],
+  });
+  assert.deepEqual(
+    tasks.map(({ Config }) => Config?.['mount']),
+    [[{ type: 'volume', source: 'f00', target: '/data' }], undefined],
+  );
+  assert.throws(
+    () => convert('services: { a: { image: a, volumes: ["typo:/a"] } }'),
+    /"typo" is not defined/,
+  );
+});
+
+test('Traefik labels become ingress tags, publish no port, and replace the proxy', () => {
+  const result = convert(`
+services:
+  proxy: { image: "traefik:v3", ports: ["80:80"] }
+  web:
+    image: web
+    labels:
+      traefik.enable: true
+      traefik.http.routers.plain.entrypoints: web
+      traefik.http.routers.plain.rule: (Host(\`a.test\`) || Host(\`b.test\`)) && PathPrefix(\`/api\`)
+      traefik.http.routers.plain.middlewares: redirect@file
+      traefik.http.routers.api.rule: (Host(\`a.test\`) || Host(\`b.test\`)) && PathPrefix(\`/api\`)
+      traefik.http.routers.api.middlewares: all@docker
+      traefik.http.middlewares.all.chain.middlewares: lan, strip, limit
+      traefik.http.middlewares.lan.ipAllowList.sourceRange: 10.0.0.0/8, 127.0.0.1
+      traefik.http.middlewares.strip.stripprefix.prefixes: /api
+      traefik.http.middlewares.limit.ratelimit.average: 120
+      traefik.http.middlewares.limit.ratelimit.period: 1m
+      traefik.http.services.web.loadbalancer.server.port: 8080
+`);
+  assert.deepEqual(routesOf(result), [
+    '8080 host=a.test host=b.test path=/api allow=10.0.0.0/8,127.0.0.1 strip_path=true rate_limit=2',
+  ]);
+  assert.doesNotMatch(result.hcl, /traefik|port "/);
+  const plain = labeled('http.routers.r.rule=Host(`a.test`)', 'http.routers.r.entrypoints=web');
+  assert.deepEqual(routesOf(convert(plain)), ['3000 host=a.test tls=off']);
+  assert.match(convert(plain, { ingress: false }).hcl, /traefik\.http\.routers\.r\.rule/);
+});
+
+test('a host is not published if Traefik protects any part of it in a way that the ingress cannot', () => {
+  const open = ['http.routers.open.rule=Host(`a.test`)', 'http.routers.other.rule=Host(`b.test`)'];
+  const admin = 'http.routers.admin.rule=Host(`a.test`) && PathPrefix(`/admin`)';
+  for (const labels of [
+    [admin, 'http.routers.admin.middlewares=sso@file'],
+    [admin, 'http.routers.admin.middlewares=m', 'http.middlewares.m.basicauth.users=ann:x'],
+    [admin, 'http.routers.admin.middlewares=m', 'http.middlewares.m.forwardauth.address=http://sso'],
+    [admin, 'http.routers.admin.middlewares=m', 'http.middlewares.m.chain.middlewares=m'],
+    [admin, 'http.routers.admin.entrypoints=vpn'],
+    [admin, 'http.routers.admin.tls.options=mtls@file'],
+    [`${admin} && ClientIP(\`10.0.0.0/8\`)`],
+  ]) {
+    const result = convert(labeled(...open, ...labels));
+    assert.deepEqual(routesOf(result), ['3000 host=b.test'], labels.join());
+    assert.match(result.notes, /router admin is not published/);
+  }
+  assert.deepEqual(routesOf(convert(labeled(...open).replace('enable=true', 'enable=false'))), []);
+});
+
+test("Swarm's deploy section sets the count, placement, updates and devices", () => {
+  const { parsed, tasks, notes } = convert(`
+services:
+  web:
+    image: web
+    deploy:
+      replicas: 3
+      update_config: { parallelism: 2, order: start-first, delay: 5s, monitor: 10s, failure_action: rollback }
+      restart_policy: { condition: on-failure, max_attempts: 4, delay: 2s }
+      placement:
+        constraints: [node.labels.disk == ssd, node.platform.arch != x86_64, node.role == manager]
+        preferences: [{ spread: node.labels.zone }]
+        max_replicas_per_node: 2
+      resources: { limits: { pids: 50 }, reservations: { devices: [{ capabilities: [gpu], count: 2 }] } }
+`);
+  const { Count, Update, Constraints, Spreads } = parsed.TaskGroups?.[0] ?? {};
+  assert.deepEqual([Count, Update?.Surge, Update?.MinHealthyTime, Update?.AutoRevert], [3, 2, 15e9, true]);
+  assert.deepEqual(
+    Constraints?.map(({ LTarget, Operand, RTarget }) => `${LTarget} ${Operand} ${RTarget}`),
+    ['${meta.disk} = ssd', '${attr.cpu.arch} != amd64', '${node.unique.id} distinct_property 2'],
+  );
+  assert.equal(Spreads?.[0]?.Attribute, '${meta.zone}');
+  const { RestartPolicy, Resources, Config } = tasks[0] ?? {};
+  assert.deepEqual(
+    [RestartPolicy?.Attempts, Resources?.Devices?.[0]?.Count, Config?.['pids_limit']],
+    [4, 2, 50],
+  );
+  assert.match(notes, /"node.role == manager" is left out/);
+  assert.equal(convert('services: { a: { image: a, deploy: { mode: global } } }').parsed.Type, 'system');
+  assert.equal(
+    convert('services: { a: { image: a, deploy: { mode: replicated-job } } }').parsed.Type,
+    'batch',
+  );
+  const withData =
+    'services: { a: { image: a, volumes: ["/a:/a"], deploy: { update_config: { order: start-first } } } }';
+  assert.doesNotMatch(convert(withData).hcl, /surge/);
+});
+
+test('a replicated service reaches only the services that it names, through the mesh', () => {
+  const { parsed, tasks, hcl } = convert(`
+services:
+  db: { image: "postgres:16" }
+  admin: { image: admin, expose: [9000] }
+  web: { image: web, scale: 2, environment: { DB_HOST: db } }
+`);
+  const [shared, web] = parsed.TaskGroups ?? [];
+  assert.deepEqual(
+    shared?.Services?.map(({ Name, PortLabel, Meta }) => [Name, PortLabel, Meta]),
+    [['shop-db-5432', '5432', { mesh_allow: 'shop-web-client' }]],
+  );
+  const [upstream] = web?.Services?.[0]?.Connect?.SidecarService?.Proxy?.Upstreams ?? [];
+  assert.deepEqual([upstream?.DestinationName, upstream?.LocalBindPort], ['shop-db-5432', 5432]);
+  assert.deepEqual(tasks[2]?.Config?.['extra_hosts'], ['web:127.0.0.1', `db:${upstream?.LocalBindAddress}`]);
+  assert.doesNotMatch(hcl, /port "/);
+});
+
+test('text copied from a web page is rejected with its cause', () => {
+  const text = 'name: shop\nservices:\n  a:\n    image: a\n';
+  assert.throws(() => convert(`\`\`\`yaml\n${text}\`\`\`\n`), /Markdown fence in line 1/);
+  assert.throws(() => convert(text.replace(': ', ':\u00a0')), /line 1 has a no-break space/);
+  assert.throws(() => convert(text.replace('shop', 'магазин')), /has no letter from a to z/);
+});

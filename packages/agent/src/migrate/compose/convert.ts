@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// The entry point of the Compose converter: from text to a job file. It does no I/O of its own.
+
+import { AppError } from '#base';
+import { type ComposeText, composeNameIn, readCompose } from './document.ts';
+import { composeJobName, composeProjectName } from './project.ts';
+import type { ComposeProjectFiles } from './service-context.ts';
+import { type ConvertedStack, convertStack, type StackOptions } from './stack.ts';
+
+/** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
+export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
+  readonly text: string;
+  /** Used in errors. */
+  readonly filename?: string;
+  /** Further files that are merged into it, such as compose.override.yaml. */
+  readonly overrides?: readonly ComposeText[];
+  /** The values for interpolation: the project's `.env`, overridden by the environment. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** Default: those in COMPOSE_PROFILES. */
+  readonly profiles?: readonly string[];
+  /** The job's name. Default: the project's. */
+  readonly name?: string | undefined;
+  /** The name of the project's directory, which names the project if nothing else does. */
+  readonly directoryName?: string;
+  /** Access to the files that the project names. Without it, a relative path is an error. */
+  readonly files?: ComposeProjectFiles;
+}
+
+/**
+ * Returns the name that Compose gives a project (from COMPOSE_PROJECT_NAME, the file's `name` or its directory), and the
+ * name of its job. @throws AppError `invalid` if a file is not YAML
+ */
+export function composeNames(source: ComposeProject): { readonly project: string; readonly job: string } {
+  const { text, filename = 'compose.yaml', overrides = [], variables = {} } = source;
+  const name =
+    variables['COMPOSE_PROJECT_NAME'] ||
+    composeNameIn([{ text, filename }, ...overrides], variables) ||
+    source.directoryName ||
+    source.name ||
+    'stack';
+  const project = composeProjectName(name, '', {}) || composeProjectName(source.name ?? '', '', {});
+  if (project === '')
+    throw new AppError(
+      'invalid',
+      `the project name "${name}" has no letter from a to z or digit: set "name" in ${filename}`,
+    );
+  return { project, job: composeJobName(source.name || name) };
+}
+
+/** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
+export function convertCompose(source: ComposeProject): ConvertedStack {
+  const { project, job } = composeNames(source);
+  const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
+  const files = source.files ?? withoutFiles(values);
+  const missing = new Set<string>();
+  const file = readCompose({
+    text: source.text,
+    filename: source.filename ?? 'compose.yaml',
+    overrides: source.overrides,
+    scope: { values, onMissing: (name) => missing.add(name) },
+    profiles: source.profiles?.length
+      ? source.profiles
+      : (source.variables?.['COMPOSE_PROFILES'] ?? '').split(',').map((each) => each.trim()),
+    readFile: files.readFile,
+  });
+  const defaults = { hostname: '', secretsFile: `${job}.secrets.json`, allowEgress: false };
+  const stack = convertStack(file, { ...defaults, ...source, job, project, files });
+  const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);
+  return { ...stack, remarks: [...empty, ...stack.remarks] };
+}
+
+function withoutFiles(values: Readonly<Record<string, string | undefined>>): ComposeProjectFiles {
+  const fix = 'run "serai compose up" in the directory of the project';
+  return {
+    readFile: () => {
+      throw new AppError('not-found', `only this file is available: ${fix}`);
+    },
+    absolute: (path) => {
+      if (path.startsWith('/')) return path;
+      throw new AppError('invalid', `${path} is a relative path: use an absolute one, or ${fix}`);
+    },
+    envFile: () => undefined,
+    localFile: () => undefined,
+    variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
+  };
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: MPL-2.0
+// The containers and volumes that Docker Compose has created for a project on this machine.
+
+import { AppError, type Clock } from '#base';
+import { EngineClient, localEndpoint, parseDockerEndpoint } from '#drivers';
+import type { AnonymousVolume } from './service-context.ts';
+
+/** The fields of Docker's container list that are used here. */
+interface ListedContainer {
+  readonly Id: string;
+  readonly State: string;
+  readonly Labels: Readonly<Record<string, string>> | null;
+  readonly Mounts:
+    | readonly { readonly Type: string; readonly Name?: string; readonly Destination: string }[]
+    | null;
+}
+
+/** A container that Docker Compose has created for a service. */
+export interface ComposeContainer {
+  readonly id: string;
+  readonly service: string;
+  readonly isRunning: boolean;
+  readonly anonymousVolumes: readonly AnonymousVolume[];
+}
+
+const projectLabel = 'com.docker.compose.project';
+
+/** A Compose project as the Docker daemon of this machine has it. */
+export class LocalComposeProject {
+  readonly containers: readonly ComposeContainer[];
+  /** The named volumes that Compose has created for the project. */
+  readonly ownVolumes: readonly string[];
+  /** The names of all volumes of the daemon. */
+  readonly allVolumes: ReadonlySet<string>;
+  readonly #engine: EngineClient;
+
+  private constructor(
+    engine: EngineClient,
+    found: Pick<LocalComposeProject, 'containers' | 'ownVolumes' | 'allVolumes'>,
+  ) {
+    this.#engine = engine;
+    this.containers = found.containers;
+    this.ownVolumes = found.ownVolumes;
+    this.allVolumes = found.allVolumes;
+  }
+
+  /** Reads a project from the daemon at DOCKER_HOST or the default socket. Returns undefined if this user has none. */
+  static async find(
+    project: string,
+    { env, clock }: { readonly env: Readonly<Record<string, string | undefined>>; readonly clock: Clock },
+  ): Promise<LocalComposeProject | undefined> {
+    const tls = { cert: '', key: '', ca: '' };
+    const endpoint = parseDockerEndpoint(localEndpoint(env['DOCKER_HOST']), tls);
+    const engine = new EngineClient({ endpoint, tls }, { clock });
+    try {
+      await engine.info();
+    } catch (error) {
+      if (AppError.from(error).code === 'timeout') throw error;
+      return undefined;
+    }
+    const filters = JSON.stringify({
+      label: [`${projectLabel}=${project}`, 'com.docker.compose.oneoff=False'],
+    });
+    const listed = await engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+      what: 'listing the containers of the Compose project',
+      query: { all: true, filters },
+    });
+    const { Volumes } = await engine.call<{
+      readonly Volumes: readonly (Pick<ListedContainer, 'Labels'> & { readonly Name: string })[] | null;
+    }>('GET', '/volumes', { what: 'listing volumes' });
+    return new LocalComposeProject(engine, {
+      containers: listed.map(containerOf),
+      ownVolumes: (Volumes ?? [])
+        .filter(({ Labels }) => Labels?.[projectLabel] === project)
+        .map(({ Name }) => Name),
+      allVolumes: new Set(Volumes?.map(({ Name }) => Name)),
+    });
+  }
+
+  /** Returns the short IDs of running containers outside the project that mount its named volumes. */
+  async otherUsersOfVolumes(): Promise<string[]> {
+    if (this.ownVolumes.length === 0) return [];
+    const listed = await this.#engine.call<readonly ListedContainer[]>('GET', '/containers/json', {
+      what: 'listing the users of volumes',
+      query: { filters: JSON.stringify({ volume: this.ownVolumes }) },
+    });
+    return listed
+      .filter(({ Id }) => !this.containers.some(({ id }) => id === Id))
+      .map(({ Id }) => Id.slice(0, 12));
+  }
+
+  /** Stops or starts containers, as `docker compose stop` and `start` do. Nothing is removed. */
+  async change(action: 'stop' | 'start', containers: readonly ComposeContainer[]): Promise<void> {
+    // The order of the list is newest first, and Compose creates a service after those that it depends on.
+    for (const { id, service } of action === 'stop' ? containers : containers.toReversed()) {
+      const what = `${action === 'stop' ? 'stopping' : 'starting'} the container of ${service}`;
+      await this.#engine.call('POST', `/containers/${id}/${action}`, { what, responseTimeoutMs: 0 });
+    }
+  }
+}
+
+function containerOf({ Id, State, Labels, Mounts }: ListedContainer): ComposeContainer {
+  const service = Labels?.['com.docker.compose.service'] ?? '';
+  const anonymousVolumes = (Mounts ?? []).flatMap(({ Type, Name = '', Destination }) =>
+    Type === 'volume' && /^[0-9a-f]{64}$/.test(Name) ? [{ service, name: Name, target: Destination }] : [],
+  );
+  return {
+    id: Id,
+    service,
+    isRunning: ['running', 'restarting', 'paused'].includes(State),
+    anonymousVolumes,
+  };
+}

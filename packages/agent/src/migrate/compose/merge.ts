@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compose's rules for combining files and services: override files, `extends` and `include`. Pure.
+
+import { posix } from 'node:path';
+import {
+  isYamlMapping,
+  keyValuePairs,
+  mappingOf,
+  scalarString,
+  stringList,
+  type YamlMapping,
+} from './values.ts';
+
+/** The key that wraps a YAML value tagged `!override`, or `!reset` if it wraps null. */
+export const composeOverrideKey = '\0override';
+
+const isTagged = (value: unknown): value is YamlMapping =>
+  isYamlMapping(value) && Object.hasOwn(value, composeOverrideKey);
+
+/** Service keys whose lists replace those of the base. */
+const replacedLists = /^(command|entrypoint|healthcheck\.test)$/;
+/** Service keys that may be a list of `NAME=value` or a mapping. */
+const pairLists = /^(environment|(deploy\.)?labels|sysctls|annotations)$/;
+/** Service keys that may be one string or a list. */
+const stringLists = /^(dns|dns_search|dns_opt|env_file|label_file|tmpfs)$/;
+
+/** Merges two Compose files, or with `path` `['services', name]` two services. `own` takes precedence. */
+export function mergeCompose(base: YamlMapping, own: YamlMapping, path: readonly string[] = []): YamlMapping {
+  const out = new Map(Object.entries(base));
+  for (const [key, value] of Object.entries(own)) {
+    const before = out.get(key);
+    if (isTagged(value) || before === undefined || before === null) out.set(key, value);
+    else if (value !== null || path.at(-1) === 'environment')
+      out.set(
+        key,
+        mergeValues(isTagged(before) ? before[composeOverrideKey] : before, value, [...path, key]),
+      );
+  }
+  return Object.fromEntries(out);
+}
+
+function mergeValues(base: unknown, own: unknown, path: readonly string[]): unknown {
+  const key = path[0] === 'services' ? path.slice(2).join('.') : '';
+  if (base === null || replacedLists.test(key)) return own;
+  const [before, after] = [canonical(base, key), canonical(own, key)];
+  if (isYamlMapping(before) && isYamlMapping(after)) return mergeCompose(before, after, path);
+  if (!Array.isArray(before) || !Array.isArray(after)) return own;
+  return [...new Map([...before, ...after].map((item) => [identityOf(item, key), item])).values()];
+}
+
+/** Converts a short syntax to the form in which two values can be merged. */
+function canonical(value: unknown, key: string): unknown {
+  if (stringLists.test(key)) return [value].flat();
+  if (key === 'build' && typeof value === 'string') return { context: value };
+  if (!Array.isArray(value)) return value;
+  if (key === 'depends_on' || key === 'networks')
+    return Object.fromEntries(stringList(value).map((name) => [name, null]));
+  if (!pairLists.test(key)) return value;
+  return Object.fromEntries(Object.entries(keyValuePairs(value)).map(([name, text]) => [name, text ?? null]));
+}
+
+/** Returns what makes an item of a list unique. A later item replaces an earlier one with the same identity. */
+function identityOf(item: unknown, key: string): string {
+  if (!/^(volumes|devices|secrets|configs)$/.test(key)) return JSON.stringify(item);
+  if (isYamlMapping(item)) return scalarString(item['target'] ?? item['source']) ?? '';
+  const [source = '', target = source] = (scalarString(item) ?? '').split(':');
+  return target;
+}
+
+/** Applies the `!reset` and `!override` tags that remain after merging. */
+export function withoutMergeTags(mapping: YamlMapping): YamlMapping {
+  return Object.fromEntries(
+    Object.entries(mapping).flatMap(([key, item]) => {
+      if (isTagged(item) && item[composeOverrideKey] === null) return [];
+      const value = isTagged(item) ? item[composeOverrideKey] : item;
+      return [[key, isYamlMapping(value) ? withoutMergeTags(value) : value]];
+    }),
+  );
+}
+
+/** Resolves a path of a Compose file in `directory`. A relative result starts with a dot, as a bind mount's must. */
+export function composePathIn(directory: string, path: string): string {
+  if (directory === '.' || /^[/~]/.test(path)) return path;
+  const joined = posix.join(directory, path);
+  return /^(\/|\.\.?(\/|$))/.test(joined) ? joined : `./${joined}`;
+}
+
+/** Makes the relative paths of a Compose service in `directory` relative to the project's directory. */
+export function rebaseService(service: YamlMapping, directory: string): YamlMapping {
+  const path = (value: unknown): string => composePathIn(directory, scalarString(value) ?? '');
+  const file = (item: unknown): unknown =>
+    isYamlMapping(item) ? { ...item, path: path(item['path']) } : path(item);
+  const volume = (item: unknown): unknown => {
+    if (typeof item === 'string') return item.replace(/^\.[^:]*(?=:)/, path);
+    return mappingOf(item)['type'] === 'bind'
+      ? { ...mappingOf(item), source: path(mappingOf(item)['source']) }
+      : item;
+  };
+  const changed = Object.entries({ env_file: file, label_file: file, volumes: volume })
+    .filter(([key]) => typeof service[key] === 'string' || Array.isArray(service[key]))
+    .map(([key, change]) => [key, [service[key]].flat().map(change)]);
+  return { ...service, ...Object.fromEntries(changed) };
+}

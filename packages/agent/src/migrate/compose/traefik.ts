@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: MPL-2.0
+// Converts the Traefik labels of Compose services to `ingress.*` tags. A route is never published with less protection
+// than Traefik gave it: if a router cannot be converted, its whole host stays unpublished. Pure.
+
+import { parseDuration } from '@serai/api';
+import { parseIngressTags } from '#ingress';
+import type { ComposeRoute, ComposeService } from './service-context.ts';
+import { traefikRuleHosts, traefikRuleMatches } from './traefik-rule.ts';
+import { isYamlTrue, mappingOf, scalarString, stringMap } from './values.ts';
+
+/** The options of one router, service or middleware, by lowercase name. */
+type Options = ReadonlyMap<string, string>;
+
+/** A Traefik router with what the ingress makes of it. */
+interface Router {
+  readonly owner: string;
+  readonly name: string;
+  readonly rule: string;
+  /** It serves only HTTP. */
+  readonly isPlain: boolean;
+  readonly port: number;
+  /** Its tags other than host and path. */
+  readonly tags: string[];
+  readonly notes: string[];
+  /** Why it cannot be published. */
+  problem: string | undefined;
+}
+
+/** Maximum number of middlewares of one Traefik router, including those of chains. With more, it is not published. */
+const maxMiddlewares = 64;
+const plainEntrypoint = /^(web|http|insecure|web-?insecure)$/i;
+const secureEntrypoint = /^(web-?secured?|https|secure|web-?tls)$/i;
+/** Middlewares whose absence denies nobody less. */
+const cosmeticMiddleware = /^(headers|compress|retry|errors|contenttype|redirectregex|buffering)$/;
+
+const isTraefik = ({ raw }: ComposeService): boolean =>
+  /(^|\/)traefik(:|@|$)/.test(scalarString(raw['image']) ?? '');
+
+function labelsOf({ raw }: ComposeService): Options {
+  const all = { ...stringMap(raw['labels']), ...stringMap(mappingOf(raw['deploy'])['labels']) };
+  const own = Object.entries(all).filter(([key]) => /^traefik\./i.test(key));
+  return new Map(own.map(([key, value]) => [key.slice('traefik.'.length).toLowerCase(), value.trim()]));
+}
+
+/** Groups the labels `http.<kind>.<name>.<option>` by name. */
+function objectsOf(labels: Options, kind: string): Map<string, Options> {
+  const objects = new Map<string, Map<string, string>>();
+  for (const [key, value] of labels) {
+    const [protocol, each, name = '', ...option] = key.split('.');
+    if (protocol === 'http' && each === kind)
+      objects.set(name, (objects.get(name) ?? new Map<string, string>()).set(option.join('.'), value));
+  }
+  return objects;
+}
+
+const listOf = (text = ''): string[] => text.split(',').flatMap((each) => each.trim() || []);
+const localName = (reference: string): string => reference.toLowerCase().replace(/@(docker|swarm)$/, '');
+
+/**
+ * Gives Compose services the ingress routes that their Traefik labels describe, and reports what is not converted. If
+ * there is any route, the stack's own Traefik is left out.
+ */
+export function applyTraefikLabels(
+  services: readonly ComposeService[],
+  remarks: string[],
+): readonly ComposeService[] {
+  const middlewares = new Map(services.flatMap((each) => [...objectsOf(labelsOf(each), 'middlewares')]));
+  const proxy = services.find(isTraefik);
+  const isGuarded = /entrypoints[._][\w-]+[._]http[._](middlewares|tls[._]options)/i.test(
+    JSON.stringify([proxy?.raw['command'], proxy?.raw['environment']]),
+  );
+  const all = services.filter((each) => !isTraefik(each)).flatMap((each) => routersOf(each, middlewares));
+  // The ingress redirects HTTP to HTTPS itself.
+  const secure = new Set(all.filter(({ isPlain }) => !isPlain).map(({ rule }) => rule));
+  const routers = all.filter(({ isPlain, rule }) => !isPlain || !secure.has(rule));
+  if (isGuarded)
+    for (const router of routers)
+      router.problem ??= `an entry point of ${proxy?.name} has middlewares or TLS options`;
+  rejectOverlaps(routers);
+  for (const { owner, name, problem, notes } of routers)
+    if (problem === undefined) remarks.push(...notes.map((note) => `${owner}: ${note}`));
+    else remarks.push(`${owner}: the Traefik router ${name} is not published: ${problem}`);
+  const published = routers.filter(({ problem }) => problem === undefined);
+  if (published.length === 0) return services;
+  remarks.push(
+    "Traefik labels became ingress tags, which need a node with the ingress (serai up -ingress). Settings in Traefik's own configuration do not apply. To keep Traefik, pass -ingress=false",
+  );
+  return services.flatMap((service) => {
+    if (isTraefik(service)) {
+      remarks.push(`${service.name}: left out, since the ingress replaces it`);
+      return [];
+    }
+    for (const key of labelsOf(service).keys())
+      if (!/^(enable$|(docker|swarm)\.network$|http\.(routers|services|middlewares)\.)/.test(key))
+        remarks.push(`${service.name}: the label traefik.${key} is left out`);
+    return [{ ...service, routes: routesOf(published.filter(({ owner }) => owner === service.name)) }];
+  });
+}
+
+function routersOf(service: ComposeService, middlewares: ReadonlyMap<string, Options>): Router[] {
+  const labels = labelsOf(service);
+  if (labels.get('enable')?.toLowerCase() === 'false') return [];
+  const backends = objectsOf(labels, 'services');
+  const declared = objectsOf(labels, 'routers');
+  if (declared.size === 0 && labels.size > 0) declared.set(service.name, new Map());
+  return [...declared].map(([name, options]) => {
+    const entrypoints = listOf(options.get('entrypoints'));
+    const hasTls = [...options].some(([key, value]) => /^tls(\.|$)/.test(key) && value !== 'false');
+    const named = options.get('service');
+    const only = backends.size > 1 ? undefined : ([...backends.values()][0] ?? new Map<string, string>());
+    const backend = named ? backends.get(localName(named)) : only;
+    const router: Router = {
+      owner: service.name,
+      name,
+      rule: options.get('rule') ?? '',
+      isPlain: !hasTls && entrypoints.length > 0 && entrypoints.every((each) => plainEntrypoint.test(each)),
+      port: Number(backend?.get('loadbalancer.server.port') ?? Math.min(...service.listens)),
+      tags: [],
+      notes: [],
+      problem: undefined,
+    };
+    if (router.isPlain) router.tags.push('ingress.tls=off');
+    const custom = entrypoints.find((each) => !plainEntrypoint.test(each) && !secureEntrypoint.test(each));
+    router.problem =
+      (isYamlTrue(labels.get('enable')) ? undefined : 'the label traefik.enable=true is missing') ??
+      (service.network === 'bridge' ? undefined : 'the service is not on a bridge network') ??
+      (custom === undefined ? undefined : `its entry point ${custom} may be private`) ??
+      (backend ? applyBackend(backend, router) : 'the labels of this service do not define its backend') ??
+      applyOptions(options, router) ??
+      applyMiddlewares(listOf(options.get('middlewares')), middlewares, router) ??
+      parseIngressTags(
+        routesOf([router])
+          .flatMap(({ tags }) => tags)
+          .filter(isFirstOfKind),
+      ).errors[0];
+    return router;
+  });
+}
+
+const isFirstOfKind = (tag: string, at: number, tags: readonly string[]): boolean => tags.indexOf(tag) === at;
+
+/** Each `apply…` function adds tags and notes to a router, and returns why it cannot be published, if so. */
+function applyBackend(backend: Options, router: Router): string | undefined {
+  const { port, tags, notes } = router;
+  if (!Number.isInteger(port) || port < 1 || port > 65_535)
+    return 'its port is unknown: add the label traefik.http.services.<name>.loadbalancer.server.port';
+  for (const [key, value] of backend)
+    if (key === 'loadbalancer.server.scheme') {
+      if (value === 'h2c') tags.push('ingress.protocol=h2c');
+      else if (value !== 'http') return `the ingress does not speak ${value} to services`;
+    } else if (key !== 'loadbalancer.server.port') notes.push(`Traefik's ${key} is left out`);
+  return undefined;
+}
+
+function applyOptions(options: Options, { name, rule, notes }: Router): string | undefined {
+  if (!traefikRuleMatches(rule)) return 'it needs a rule of only Host and PathPrefix';
+  if (options.has('tls.options')) return 'its TLS options may require client certificates';
+  for (const key of options.keys())
+    if (key === 'tls.certresolver')
+      notes.push('certificates come from the local CA until you run "serai ingress configure -acme"');
+    else if (!/^(rule|entrypoints|service|middlewares|tls|tls\.domains.*)$/.test(key))
+      notes.push(`"${key}" of the Traefik router ${name} is left out`);
+  return undefined;
+}
+
+function applyMiddlewares(
+  names: readonly string[],
+  middlewares: ReadonlyMap<string, Options>,
+  router: Router,
+): string | undefined {
+  const queue = [...names];
+  for (const name of queue) {
+    if (queue.length > maxMiddlewares) return 'it has too many middlewares';
+    const options = middlewares.get(localName(name));
+    if (!options) return `its middleware ${name} is defined elsewhere and may restrict access`;
+    const [kind = '', ...others] = new Set([...options.keys()].map((key) => key.split('.')[0] ?? ''));
+    if (kind === 'chain' && others.length === 0) queue.push(...listOf(options.get('chain.middlewares')));
+    else if (others.length > 0 || !applyMiddleware(kind, options, router))
+      return kind === 'basicauth'
+        ? `the password hashes of ${name} cannot be converted: import without it, and add the tag from "serai ingress password"`
+        : `the ingress has no equivalent of its middleware ${name} (${kind})`;
+  }
+  return undefined;
+}
+
+/** Returns whether the router may be published with or without the middleware. */
+function applyMiddleware(kind: string, options: Options, { rule, tags, notes }: Router): boolean {
+  const option = (name: string): string | undefined => options.get(`${kind}.${name}`);
+  if (kind === 'redirectscheme' && option('scheme') === 'https') {
+    if (tags.includes('ingress.tls=off')) tags.splice(tags.indexOf('ingress.tls=off'), 1);
+  } else if (kind === 'ipallowlist' || kind === 'ipwhitelist') {
+    // Two lists must both match, while two tags would add up.
+    if (options.size > 1 || tags.some((tag) => tag.startsWith('ingress.allow='))) return false;
+    tags.push(`ingress.allow=${listOf(option('sourcerange')).join()}`);
+  } else if (kind === 'stripprefix') {
+    const prefixes = listOf(option('prefixes')).map((each) => each.replace(/\/$/, ''));
+    if (!traefikRuleMatches(rule)?.every(({ path }) => prefixes.includes(path))) return false;
+    tags.push('ingress.strip_path=true');
+  } else if (kind === 'ratelimit') {
+    const rate = Math.ceil(Number(option('average')) / secondsOf(option('period') ?? '1'));
+    tags.push(`ingress.rate_limit=${rate}`);
+    notes.push(`the rate limit is ${rate} requests per second and client, in bursts of ten seconds' worth`);
+  } else if (kind === 'buffering' && Number(option('maxrequestbodybytes')) > 0) {
+    tags.push(`ingress.max_body=${option('maxrequestbodybytes')}`);
+    if (options.size > 1)
+      notes.push('the ingress streams bodies: only the request size of "buffering" applies');
+  } else if (cosmeticMiddleware.test(kind)) notes.push(`Traefik's ${kind} middleware is left out`);
+  else return false;
+  return true;
+}
+
+function secondsOf(text: string): number {
+  try {
+    return /^\d+$/.test(text) ? Number(text) : (parseDuration(text) ?? Number.NaN) / 1e9;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/** Rejects routers that compete for a route, and those that would receive the requests of a rejected router. */
+function rejectOverlaps(routers: readonly Router[]): void {
+  const owners = new Map<string, Router>();
+  for (const router of routers)
+    for (const { host, path } of traefikRuleMatches(router.rule) ?? []) {
+      const other = owners.get(host + path) ?? router;
+      owners.set(host + path, other);
+      if (other.owner !== router.owner || other.port !== router.port || `${other.tags}` !== `${router.tags}`)
+        router.problem ??= `the router ${other.name} also serves ${host}${path}`;
+    }
+  const closed = new Map<string, string>();
+  for (const { name, rule, problem } of routers) {
+    if (problem === undefined || rule === '') continue;
+    const hosts = traefikRuleHosts(rule);
+    // A rule without a host applies to all of them.
+    for (const host of hosts.length > 0 ? hosts : ['']) closed.set(host, name);
+  }
+  for (const router of routers) {
+    const other = ['', ...traefikRuleHosts(router.rule)].map((host) => closed.get(host)).find(Boolean);
+    if (other) router.problem ??= `it would also receive the requests of the router ${other}`;
+  }
+}
+
+/** Combines the routers of one service into as few sets of tags as possible. */
+function routesOf(routers: readonly Router[]): ComposeRoute[] {
+  const routes = new Map<string, { port: number; hosts: Set<string>; rest: string[] }>();
+  for (const { rule, port, tags } of routers)
+    for (const { host, path } of traefikRuleMatches(rule) ?? []) {
+      const rest = [...(path === '/' ? [] : [`ingress.path=${path}`]), ...tags];
+      const route = routes.get(`${port} ${rest}`) ?? { port, hosts: new Set(), rest };
+      routes.set(`${port} ${rest}`, route);
+      route.hosts.add(`ingress.host=${host}`);
+    }
+  return [...routes.values()].map(({ port, hosts, rest }) => ({ port, tags: [...hosts, ...rest] }));
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MPL-2.0
+// Parses the YAML of one Compose file the way Compose's own parser does. Pure.
+
+import { type Document, isNode, isScalar, LineCounter, parseDocument, visit, YAMLMap } from 'yaml';
+import { AppError } from '#base';
+import { composeOverrideKey } from './merge.ts';
+import { isYamlMapping, type YamlMapping } from './values.ts';
+
+/**
+ * Maximum expansion of YAML aliases in a Compose file (the parser's `maxAliasCount`). Files that expand further are
+ * rejected.
+ */
+const maxAliasCount = 1_000;
+
+/** Parses a Compose file without interpolating it. @throws AppError `invalid` with the location */
+export function parseComposeYaml(text: string, filename: string): YamlMapping {
+  const lineCounter = new LineCounter();
+  const source = text.replace(/^\uFEFF/, '');
+  const document = parseDocument(source, { merge: true, lineCounter, logLevel: 'error' });
+  const [error] = document.errors;
+  if (error) {
+    const { line, col } = lineCounter.linePos(error.pos[0]);
+    const message = error.message.split('\n')[0]?.replace(/ at line \d+, column \d+:$/, '');
+    throw new AppError('invalid', `${filename}:${line}:${col}: ${message}${pasteHint(source)}`);
+  }
+  adjustNodes(document);
+  let value: unknown;
+  try {
+    value = document.toJS({ maxAliasCount });
+  } catch (cause) {
+    throw new AppError('invalid', `${filename}: ${AppError.from(cause).message}`);
+  }
+  if (isYamlMapping(value)) return value;
+  throw new AppError(
+    'invalid',
+    `${filename}: not a Compose file: there is no "services" mapping${pasteHint(source)}`,
+  );
+}
+
+/** Names what copying from a web page may have added to a file that is not valid, since it is hard to see. */
+function pasteHint(source: string): string {
+  const lines = source.split('\n');
+  const fence = lines.findIndex((line) => line.startsWith('```'));
+  if (fence >= 0) return `; remove the Markdown fence in line ${fence + 1}`;
+  const space = lines.findIndex((line) => /^[ -]*([\w.-]+:)?\u00a0/.test(line));
+  return space >= 0 ? `; line ${space + 1} has a no-break space: replace it with a space` : '';
+}
+
+function adjustNodes(document: Document): void {
+  visit(document, {
+    Pair: (_, pair) => {
+      const { value } = pair;
+      if (!isNode(value) || (value.tag !== '!reset' && value.tag !== '!override')) return;
+      const wrapper = new YAMLMap();
+      wrapper.set(composeOverrideKey, value.tag === '!reset' ? null : value);
+      delete value.tag;
+      pair.value = wrapper;
+    },
+    Scalar: (key, node) => {
+      if (key === 'key' || !isScalar(node) || node.type !== 'PLAIN' || node.tag) return;
+      const source = node.source ?? '';
+      // File modes are written like 0440.
+      if (/^0[0-7]+$/.test(source)) node.value = Number.parseInt(source, 8);
+      // Long IDs would lose digits as numbers.
+      else if (/^-?\d{16,}$/.test(source)) node.value = source;
+      else if (/^[1-9]\d{0,2}(_\d{3}){1,4}$/.test(source)) node.value = Number(source.replaceAll('_', ''));
+    },
+  });
+}

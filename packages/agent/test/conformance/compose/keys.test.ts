@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: MPL-2.0
+// Every key of the Compose specification changes the job, is named in a note, or is rejected by name.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { AppError } from '#base';
+import { convertCompose } from '#migrate';
+import { composeKeysFile } from './schema-keys.ts';
+
+/** Values for keys that a sample of their type does not suit, by the end of their path. */
+const samples: readonly (readonly [RegExp, unknown])[] = [
+  [/^include$/, ['other.yaml']],
+  [/^include.*path$/, 'other.yaml'],
+  [/extends$/, 'b'],
+  [/extends\.service$/, 'c'],
+  [/extends\.file$/, 'other.yaml'],
+  [/\.(depends_on|volumes_from)$/, ['b']],
+  [/depends_on.*condition$/, 'service_completed_successfully'],
+  [/\*\.links$/, ['b:alias']],
+  [/\*\.networks$/, ['closed']],
+  [/^(secrets|configs).*environment$/, 'M'],
+  [/\*\.(secrets|configs)$/, ['n']],
+  [/\*\.(secrets|configs)\.\[\]\.source$/, 'm'],
+  [/\.(ports|expose)$/, ['80']],
+  [/\.host_ip$/, '127.0.0.1'],
+  [/\.network_mode$/, 'none'],
+  [/\*\.volumes$/, ['/data']],
+  [/volumes\.\[\]\.type$/, 'tmpfs'],
+  [/volumes\.\[\]\.source$/, 'n'],
+  [/\.propagation$/, 'rslave'],
+  [/\.selinux$/, 'z'],
+  [/\.(healthcheck\.test)$/, ['CMD', 'other']],
+  [/\.(delay|monitor|interval|timeout)$/, '7s'],
+  [/\.order$/, 'start-first'],
+  [/\.failure_action$/, 'rollback'],
+  [/\.restart_policy\.condition$/, 'none'],
+  [/deploy\.mode$/, 'global'],
+  [/\.constraints$/, ['node.labels.disk == ssd']],
+  [/\.pull_policy$/, 'always'],
+  [/\.format$/, 'raw'],
+  [/\.required$/, false],
+  [/\.ulimits$/, { nofile: 7 }],
+  [/\.capabilities$/, ['gpu']],
+  [/\.gpus$/, 'all'],
+  [/(memory|mem_limit|mem_reservation)$/, '777m'],
+];
+
+/** What a mapping needs beside the key that is tested, by the end of its path. */
+const siblings: readonly (readonly [RegExp, object])[] = [
+  [/^include\.\[\]$/, { path: 'sub/other.yaml' }],
+  [/\.extends$/, { service: 'b' }],
+  [/\.healthcheck$/, { test: ['CMD', 'check'] }],
+  [/\.ports\.\[\]$/, { target: 81 }],
+  [/\.volumes\.\[\]$/, { type: 'volume', target: '/data' }],
+  [/\*\.devices\.\[\]$/, { source: '/dev/a' }],
+  [/reservations\.devices\.\[\]$/, { capabilities: ['gpu'] }],
+  [/\.env_file\.\[\]$/, { path: 'missing.env', required: false }],
+  [/^services.*\.(secrets|configs)\.\[\]$/, { source: 'n' }],
+];
+
+const types = new Map(
+  readFileSync(composeKeysFile, 'utf8')
+    .trimEnd()
+    .split('\n')
+    .map((line) => line.split(' ') as [string, string]),
+);
+
+function sampleOf(path: string): unknown {
+  const type = types.get(path) ?? '';
+  const special = samples.find(([pattern]) => pattern.test(path));
+  if (special) return special[1];
+  if (type.includes('boolean')) return true;
+  if (/number|integer/.test(type)) return 7;
+  if (type.includes('string')) return '7';
+  return type.includes('array') ? ['seven'] : { seven: '7' };
+}
+
+/** Returns a project in which the key at `path` has `value`. The tested service is `a`, and other objects are `n`. */
+function projectWith(path: string, value: unknown): object {
+  const steps = path.split('.');
+  const put = (into: unknown, at: number): unknown => {
+    const step = steps[at];
+    if (step === undefined) return value;
+    if (step === '[]') return [put(undefined, at + 1)];
+    const here = steps.slice(0, at).join('.');
+    const own = { ...siblings.find(([pattern]) => pattern.test(here))?.[1], ...(into as object) } as Record<
+      string,
+      unknown
+    >;
+    if (/\.volumes\.\[\]$/.test(here) && (step === 'bind' || step === 'tmpfs'))
+      Object.assign(own, step === 'bind' ? { type: step, source: '/srv' } : { type: step });
+    if (/format$/.test(path) && step === 'format') own['path'] = 'app.env';
+    const name = step !== '*' ? step : here === 'services' ? 'a' : here.endsWith('depends_on') ? 'b' : 'n';
+    // A secret or config has one source.
+    if (/^(secrets|configs)\.\*$/.test(here) && /file|content|external/.test(step)) delete own['environment'];
+    return { ...own, [name]: put(own[name], at + 1) };
+  };
+  const b = { image: 'b', expose: [80], volumes: ['n:/n'], secrets: ['n'], configs: ['n'] };
+  const sources = { n: { environment: 'N' }, m: { environment: 'M' } };
+  const services = { a: { image: 'a' }, b, c: { image: 'c', user: 'c', networks: ['n'] } };
+  return put(
+    {
+      services,
+      volumes: { n: {} },
+      networks: { n: {}, closed: { internal: true } },
+      secrets: sources,
+      configs: sources,
+    },
+    0,
+  ) as object;
+}
+
+function resultOf(project: object): { readonly hcl: string; readonly messages: readonly string[] } {
+  try {
+    const { hcl, remarks, before } = convertCompose({
+      text: JSON.stringify(project),
+      variables: { N: 'one', M: 'two' },
+      files: {
+        absolute: (path) => path,
+        readFile: (path) =>
+          path.endsWith('.yaml')
+            ? 'services: { b: { user: other }, d: { image: "d:${TAG}", volumes: [".:/d"] } }'
+            : `TAG=${path}`,
+        envFile: (path, isRaw) => (path === 'missing.env' ? undefined : { FROM: path, RAW: String(isRaw) }),
+        localFile: () => ({ mode: 0o644, text: 'text' }),
+        variable: (name) => ({ N: 'one', M: 'two' })[name],
+      },
+    });
+    return { hcl, messages: [...remarks, ...before] };
+  } catch (error) {
+    assert.ok(error instanceof AppError && error.code === 'invalid', String(error));
+    return { hcl: '', messages: [error.message] };
+  }
+}
+
+test('the list has the keys of the specification', () => {
+  assert.ok(types.size >= 344, `${types.size} keys`);
+  assert.equal(types.get('services.*.deploy.placement.constraints'), 'array');
+});
+
+test('every key of the Compose specification is carried over or reported', () => {
+  const paths = [...types.keys()];
+  // A mapping is covered by its keys. Compose ignores `version`, too.
+  const leaves = paths.filter(
+    (path) =>
+      path !== 'version' &&
+      (types.get(path) !== 'object' || !paths.some((each) => each.startsWith(`${path}.`))),
+  );
+  const silent = leaves.filter((path) => {
+    const withKey = resultOf(projectWith(path, sampleOf(path)));
+    const names = path.split('.').filter((step) => step !== '*' && step !== '[]');
+    // An error counts only if it is about this key, and not about a sample that does not fit.
+    if (withKey.hcl === '') return !withKey.messages.some((text) => text.includes(`"${names.at(-1)}"`));
+    const leftOut = withKey.messages.flatMap((text) => /"([^"]+)" is left out$/.exec(text)?.[1] ?? []);
+    const prefixes = leftOut.map((text) =>
+      text
+        .split('.')
+        .filter((step) => !/^(0|n|b)$/.test(step))
+        .join('.'),
+    );
+    const isReported = prefixes.some((prefix) =>
+      `${names.join('.').replace(/^services\./, '')}.`.startsWith(`${prefix}.`),
+    );
+    return !isReported && JSON.stringify(withKey) === JSON.stringify(resultOf(projectWith(path, undefined)));
+  });
+  assert.deepEqual(silent, []);
+});

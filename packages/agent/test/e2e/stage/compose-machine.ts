@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: MPL-2.0
+// A secured single-machine cluster with Docker and the ingress, for tests of Compose projects. Only inside of the box.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DockerDaemon } from '../../integration/docker/docker-box.ts';
+import { eventually, type Result, type RunOptions, root, runProgram, waitTimeoutMs } from './program.ts';
+
+/** What the guide tells operators to add for Docker volumes and loopback ports, and capacity for all tasks. */
+const nodeSettings = `
+plugin "docker" {
+  config {
+    volumes { enabled = true }
+  }
+}
+client {
+  memory_total_mb = 16000
+  host_network "loopback" { cidr = "127.0.0.1/32" }
+}
+`;
+
+export class ComposeMachine {
+  readonly address = '10.77.0.1';
+  readonly daemon: DockerDaemon;
+  readonly directory: string;
+
+  private constructor(daemon: DockerDaemon) {
+    this.daemon = daemon;
+    this.directory = daemon.directory('work');
+  }
+
+  static async start(): Promise<ComposeMachine> {
+    const machine = new ComposeMachine(await DockerDaemon.start());
+    for (const path of ['/run/netns', '/var/lib/cni', machine.directory]) {
+      mkdirSync(path, { recursive: true });
+      if (path !== machine.directory) execFileSync('mount', ['-t', 'tmpfs', 'serai-docker', path]);
+    }
+    const network = `link add eth0 type bridge\naddr add ${machine.address}/24 dev eth0\nlink set eth0 up\nroute add default dev eth0\n`;
+    execFileSync('ip', ['-batch', '-'], { input: network });
+    const data = join(machine.directory, 'data');
+    await machine.ok(`up -data-dir=${data} -ingress`);
+    await machine.ok('down');
+    appendFileSync(join(data, 'serai.hcl'), nodeSettings);
+    await machine.ok('up');
+    await machine.until('node status -self -verbose', /^driver\.docker\.volumes\.enabled += true/m);
+    return machine;
+  }
+
+  /** Runs a command as the operator, unless `options.env` has a token. */
+  serai(line: string, options: Partial<RunOptions> = {}): Promise<Result> {
+    const env = { HOME: this.directory, DOCKER_HOST: this.daemon.endpoint, ...options.env };
+    return runProgram(line.split(' '), {
+      cwd: this.directory,
+      timeoutMs: 3 * waitTimeoutMs,
+      ...options,
+      env,
+    });
+  }
+
+  /** Runs a command that must succeed, and returns all of its output. */
+  async ok(line: string, options: Partial<RunOptions> = {}): Promise<string> {
+    const { code, stdout, stderr } = await this.serai(line, options);
+    assert.equal(code, 0, `serai ${line}:\n${stdout}${stderr}`);
+    return stdout + stderr;
+  }
+
+  /** Repeats a command until its output matches. */
+  until(line: string, pattern: RegExp): Promise<string> {
+    return eventually(`${pattern} from "${line}"`, waitTimeoutMs, async () => {
+      const output = await this.ok(line);
+      assert.match(output, pattern, output);
+      return output;
+    });
+  }
+
+  file(name: string, content: string): string {
+    const path = join(this.directory, name);
+    writeFileSync(path, content);
+    return path;
+  }
+
+  /** Creates a namespace and a token with the policy of the Compose guide. Returns the tenant's environment. */
+  async tenant(namespace: string, project: string): Promise<Record<string, string>> {
+    const guide = readFileSync(join(root, 'docs/guides/compose.md'), 'utf8');
+    const policy = /^namespace "dev" \{[^`]+/m.exec(guide)?.[0] ?? assert.fail('the guide has no policy');
+    const file = this.file(
+      `${namespace}.hcl`,
+      policy.replaceAll('"dev', `"${namespace}`).replaceAll('shop', project),
+    );
+    await this.ok(`namespace apply ${namespace}`);
+    await this.ok(`acl policy apply ${namespace} ${file}`);
+    const { stdout } = await this.serai(`acl token create -name=${namespace} -policy=${namespace} -json`);
+    return { NOMAD_NAMESPACE: namespace, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID };
+  }
+
+  async stop(): Promise<void> {
+    await this.serai('down');
+    await this.daemon.stop();
+  }
+}

@@ -158,9 +158,10 @@ test('a reload of the same files disturbs nobody; each setting of the block coun
 });
 
 test('the time left is a gauge, and each level is told once', async (t) => {
-  const { clock, entries, metrics, dependencies } = surroundings();
   const { options, write } = await files(t);
   await write(ca, { notBeforeMs: 0, notAfterMs: dayMs });
+  // The clock starts at the current time, which must not be before the certificate's start.
+  const { clock, entries, metrics, dependencies } = surroundings();
   const tls = await AgentTls.load(options, server, dependencies);
   await tls.start();
   t.after(() => tls.stop());

@@ -139,5 +139,5 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
   assert.match((await run(`cert revoke client/${machine.id}`)).out, /0 certificate\(s\)/);
   assert.match((await run('cert revoke 1234')).err, /no certificate with the serial 1234/);
   assert.match((await run('cert revoke admin/x')).err, /invalid holder/);
-  assert.match((await run('cert revoke client/x')).err, /has no certificate/);
+  assert.match((await run('cert revoke client/x')).err, /is not the holder of a certificate/);
 });

@@ -408,6 +408,11 @@ test('files of variables as people write them', () => {
 });
 
 test('commands are split as by a shell, ports in every form', () => {
+  assert.deepEqual(['a b && c', "a 2>/x '|'", "a '|' \\& b>c"].map(commandWords), [
+    ['a', 'b'],
+    ['a'],
+    ['a', '|', '&', 'b'],
+  ]);
   assert.deepEqual(commandWords(`sh -c "echo \\"a b\\" 'c'" '' x\\ y`), [
     'sh',
     '-c',

@@ -45,7 +45,7 @@ export function stringMap(value: unknown): Record<string, string> {
   return Object.fromEntries(Object.entries(keyValuePairs(value)).map(([key, item]) => [key, item ?? '']));
 }
 
-/** Reads a Compose command: a list, or a string that is split as a shell would. */
+/** Reads a Compose command: a list, or a string that is split into words. As in Compose, it ends at a shell operator. */
 export function commandWords(value: unknown): string[] {
   if (typeof value !== 'string') return stringList(value);
   const found: string[] = [];
@@ -62,7 +62,11 @@ export function commandWords(value: unknown): string[] {
       quote = char;
       word ??= '';
     } else if (char === '\\') word = (word ?? '') + (value[++at] ?? '');
-    else if (/\s/.test(char)) {
+    else if (/[;&|<>]/.test(char)) {
+      // The 2 of `2>file` belongs to the operator.
+      if (char === '>' && /^\d/.test(word ?? '')) word = undefined;
+      break;
+    } else if (/\s/.test(char)) {
       if (word !== undefined) found.push(word);
       word = undefined;
     } else word = (word ?? '') + char;

@@ -232,7 +232,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'job-root': task({ User: 'root' }),
   'job-raw-exec': task({ Driver: 'raw_exec' }),
   'mesh-bypass': { meshBypasses: [{ job: 'shop', namespace: 'default', service: 'api', label: 'http' }] },
-  'job-rules': { sentinelPolicies: [] },
+  'job-rules': { sentinelPolicies: [make(SentinelPolicy, { Name: 'rule', EnforcementLevel: 'advisory' })] },
   namespaces: { jobs: Array.from({ length: 25 }, () => mockJob()) },
   'node-pools': { nodes: many(12) },
 };

@@ -207,6 +207,14 @@ describe('a job in a namespace', () => {
       });
     });
 
+  test('goes only to the default pool if the list of allowed ones is empty', () => {
+    const only = pools({ Default: 'gpu', Allowed: [] });
+    const isAllowed = (pool: string): boolean =>
+      checkJobInNamespace(job('exec', '', pool), only).length === 0;
+    assert.deepEqual(['gpu', 'default', 'all'].map(isAllowed), [true, false, false]);
+    assert.deepEqual(checkJobInNamespace(job('exec', '', 'arm'), pools({ Default: 'gpu' })), []);
+  });
+
   test('goes to allowed pools; "*" stands for any text', () => {
     const allowed = pools({ Allowed: ['gpu-*-big', 'arm'] });
     for (const pool of ['arm', 'gpu-1-big', 'gpu--big']) {

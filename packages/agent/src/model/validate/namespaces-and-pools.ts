@@ -139,11 +139,12 @@ export function allowsDriver({ Capabilities: capabilities }: Namespace, driver: 
   );
 }
 
-/** Whether jobs of the namespace may name the node pool. Without lists, every pool is allowed. */
+/** Whether jobs of the namespace may name the node pool. Without lists, every pool is allowed; an empty `allowed` leaves the default pool. */
 export function allowsPool(namespace: Namespace, pool: string): boolean {
   const { NodePoolConfiguration: config } = namespace;
   if (!config || pool === '') return true;
   if (listed(config.Allowed)) return config.Allowed?.some((name) => matchesGlob(name, pool)) ?? false;
+  if (config.Allowed && !listed(config.Denied)) return pool === (config.Default || 'default');
   // The built-in pool `all` contains the nodes of the denied pools.
   return !config.Denied?.some((name) => pool === 'all' || matchesGlob(name, pool));
 }

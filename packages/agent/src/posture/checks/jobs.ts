@@ -111,14 +111,13 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'Sentinel policies check jobs',
     why: 'anyone who can submit a job decides what it may do',
     find: ({ sentinelPolicies, region }) =>
-      sentinelPolicies.length > 0
+      sentinelPolicies.some(({ EnforcementLevel }) => EnforcementLevel !== 'advisory')
         ? []
         : [
             {
               where: `region ${region}`,
-              what: 'no Sentinel policy checks jobs',
-              fix: 'serai sentinel apply -builtin no-privileged',
-              safe: true,
+              what: 'no Sentinel policy can reject a job',
+              fix: 'serai sentinel apply -level hard-mandatory -builtin no-privileged',
             },
           ],
   },

@@ -10,11 +10,19 @@ import {
   type HostVolume_Delete,
   HostVolume_Register,
   make,
+  type Namespace,
   type Node,
   type ReplyOf,
 } from '@serai/api';
 import { AppError } from '#base';
-import { formatErrors, formatWarnings, hostVolumeWarnings, isTerminal, validateHostVolume } from '#model';
+import {
+  allowsPool,
+  formatErrors,
+  formatWarnings,
+  hostVolumeWarnings,
+  isTerminal,
+  validateHostVolume,
+} from '#model';
 import { chooseVolumeNode } from '#scheduler';
 import { deleteHostVolume, putHostVolume, type StateReader } from '#state';
 import { withHostVolumeState } from '#volumes';
@@ -41,11 +49,11 @@ export async function upsertHostVolume(
   const errors = validateHostVolume(given, { made });
   if (errors.length > 0) throw new AppError('invalid', `invalid volume: ${formatErrors(errors)}`);
   const state = context.store.snapshot();
-  if (!state.namespace(namespace))
-    throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
+  const rules = state.namespace(namespace);
+  if (!rules) throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
   const before = given.ID === '' ? undefined : existing(state, { ...given, Namespace: namespace });
   const wanted = { ...given, Namespace: namespace, ID: before?.ID ?? context.random.uuid() };
-  const node = before ? nodeOf(state, before) : placeFor(context, state, wanted);
+  const node = before ? nodeOf(state, before) : placeFor(context, state, { volume: wanted, rules });
   const nowNs = context.clock.nowNs();
   const volume: HostVolume = {
     ...wanted,
@@ -100,10 +108,25 @@ function nodeOf(state: StateReader, { NodeID }: HostVolume): Node {
   return node;
 }
 
-function placeFor(context: VolumeContext, state: StateReader, volume: HostVolume): Node {
+/** Chooses a new volume's node among the node pools that its namespace allows. */
+function placeFor(
+  context: VolumeContext,
+  state: StateReader,
+  { volume: given, rules }: { readonly volume: HostVolume; readonly rules: Namespace },
+): Node {
+  const mayUse = (pool: string): boolean => allowsPool(rules, 'all') || allowsPool(rules, pool);
+  const named = given.NodePool || state.node(given.NodeID)?.NodePool;
+  if (named && !mayUse(named))
+    throw new AppError(
+      'invalid',
+      `node pool ${JSON.stringify(named)} is not allowed in namespace ${JSON.stringify(rules.Name)}`,
+    );
+  const pool = named ?? rules.NodePoolConfiguration?.Default ?? '';
+  const volume = { ...given, NodePool: pool === 'all' ? '' : pool };
+  const nodes = [...state.nodes()].filter(({ NodePool }) => mayUse(NodePool));
   const { region } = context.options;
   const volumesOf = (nodeId: string): readonly HostVolume[] => state.byIndex('hostVolumes', 'node', nodeId);
-  const found = chooseVolumeNode(state.nodes(), { volume, region, volumesOf }, context.random);
+  const found = chooseVolumeNode(nodes, { volume, region, volumesOf }, context.random);
   if ('node' in found) return found.node;
   const reasons = [...found.refused].map(([reason, count]) => `${count} × ${reason}`).join(', ');
   throw new AppError(

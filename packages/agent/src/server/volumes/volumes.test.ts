@@ -103,6 +103,24 @@ test('a volume is made on a node that can, and is ready when the node offers it'
   );
 });
 
+test("a volume stays within its namespace's node pools", async (t) => {
+  const { create, cluster } = await scene(t);
+  const [own, other] = [...cluster.state.nodes()];
+  assert.ok(own && other);
+  const rules = make(Namespace, {
+    Name: 'team',
+    NodePoolConfiguration: { Default: 'team', Allowed: ['team'] },
+  });
+  await cluster.server.context.writes.write('setup', (tx) => {
+    tx.put('nodes', { ...own, NodePool: 'team' });
+    tx.put('namespaces', rules);
+  });
+  assert.equal((await create({}, 'team')).NodeID, own.ID);
+  await assert.rejects(create({}, 'team'), /no node can host the volume: 1 × has a volume named data$/);
+  for (const fields of [{ NodePool: 'default' }, { NodeID: other.ID }])
+    await assert.rejects(create(fields, 'team'), /node pool "default" is not allowed in namespace "team"/);
+});
+
 test('a registered CSI volume is used only in its required topology', async (t) => {
   const cluster = await TestCluster.start(t);
   const addNode = (zone: string): Promise<FakeNode> => {

@@ -11,6 +11,7 @@ const alloc = (ID: string, more: Partial<UsageSubject> = {}): UsageSubject => ({
   ID,
   ...job,
   Group: 'g',
+  Name: 'web.g[0]',
   TaskNames: ['t'],
   ReservedCPU: 100,
   ReservedMemoryBytes: 64 * mebibyte,
@@ -69,6 +70,18 @@ test('a job counts a replaced allocation once, and nothing of its namesakes', ()
   assert.deepEqual(
     Tasks.map(({ PeakMemoryBytes }) => PeakMemoryBytes / mebibyte),
     [20, 20],
+  );
+});
+
+test("a short run keeps its peak and reservation in a job's day, and instances add up", () => {
+  const log = new UsageLog();
+  for (let at = 0; at < 15; at++) log.add(alloc(''), start + at * 20, used(0, 0));
+  log.add(alloc('a'), start, used(150, 200));
+  log.add(alloc('b', { Name: 'web.g[1]' }), start, used(0, 10));
+  const [point] = log.ofJob(job, 'day', start + 290).Points;
+  assert.deepEqual(
+    [point?.CPU, point?.MemoryBytes, point?.ReservedMemoryBytes],
+    [10, 210 * mebibyte, 128 * mebibyte],
   );
 });
 

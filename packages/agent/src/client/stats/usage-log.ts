@@ -33,6 +33,8 @@ const subjectFields = {
   JobID: str,
   JobCreateIndex: int,
   Group: str,
+  /** The allocation's name, which its replacements share. */
+  Name: str,
   TaskNames: list(str),
   ReservedCPU: int,
   ReservedMemoryBytes: int,
@@ -175,8 +177,8 @@ export class UsageLog {
 }
 
 /**
- * Adds up histories. An allocation counts for the share of the host's samples in which it ran, so that one that replaces
- * another within an interval doesn't double it.
+ * Adds up histories, so that an allocation that replaces another within an interval doesn't double it. For average CPU,
+ * each counts for the share of the host's samples in which it ran. For peaks, the highest of each name counts.
  */
 function sumSeries(
   all: readonly Series[],
@@ -185,23 +187,27 @@ function sumSeries(
   host?: Series,
 ): UsagePoint[] {
   const rounds = new Map(host?.rings[range].buckets(nowSeconds).map(({ time, samples }) => [time, samples]));
-  const sums = new Map<number, UsagePoint>();
-  for (const { subject, rings } of all)
-    for (const { time, samples, cpu, memory, restarts } of rings[range].buckets(nowSeconds)) {
-      const share = Math.min(1, samples / (rounds.get(time) ?? samples));
-      const sum = sums.get(time);
-      const plus = (before: number | undefined, value: number): number =>
-        (before ?? 0) + Math.round(value * share);
-      sums.set(time, {
-        Time: time,
-        CPU: plus(sum?.CPU, cpu),
-        MemoryBytes: plus(sum?.MemoryBytes, memory),
-        ReservedCPU: plus(sum?.ReservedCPU, subject.ReservedCPU),
-        ReservedMemoryBytes: plus(sum?.ReservedMemoryBytes, subject.ReservedMemoryBytes),
-        Restarts: (sum?.Restarts ?? 0) + restarts,
-      });
-    }
-  return [...sums.values()].sort((a, b) => a.Time - b.Time);
+  const rows = all.flatMap(({ subject, rings }) =>
+    rings[range].buckets(nowSeconds).map((bucket) => ({ subject, ...bucket })),
+  );
+  type Row = (typeof rows)[number];
+  const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+  const points = [...Map.groupBy(rows, ({ time }) => time)].map(([Time, some]) => {
+    const byName = [...Map.groupBy(some, ({ subject }) => subject.Name).values()];
+    const peak = (value: (row: Row) => number): number =>
+      sum(byName.map((same) => Math.max(...same.map(value))));
+    return {
+      Time,
+      CPU: Math.round(
+        sum(some.map(({ cpu, samples }) => cpu * Math.min(1, samples / (rounds.get(Time) ?? samples)))),
+      ),
+      MemoryBytes: peak(({ memory }) => memory),
+      ReservedCPU: peak(({ subject }) => subject.ReservedCPU),
+      ReservedMemoryBytes: peak(({ subject }) => subject.ReservedMemoryBytes),
+      Restarts: sum(some.map(({ restarts }) => restarts)),
+    };
+  });
+  return points.sort((a, b) => a.Time - b.Time);
 }
 
 function taskPeaks(all: readonly Series[], nowSeconds: number): TaskSizing[] {

@@ -156,6 +156,7 @@ export class UsageRecorder {
         JobID: '',
         JobCreateIndex: 0,
         Group: '',
+        Name: '',
         TaskNames: [],
         ...capacity,
       };
@@ -204,6 +205,7 @@ function subjectOf(alloc: Allocation, TaskNames: readonly string[]): UsageSubjec
     JobID: alloc.JobID,
     JobCreateIndex: alloc.Job?.CreateIndex ?? 0,
     Group: alloc.TaskGroup,
+    Name: alloc.Name,
     TaskNames,
     ReservedCPU: tasks.reduce((sum, { Cpu }) => sum + Cpu.CpuShares, 0),
     ReservedMemoryBytes: tasks.reduce((sum, { Memory }) => sum + Memory.MemoryMB, 0) * 2 ** 20,

@@ -39,9 +39,11 @@ export function endToEndHeaders(headers: IncomingHttpHeaders, drop?: RegExp): Ou
   const copy: OutgoingHttpHeaders = {};
   for (const name of Object.keys(headers)) {
     if (name[0] === ':' || name === '__proto__' || hopByHop.has(name) || drop?.test(name)) continue;
-    // Without its length, a body could be read as a second request.
-    if (name === 'content-length' || !named?.includes(name)) copy[name] = headers[name];
+    if (name !== 'content-length' && !named?.includes(name)) copy[name] = headers[name];
   }
+  // Without its length, a body could be read as a second request. It comes last, because Node re-encodes a
+  // `Content-Disposition` that follows it.
+  if (headers['content-length'] !== undefined) copy['content-length'] = headers['content-length'];
   return copy;
 }
 

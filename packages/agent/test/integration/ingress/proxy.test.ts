@@ -66,6 +66,19 @@ test('requests go to the longest path prefix, and HTTP redirects to HTTPS', asyn
   assert.equal(JSON.parse((await ingress.get('/', {}, 'x'.repeat(300_000))).body).body.length, 300_000);
 });
 
+test('a file name that is not ASCII reaches an HTTP/1.1 client unchanged', async (t) => {
+  const header = 'attachment; filename="日本 résumé.pdf"';
+  const backend = createTcpServer((socket) =>
+    socket.once('data', () =>
+      socket.end(`HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Disposition: ${header}\r\n\r\nok`),
+    ),
+  );
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [await serve(t, backend)]));
+  const response = await ingress.raw('https', ['GET / HTTP/1.1', host]);
+  assert.equal(statusOf(response), 200);
+  assert.ok(response.includes(header), response);
+});
+
 test("a client's forwarding headers are replaced unless it is a trusted proxy", async (t) => {
   const routes = routesOf('host=shop.test', [await serve(t, echo('web'))]);
   const ingress = await TestIngress.start(t, routes);

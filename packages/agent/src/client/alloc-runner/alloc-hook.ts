@@ -3,7 +3,7 @@
 //
 //   prerun (in order) → tasks run, with watch alongside → prekill (in order) → tasks are stopped → postrun (reverse order)
 
-import type { Allocation, Job, TaskGroup, TaskState } from '@serai/api';
+import type { Allocation, Job, Service, TaskGroup, TaskState } from '@serai/api';
 import type { Clock, Logger } from '#base';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { AllocSetup } from '../store/alloc-record.ts';
@@ -45,6 +45,8 @@ export interface AllocHookContext {
   /** Aborted when the allocation finishes or is detached. For `watch`, also when a new deployment updates it. */
   readonly signal: AbortSignal;
   tasks(): readonly HookedTask[];
+  /** Returns the group's `service` blocks with their variables replaced. */
+  services(): readonly Service[];
   /** Resolves when a task's state changes. */
   nextChange(signal: AbortSignal): Promise<void>;
   /** Returns the service checks that health depends on. Their changes also resolve `nextChange`. */

@@ -416,6 +416,7 @@ export class AllocRunner {
       log: this.#log,
       signal,
       tasks: () => this.#tasks.hooked,
+      services: () => this.#services.interpolatedGroupServices(),
       nextChange: (until) => this.#changed.next(until),
       checks: () => this.#services.health,
       emit: (event) => this.#tasks.addEvent(event),

@@ -2,7 +2,14 @@
 // The services of one allocation: registered and health-checked while their tasks are ready, and deregistered before
 // the tasks stop. They are re-evaluated on every change to the allocation or its tasks.
 
-import type { Allocation, CheckQueryResult, Node, ServiceCheckState, ServiceRegistration } from '@serai/api';
+import type {
+  Allocation,
+  CheckQueryResult,
+  Node,
+  Service,
+  ServiceCheckState,
+  ServiceRegistration,
+} from '@serai/api';
 import type { KeyedSemaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
@@ -17,7 +24,12 @@ import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
-import { type PlannedService, planServices } from './service-plan.ts';
+import {
+  interpolateGroupServices,
+  type PlannedService,
+  planServices,
+  type ServicePlanInput,
+} from './service-plan.ts';
 import { isServiceReady } from './service-readiness.ts';
 
 /**
@@ -207,6 +219,12 @@ export class AllocServices {
     await this.stop();
   }
 
+  /** Returns the group's `service` blocks with their variables replaced, as their checks see them. */
+  interpolatedGroupServices(): readonly Service[] {
+    const input = this.#planInput();
+    return input ? interpolateGroupServices(input) : [];
+  }
+
   /** By check id. */
   get results(): Record<string, CheckQueryResult> {
     return Object.fromEntries([...this.#checks].map(([id, check]) => [id, check.result]));
@@ -271,6 +289,11 @@ export class AllocServices {
   }
 
   #plan(): PlannedService[] {
+    const input = this.#planInput();
+    return input ? planServices(input) : [];
+  }
+
+  #planInput(): ServicePlanInput | undefined {
     const { region, node, paths } = this.#served;
     const { registry } = this.#deps;
     const consul = registry.catalog === true || registry.consul !== undefined;
@@ -279,8 +302,8 @@ export class AllocServices {
     const group = findTaskGroup(job, alloc.TaskGroup);
     const driverNetwork = (task: string): DriverNetwork | string | undefined => this.#networks.of(task);
     return job && group
-      ? planServices({ region, node: node(), alloc, job, group, paths, driverNetwork, consul })
-      : [];
+      ? { region, node: node(), alloc, job, group, paths, driverNetwork, consul }
+      : undefined;
   }
 
   /** Starts and stops check runners. Unchanged checks keep running, so an unrelated update does not reset them. */
@@ -359,8 +382,10 @@ export class AllocServices {
         clock.sleep(isGraceful ? maxGracefulWithdrawMs : maxWithdrawMs, either),
       ]);
       const leaving = this.#planned.filter((service) => !this.#ready.includes(service));
+      // The ingress reaches a mesh service at its sidecar's port.
+      const alloc = this.#served.alloc();
       await registry.drain?.(
-        leaving.map(({ registration }) => registration),
+        leaving.flatMap(({ registration, service }) => withMeshRegistrations(registration, service, alloc)),
         signal,
       );
       if (isGraceful) await clock.sleep(propagationMs, either);

@@ -65,6 +65,12 @@ export function planServices(input: ServicePlanInput): PlannedService[] {
   return planned;
 }
 
+/** Returns the `service` blocks of an allocation's group with their variables replaced. */
+export function interpolateGroupServices(input: ServicePlanInput): readonly Service[] {
+  const services = input.group.Services ?? [];
+  return services.length === 0 ? [] : envOf(input, undefined).replace(services);
+}
+
 interface Owner {
   readonly services: readonly Service[];
   readonly task: Task | undefined;

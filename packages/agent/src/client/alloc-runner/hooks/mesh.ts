@@ -21,7 +21,7 @@ export interface MeshHookDependencies {
 /** Allocation hook for a group's `sidecar_service` blocks. It must follow the network hook. */
 export const meshHook = ({ mesh, networks }: MeshHookDependencies): AllocHook => ({
   name: 'mesh',
-  async prerun({ alloc, group, restored, signal, emit, clock, log }) {
+  async prerun({ alloc, group, services, restored, signal, emit, clock, log }) {
     // A migrated allocation keeps its own proxy task until its job is submitted again.
     if (group.Tasks?.some(({ Kind }) => Kind.startsWith('connect-proxy:'))) {
       if (restored) return {};
@@ -30,8 +30,8 @@ export const meshHook = ({ mesh, networks }: MeshHookDependencies): AllocHook =>
         "the job still has Nomad's Envoy sidecar task: submit it again to use the built-in service mesh",
       );
     }
-    const sidecars = planSidecars(alloc, group);
-    if (sidecars.length === 0) return {};
+    if (!group.Services?.some(({ Connect }) => Connect?.SidecarService)) return {};
+    const sidecars = planSidecars(alloc, { ...group, Services: services() });
     const netns = networks?.find(alloc.ID)?.namespace?.path;
     if (!mesh || netns === undefined)
       throw new AppError(

@@ -113,12 +113,12 @@ export const apiGroup = (of: {
       check {
         expose   = true
         type     = "http"
-        path     = "/health"
+        path     = "/health-\${NOMAD_GROUP_NAME}"
         interval = "1s"
         timeout  = "30s"
       }
     }
-    ${shellTask('api', `cd /local; echo ok >health; echo ${of.reply} >index.html; exec busybox httpd -f -p 127.0.0.1:9001`)}
+    ${shellTask('api', `cd /local; echo ok >health-api; echo ${of.reply} >index.html; exec busybox httpd -f -p 127.0.0.1:9001`)}
   }`;
 
 /** Returns the lines that the tasks with this name have printed on a machine. */

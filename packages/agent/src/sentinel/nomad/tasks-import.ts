@@ -18,13 +18,13 @@ const offByDefault = [
 export const nomadImportWarning = `import "nomad" works in Serai, but Nomad has no such import. This form works in both:
   main = rule {
     all job.task_groups as group {
-      all group.tasks as task { (task.config.privileged else false) is not true }
+      all group.tasks as task { (task.config.privileged else false) is false }
     }
   }`;
 
 /**
  * The `nomad` module that Sentinel policies can import. `nomad.tasks` lists the tasks of all of the job's groups, with
- * unset boolean driver options as false.
+ * boolean driver options as booleans, also if they are unset or strings.
  */
 export const nomadImport: PolicyImport = ({ globals }) => {
   // Built before the policy runs, so the work depends on the job alone.
@@ -44,7 +44,11 @@ function itemsOf(of: Value, name: string): readonly Value[] {
 function withOptions(task: Value): Value {
   if (!(task instanceof MapValue)) return task;
   const config = task.entries.get('config');
-  const given = config instanceof MapValue ? config.entries : [];
-  const options = new MapValue(new Map([...offByDefault.map((name) => [name, false] as const), ...given]));
+  const given = config instanceof MapValue ? config.entries : undefined;
+  // Drivers also accept a string, which may be a variable. Anything but "false" may turn the option on.
+  const isOn = (value: Value | undefined): boolean =>
+    ![undefined, null, false, 'false'].some((off) => off === value);
+  const flags = offByDefault.map((name) => [name, isOn(given?.get(name))] as const);
+  const options = new MapValue(new Map([...(given ?? []), ...flags]));
   return new MapValue(new Map([...task.entries, ['config', options]]));
 }

@@ -56,6 +56,9 @@ describe('a policy as the long guide has it', () => {
     const cluster = await withPolicy(t, { Name: 'restrict-privileged', Policy: guide });
     await cluster.register(docker({}));
     await cluster.register(docker({ privileged: false }));
+    await cluster.register(docker({ privileged: 'false' }));
+    for (const privileged of ['true', '${meta.privileged}'])
+      await assert.rejects(cluster.register(docker({ privileged })), /restrict-privileged : Result: false/);
     await assert.rejects(cluster.register(docker({ privileged: true })), (error: Error) => {
       assert.match(error.message, /restrict-privileged : Result: false/);
       assert.match(error.message, /FALSE - restrict-privileged:5:1 - task\.config\.privileged is not true/);

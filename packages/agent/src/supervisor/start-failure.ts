@@ -78,7 +78,7 @@ function explainExec(number: number, spec: StartingProcess): [ErrorCode, string]
   if (tried.length > 1 && (number === errno.ENOENT || number === errno.EACCES))
     return [
       'invalid',
-      `command ${JSON.stringify(spec.args[0])} was not found: there is no executable file ${tried.join(', ')}`,
+      `command ${JSON.stringify(spec.args[0])} was not found: there is no executable file ${tried.join(', ')}, or the interpreter that it names does not exist`,
     ];
   switch (number) {
     case errno.ENOENT:

@@ -44,6 +44,7 @@ test('an API with a dialect, on a port of its own', async () => {
     const dialect = {
       tokenHeader: 'X-Consul-Token',
       token: (headers) => headers['x-consul-token'] ?? '',
+      namespace: () => '',
       meta: (meta) => (meta ? ['X-Consul-Index', String(meta.Index)] : []),
       failure: (error) => ({ status: 418, text: 'no: ' + error.message, bug: undefined }),
       withWarnings: (value, warnings) => ({ value, warnings }),

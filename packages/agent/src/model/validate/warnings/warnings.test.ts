@@ -31,7 +31,7 @@ test('parts of a template that have no effect are reported', () => {
       EmbeddedTmpl: 'a',
       SourcePath: 'b',
       ChangeMode: 'restart',
-      ChangeScript: { Command: '/x' },
+      ChangeScript: { Command: '/x', Args: null, Timeout: 0, FailOnError: false },
     }),
   ];
   const TaskGroups = [mockTaskGroup({ Tasks: [mockTask({ Templates })] })];

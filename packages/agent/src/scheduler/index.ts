@@ -43,3 +43,4 @@ export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.t
 export { chooseVolumeNode, type VolumePlacementRequest } from './place/volume-node.ts';
 export { schedule } from './process.ts';
 export { type AsyncOptions, acceptPlan, processEval, processEvalSync, type SyncOptions } from './run.ts';
+export { overlayState } from './state-overlay.ts';

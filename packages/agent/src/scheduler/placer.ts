@@ -67,6 +67,7 @@ interface Stack {
 
 /** Finds nodes for the allocations of one scheduling attempt, and tracks the resources that they take. */
 export class Placer {
+  readonly #dynamicVolumes = new Map<string, boolean>();
   readonly #options: PlacerOptions;
   readonly #stacks = new Map<string, Stack>();
   readonly #candidates = new Map<string, Candidates>();
@@ -212,7 +213,7 @@ export class Placer {
     | undefined {
     const { state } = this.#options;
     const user = { job, group, name };
-    if (!needsVolumeRules(state, user)) return undefined;
+    if (!needsVolumeRules(user, (source) => this.#isDynamicVolume(source))) return undefined;
     const allPlaced = [...this.proposal.placed()].map(([, alloc]) => alloc);
     const placed = allPlaced.filter(({ JobID, TaskGroup: of }) => JobID === job.ID && of === group.Name);
     const isGone = (alloc: Allocation): boolean => this.proposal.isStopped(alloc);
@@ -228,6 +229,14 @@ export class Placer {
       return reason;
     };
     return { accept, refusals };
+  }
+
+  /** Whether any node offers a dynamic host volume of this name, even one that the state lacks. */
+  #isDynamicVolume(name: string): boolean {
+    const known =
+      this.#dynamicVolumes.get(name) ?? this.fleet.rows.some((row) => row?.node.HostVolumes?.[name]?.ID);
+    this.#dynamicVolumes.set(name, known);
+    return known;
   }
 
   #stackOf(job: Job, group: TaskGroup): Stack {

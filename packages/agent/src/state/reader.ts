@@ -305,9 +305,6 @@ export abstract class StateReader {
   hostVolume(id: string): HostVolume | undefined {
     return this.get('hostVolumes', id);
   }
-  hostVolumesNamed(name: string): readonly HostVolume[] {
-    return this.byIndex('hostVolumes', 'name', name);
-  }
   csiVolume(namespace: string, id: string): CsiVolumeRow | undefined {
     return this.get('csiVolumes', csiVolumeKey(namespace, id));
   }

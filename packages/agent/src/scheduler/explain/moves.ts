@@ -7,6 +7,7 @@ import { findTaskGroup } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
 import { newFleet } from '../fleet/fleet.ts';
 import { Placer } from '../placer.ts';
+import { overlayState } from '../state-overlay.ts';
 import { type CapacityReport, explainNextPlacement } from './capacity.ts';
 
 /**
@@ -98,9 +99,7 @@ function byJob(allocs: readonly Allocation[]): [Allocation, ...Allocation[]][] {
 function without(state: StateView, leaving: ReadonlySet<string>): StateView {
   const seen = (node: Node): Node =>
     leaving.has(node.ID) ? { ...node, SchedulingEligibility: 'ineligible' } : node;
-  const { index } = state;
-  return {
-    index,
+  return overlayState(state, {
     *nodes() {
       for (const node of state.nodes()) yield seen(node);
     },
@@ -108,18 +107,5 @@ function without(state: StateView, leaving: ReadonlySet<string>): StateView {
       const node = state.node(id);
       return node && seen(node);
     },
-    allocsByNode: (id) => state.allocsByNode(id),
-    alloc: (id) => state.alloc?.(id),
-    allocsByJob: (namespace, id) => state.allocsByJob(namespace, id),
-    job: (namespace, id) => state.job(namespace, id),
-    jobVersion: (namespace, id, version) => state.jobVersion(namespace, id, version),
-    latestDeployment: (namespace, id) => state.latestDeployment(namespace, id),
-    nodePool: (name) => state.nodePool(name),
-    schedulerConfig: () => state.schedulerConfig(),
-    ...(state.quotaOf ? { quotaOf: (namespace: string) => state.quotaOf?.(namespace) } : {}),
-    hostVolume: (id) => state.hostVolume?.(id),
-    heldPorts: (address) => state.heldPorts?.(address) ?? [],
-    hostVolumesNamed: (name) => state.hostVolumesNamed?.(name) ?? [],
-    volumeClaims: (namespace, id) => state.volumeClaims?.(namespace, id) ?? [],
-  };
+  });
 }

@@ -32,7 +32,6 @@ const stateOf = (
   const volume = decode(HostVolume, { ID: 'v1', Name: 'data', Namespace: 'default', RequestedCapabilities });
   return {
     hostVolume: (id) => (id === 'v1' ? volume : undefined),
-    hostVolumesNamed: (name) => (name === 'data' ? [volume] : []),
     volumeClaims: () => claims.map((claim) => decode(TaskGroupHostVolumeClaim, claim)),
     alloc: (id) => allocs.find(({ ID }) => ID === id),
   } satisfies VolumeState;
@@ -88,9 +87,17 @@ test('a sticky group goes back to the volume that it had', () => {
 });
 
 test('folders of the configuration need no look at each placement', () => {
-  const none: VolumeState = {};
-  assert.equal(needsVolumeRules(none, userOf({})), false);
+  assert.equal(
+    needsVolumeRules(userOf({}), () => false),
+    false,
+  );
   for (const request of [{ PerAlloc: true }, { Sticky: true }, { AccessMode: 'single-node-writer' }])
-    assert.equal(needsVolumeRules(none, userOf(request)), true);
-  assert.equal(needsVolumeRules(stateOf([]), userOf({})), true);
+    assert.equal(
+      needsVolumeRules(userOf(request), () => false),
+      true,
+    );
+  assert.equal(
+    needsVolumeRules(userOf({}), () => true),
+    true,
+  );
 });

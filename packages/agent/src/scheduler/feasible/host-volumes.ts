@@ -20,7 +20,7 @@ export interface VolumeUser {
 /**
  * The part of the cluster state that the scheduler reads to check whether an allocation can use a node's host volumes.
  */
-export type VolumeState = Pick<StateView, 'hostVolume' | 'hostVolumesNamed' | 'volumeClaims' | 'alloc'>;
+export type VolumeState = Pick<StateView, 'hostVolume' | 'volumeClaims' | 'alloc'>;
 
 /**
  * Returns a group's host volume requests with the volume name that the node must have: `data[3]` for allocation index 3
@@ -43,14 +43,14 @@ export function hostRequests(
  * on the allocation or on other allocations: CSI, dynamic, sticky and `per_alloc` volumes, and those with an access
  * mode. Other host volumes only have to exist on the node.
  */
-export function needsVolumeRules(state: VolumeState, { group, name }: VolumeUser): boolean {
+export function needsVolumeRules(
+  { group, name }: VolumeUser,
+  isDynamic: (source: string) => boolean,
+): boolean {
   if (csiRequests(group, name).length > 0) return true;
   return hostRequests(group, name).some(
     ([source, request]) =>
-      request.PerAlloc ||
-      request.Sticky === true ||
-      request.AccessMode !== '' ||
-      (state.hostVolumesNamed?.(source) ?? []).length > 0,
+      request.PerAlloc || request.Sticky === true || request.AccessMode !== '' || isDynamic(source),
   );
 }
 
@@ -65,7 +65,10 @@ export function hostVolumeError(
 ): string | undefined {
   for (const [name, request] of hostRequests(user.group, user.name)) {
     if (!hasHostVolume(node, name, request)) return missingVolumes;
-    const volume = state.hostVolume?.(node.HostVolumes?.[name]?.ID ?? '');
+    const id = node.HostVolumes?.[name]?.ID ?? '';
+    const volume = state.hostVolume?.(id);
+    // After a snapshot restore, a node still offers the volumes that were created later. Their owner is unknown.
+    if (id !== '' && state.hostVolume && !volume) return `volume ${name} is not registered with the servers`;
     if (volume && volume.Namespace !== user.job.Namespace)
       return `volume ${name} belongs to another namespace`;
     const modes = (volume?.RequestedCapabilities ?? []).map(({ AccessMode }) => AccessMode);

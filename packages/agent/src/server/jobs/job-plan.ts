@@ -4,7 +4,7 @@
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
 import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged } from '#model';
-import { acceptPlan, type EvalOutcome, processEval, type StateView } from '#scheduler';
+import { acceptPlan, type EvalOutcome, overlayState, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
 import { withServerFields } from '../admission/requests.ts';
@@ -108,20 +108,9 @@ function nextPeriodicLaunch(context: JobContext, job: Job): string {
 /** Returns a view of the snapshot as if this job were registered. */
 function viewWith(snapshot: StateSnapshot, job: Job): StateView {
   const isIt = (namespace: string, id: string): boolean => namespace === job.Namespace && id === job.ID;
-  return {
-    index: snapshot.index,
-    nodes: () => snapshot.nodes(),
-    node: (id) => snapshot.node(id),
-    allocsByNode: (id) => snapshot.allocsByNode(id),
-    alloc: (id) => snapshot.alloc(id),
-    nodeAllocs: (id) => snapshot.nodeAllocs(id),
-    allocsByJob: (namespace, id) => snapshot.allocsByJob(namespace, id),
+  return overlayState(snapshot, {
     job: (namespace, id) => (isIt(namespace, id) ? job : snapshot.job(namespace, id)),
     jobVersion: (namespace, id, version) =>
       isIt(namespace, id) && version === job.Version ? job : snapshot.jobVersion(namespace, id, version),
-    latestDeployment: (namespace, id) => snapshot.latestDeployment(namespace, id),
-    heldPorts: (address) => snapshot.heldPorts(address),
-    nodePool: (name) => snapshot.nodePool(name),
-    schedulerConfig: () => snapshot.schedulerConfig(),
-  };
+  });
 }

@@ -51,9 +51,12 @@ export async function upsertHostVolume(
   const state = context.store.snapshot();
   const rules = state.namespace(namespace);
   if (!rules) throw new AppError('invalid', `there is no namespace ${JSON.stringify(namespace)}`);
-  const before = given.ID === '' ? undefined : existing(state, { ...given, Namespace: namespace });
-  const wanted = { ...given, Namespace: namespace, ID: before?.ID ?? context.random.uuid() };
-  const node = before ? nodeOf(state, before) : placeFor(context, state, { volume: wanted, rules });
+  const orphanNode = rpc.guard.allows({ on: 'management' }) ? nodeOfOrphan(state, given) : undefined;
+  const before =
+    given.ID === '' || orphanNode ? undefined : existing(state, { ...given, Namespace: namespace });
+  const wanted = { ...given, Namespace: namespace, ID: given.ID || context.random.uuid() };
+  const node =
+    orphanNode ?? (before ? nodeOf(state, before) : placeFor(context, state, { volume: wanted, rules }));
   const nowNs = context.clock.nowNs();
   const volume: HostVolume = {
     ...wanted,
@@ -83,6 +86,12 @@ export async function upsertHostVolume(
     const { code, message } = AppError.from(error);
     throw new AppError(code, `node ${node.Name} could not provide the volume: ${message}`, { cause: error });
   }
+}
+
+/** Returns the node that offers a volume with this ID and name if the state lacks it, as after a snapshot restore. */
+function nodeOfOrphan(state: StateReader, { ID, Name }: HostVolume): Node | undefined {
+  if (ID === '' || state.get('hostVolumes', ID)) return undefined;
+  return [...state.nodes()].find(({ HostVolumes }) => HostVolumes?.[Name]?.ID === ID);
 }
 
 /** Returns the volume that a request with an ID updates. */

@@ -17,6 +17,7 @@ import {
   HostVolume_List,
   HostVolume_Register,
   type Job,
+  Job_Plan,
   make,
   Namespace,
   Namespace_DeleteNamespaces,
@@ -109,7 +110,7 @@ test("a volume stays within its namespace's node pools", async (t) => {
   assert.ok(own && other);
   const rules = make(Namespace, {
     Name: 'team',
-    NodePoolConfiguration: { Default: 'team', Allowed: ['team'] },
+    NodePoolConfiguration: { Default: 'team', Allowed: ['team'], Denied: null },
   });
   await cluster.server.context.writes.write('setup', (tx) => {
     tx.put('nodes', { ...own, NodePool: 'team' });
@@ -119,6 +120,30 @@ test("a volume stays within its namespace's node pools", async (t) => {
   await assert.rejects(create({}, 'team'), /no node can host the volume: 1 × has a volume named data$/);
   for (const fields of [{ NodePool: 'default' }, { NodeID: other.ID }])
     await assert.rejects(create(fields, 'team'), /node pool "default" is not allowed in namespace "team"/);
+});
+
+test('a volume that the servers have forgotten is given to nobody until an operator registers it again', async (t) => {
+  const { create, register, cluster } = await scene(t, 1);
+  const failures = async (Namespace: string): Promise<string> => {
+    const { FailedTGAllocs } = await cluster.call(Job_Plan, {
+      Namespace,
+      Job: { ...user('db', {}), Namespace },
+    });
+    return Object.values(FailedTGAllocs ?? {})
+      .flatMap(({ ConstraintFiltered }) => Object.keys(ConstraintFiltered ?? {}))
+      .join();
+  };
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'team' })] });
+  const { ID } = await create({}, 'team');
+  await register();
+  assert.deepEqual(
+    [await failures('team'), await failures('default')],
+    ['', 'volume data belongs to another namespace'],
+  );
+  await cluster.server.context.writes.write('restore', (tx) => tx.delete('hostVolumes', ID));
+  assert.equal(await failures('default'), 'volume data is not registered with the servers');
+  assert.equal((await create({ ID }, 'team')).ID, ID);
+  assert.equal(await failures('team'), '');
 });
 
 test('a registered CSI volume is used only in its required topology', async (t) => {

@@ -248,7 +248,6 @@ const tableDefinitions = {
     key: (volume: HostVolume) => volume.ID,
     indexes: {
       node: (volume: HostVolume) => text(volume.NodeID),
-      name: (volume: HostVolume) => volume.Name,
     },
   },
   volumeClaims: {

@@ -22,7 +22,7 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { CatalogContext } from '../context.ts';
 import { builtInPolicies, policyById, policyByName, tokenById } from './built-in.ts';
-import { explainServiceRead } from './explain-service.ts';
+import { explainService } from './explain-service.ts';
 import { type CatalogAuthContext, requireAclPermission } from './require-permission.ts';
 import { catalogTokenResponse, hiddenSecret, readableSecret } from './token-writes.ts';
 
@@ -188,9 +188,7 @@ function explain(
       ? catalogTokenResolver.ofPrincipal(ofRegion)
       : catalogTokenResolver.resolve(args.AuthToken);
   const { name, fields } =
-    resource === 'service' && access === 'read'
-      ? explainServiceRead(state, caller, args.Name)
-      : { name: args.Name, fields: {} };
+    resource === 'service' ? explainService(state, caller, args) : { name: args.Name, fields: {} };
   const { rule, ...decided } = caller.authorizer.decide(resource as Resource, name);
   // A task reads its job's keys without a rule.
   const level = resource === 'key' ? caller.authorizer.key(name) : decided.level;

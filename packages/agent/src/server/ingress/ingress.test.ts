@@ -7,6 +7,8 @@ import { type TestContext, test } from 'node:test';
 import {
   ConsulConnect,
   ConsulSidecarService,
+  Deployment_Promote,
+  Deployment_SetAllocHealth,
   Ingress_AwaitDrained,
   Ingress_Configure,
   Ingress_GetView,
@@ -35,6 +37,7 @@ import {
   mockNode,
   mockRegistration,
   mockService,
+  mockTask,
   mockTaskGroup,
   TestCluster,
   until,
@@ -199,6 +202,46 @@ test('the ingress may call a published mesh service until its last instance unde
   assert.equal(cluster.live('app').length, 2);
   assert.match(await callers(), /_serai\/ingress/);
 });
+
+for (const CanaryTags of [tagsOf('host=canary.test'), ['canary-${NOMAD_ALLOC_INDEX}']])
+  test(`a canary tagged ${CanaryTags} is a backend from its promotion on, before its node registers again`, async (t) => {
+    const { cluster, id: NodeID, view, eventually } = await start(t);
+    const version = (v: string): Job => {
+      const job = jobWith('host=a.test', { service: { CanaryTags } });
+      const Update = make(UpdateStrategy, { ...defaultUpdateStrategy, Canary: 1 });
+      return { ...job, TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Update, Tasks: [mockTask({ Env: { v } })] })) };
+    };
+    await cluster.run(version('1'));
+    // The job's static port needs a second node.
+    await cluster.addNode();
+    await cluster.run(version('2'));
+    const canary = must(
+      cluster.live('app').find(({ DeploymentStatus }) => DeploymentStatus?.Canary),
+      'canary',
+    );
+    const { HostIP: Address, Value: Port } = must(
+      canary.AllocatedResources?.Shared.Ports?.find(({ Label }) => Label === 'web'),
+      'port',
+    );
+    const Tags = CanaryTags.map((tag) => tag.replace('${NOMAD_ALLOC_INDEX}', '0'));
+    const ID = `_nomad-task-${canary.ID}-group-web-api-web`;
+    const Services = [mockRegistration(canary, { ID, ServiceName: 'api', Address, Port, Tags })];
+    await cluster.call(ServiceRegistration_Upsert, { Services });
+    const backends = ({ View }: Awaited<ReturnType<typeof view>>) =>
+      View.Routes?.find(({ Host }) => Host === 'a.test')?.Backends?.map(({ AllocID }) => AllocID);
+    await eventually(async () => backends(await view()) !== undefined);
+    const { DeploymentID } = canary;
+    await cluster.call(Deployment_SetAllocHealth, { DeploymentID, HealthyAllocationIDs: [canary.ID] });
+    await cluster.call(Ingress_Report, { NodeID, RoutesIndex: cluster.state.index + 1_000 });
+    await cluster.advance(5_000, 500);
+    assert.deepEqual(backends(await view()), []);
+    await cluster.call(Deployment_Promote, { DeploymentID, All: true });
+    assert.deepEqual(backends(await view()), [canary.ID]);
+    assert.deepEqual(
+      [...cluster.state.list('ingressPorts')].map((held) => held.Port),
+      [Port],
+    );
+  });
 
 test('the plan warns that surge does not cover a renamed group', async (t) => {
   const { cluster } = await start(t);

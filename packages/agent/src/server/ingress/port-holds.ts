@@ -4,6 +4,7 @@
 
 import { AppError } from '#base';
 import { type IngressPortRow, ingressPortKey, type StateReader } from '#state';
+import { ingressCanaries } from './canaries.ts';
 import type { IngressContext } from './context.ts';
 import { ingressNodeDenial } from './nodes.ts';
 
@@ -48,15 +49,18 @@ export async function releaseIngressPorts(context: IngressContext, signal: Abort
       ...{ minIndex: state.index, maxWaitMs: idleMs, signal },
       run: (snapshot, watch) => {
         watch.index('services', 'ingress', 'yes');
+        for (const { service } of ingressCanaries(snapshot, watch))
+          watch.index('services', 'alloc', service.AllocID);
         return { index: snapshot.index, value: undefined };
       },
     });
   }
 }
 
-/** Returns the held ports that no published instance has, oldest first. */
+/** Returns the held ports that no published instance or canary has, oldest first. */
 function unusedPorts(state: StateReader): IngressPortRow[] {
   const used = new Set(state.byIndex('services', 'ingress', 'yes').map(ingressPortKey));
+  for (const { service } of ingressCanaries(state)) used.add(ingressPortKey(service));
   return [...state.list('ingressPorts')]
     .filter((row) => !used.has(ingressPortKey(row)))
     .sort((a, b) => a.CreateIndex - b.CreateIndex);

@@ -17,6 +17,7 @@ import {
 import { isTerminal } from '#model';
 import { type IngressHostRow, ingressPortKey, ingressSettingsRow, type StateReader, WatchSet } from '#state';
 import { withServiceHealth } from '../services/service-instances.ts';
+import { ingressCanaries } from './canaries.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
 const maxNamespaceRouteBytes = 2 * 1024 * 1024;
@@ -41,8 +42,17 @@ export function watchIngress(watch: WatchSet): void {
 const ingressJobs = (state: StateReader): Job[] =>
   state.byIndex('jobs', 'ingress', 'yes').toSorted((a, b) => a.CreateIndex - b.CreateIndex);
 
-function* publishedInstances(state: StateReader): Generator<[ServiceRegistration, IngressPublication]> {
-  for (const service of state.byIndex('services', 'ingress', 'yes')) {
+function* publishedInstances(
+  state: StateReader,
+  watch?: WatchSet,
+): Generator<[ServiceRegistration, IngressPublication]> {
+  const services = new Map(
+    state.byIndex('services', 'ingress', 'yes').map((each) => [`${each.AllocID} ${each.ID}`, each]),
+  );
+  // The old instances may deregister before a promoted canary's node has registered its normal tags.
+  for (const { service, tags, isPromoted } of ingressCanaries(state, watch))
+    if (isPromoted) services.set(`${service.AllocID} ${service.ID}`, { ...service, Tags: tags });
+  for (const service of services.values()) {
     // A sidecar inherits the tags of its service.
     const publication =
       service.Mesh?.Native === false ? undefined : parseIngressTags(service.Tags).publication;
@@ -127,7 +137,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   };
   for (const job of ingressJobs(state))
     if (!job.Stop) for (const route of ingressRoutesOfJob(job)) routeOf(route);
-  for (const [service, publication] of publishedInstances(state)) {
+  for (const [service, publication] of publishedInstances(state, watch)) {
     const { Namespace, ServiceName: Service, AllocID } = service;
     if ((spent.get(Namespace) ?? 0) > maxNamespaceRouteBytes) continue;
     const JobID = state.alloc(AllocID)?.Job?.ParentID || service.JobID;

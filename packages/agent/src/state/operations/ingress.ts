@@ -12,6 +12,7 @@ import {
   type IngressSettingsRow,
   ingressPortKey,
   ingressSettingsKey,
+  ingressTagsAfterPromotion,
 } from '../tables/ingress-rows.ts';
 import type { Tx } from '../tx.ts';
 
@@ -55,10 +56,12 @@ export function replaceIngressHosts(tx: Tx, hosts: ReadonlyMap<string, Unindexed
  */
 export function holdIngressPort(
   tx: Tx,
-  { Address, Port, Namespace, Tags, Mesh }: Omit<ServiceRegistration, 'Checks' | 'Status'>,
+  service: Omit<ServiceRegistration, 'Checks' | 'Status'>,
   alloc: Allocation,
 ): void {
-  if (!hasIngressTag(Tags) || Mesh) return;
+  const { Address, Port, Namespace, Tags, Mesh } = service;
+  // A canary becomes a backend on promotion, before it registers again.
+  if (Mesh || !(hasIngressTag(Tags) || ingressTagsAfterPromotion(service, alloc))) return;
   const { Shared, Tasks } = alloc.AllocatedResources ?? {};
   const isOwn =
     Shared?.Ports?.some(({ HostIP, Value }) => HostIP === Address && Value === Port) ||

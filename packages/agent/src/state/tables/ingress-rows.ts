@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of the built-in ingress.
 
-import type { IngressSettings, Job } from '@serai/api';
+import type { Allocation, IngressSettings, Job, ServiceRegistration } from '@serai/api';
 
 interface Indexed {
   readonly CreateIndex: number;
@@ -87,3 +87,29 @@ export const hasIngressService = ({ TaskGroups }: Job): boolean =>
       Services?.some(({ Tags, CanaryTags }) => hasIngressTag(Tags) || hasIngressTag(CanaryTags)),
     ),
   );
+
+/**
+ * For a registration that has its service's `canary_tags`, returns the tags that replace them on promotion. Undefined if
+ * neither set has an `ingress.*` tag, or if the registration can't be matched to exactly one service.
+ */
+export function ingressTagsAfterPromotion(
+  { ID, ServiceName, Tags }: Pick<ServiceRegistration, 'ID' | 'ServiceName' | 'Tags'>,
+  { Job: job, TaskGroup }: Allocation,
+): readonly string[] | undefined {
+  const group = job?.TaskGroups?.find(({ Name }) => Name === TaskGroup);
+  if (!group || !Tags?.length) return undefined;
+  // Only the node can resolve variables. The ingress's own tags have none.
+  const matches = (declared: string, actual: string | undefined): boolean =>
+    declared === actual || declared.includes('${');
+  const [service, other] = [group, ...(group.Tasks ?? [])]
+    .flatMap(({ Services }) => Services ?? [])
+    .filter(
+      ({ Name, PortLabel, CanaryTags }) =>
+        CanaryTags?.length === Tags.length &&
+        ID.endsWith(`-${PortLabel}`) &&
+        matches(Name, ServiceName) &&
+        CanaryTags.every((tag, i) => matches(tag, Tags[i])),
+    );
+  if (!service || other) return undefined;
+  return hasIngressTag(service.Tags) || hasIngressTag(service.CanaryTags) ? (service.Tags ?? []) : undefined;
+}

@@ -44,3 +44,14 @@ test('a driver that is off, or that nobody has, is named with the way on', () =>
     /^No client has the driver docker: on a client, install Docker/,
   );
 });
+
+test('a wait for a template is no longer reported once the task has started', () => {
+  const after = (...types: string[]) => {
+    const Events = types.map((Type) => make(TaskEvent, { Type, DisplayMessage: 'Missing: a' }));
+    return taskProblems([{ ID: 'a1', TaskStates: { web: make(TaskState, { Events }) } }]).length;
+  };
+  assert.deepEqual(
+    [after('Template'), after('Template', 'Started'), after('Started', 'Template')],
+    [1, 0, 1],
+  );
+});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Extracts from task events why tasks fail to start or keep running.
 
-import type { AllocListStub } from '@serai/api';
+import type { AllocListStub, TaskEvent } from '@serai/api';
 import { shortId } from '../output/format.ts';
 
 const problems: readonly string[] = [
@@ -16,12 +16,18 @@ const problems: readonly string[] = [
   'Alloc Unhealthy',
 ];
 
+/** Drops the template events from before the task's last start, since its templates have rendered by then. */
+function withoutEndedWaits(events: readonly TaskEvent[]): TaskEvent[] {
+  const started = events.findLastIndex(({ Type }) => Type === 'Started');
+  return events.filter(({ Type }, i) => Type !== 'Template' || i > started);
+}
+
 /** Returns one line for each distinct task failure in the events of the allocations. */
 export function taskProblems(allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[]): readonly string[] {
   const lines = new Map<string, string>();
   for (const { ID, TaskStates } of allocs)
     for (const [task, state] of Object.entries(TaskStates ?? {}))
-      for (const event of state.Events ?? []) {
+      for (const event of withoutEndedWaits(state.Events ?? [])) {
         const failed = event.Type === 'Terminated' && (event.ExitCode !== 0 || event.Signal !== 0);
         if (!failed && !problems.includes(event.Type)) continue;
         const what = `${event.Type}: ${event.DisplayMessage || event.Message}`;

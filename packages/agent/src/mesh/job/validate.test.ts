@@ -136,3 +136,11 @@ test("a published port of a sidecar's application is a bypass", () => {
   assert.deepEqual(meshBypasses(jobWith({}, { Networks })), [{ service: 'api', label: 'http' }]);
   assert.deepEqual(meshBypasses(jobWith({})), []);
 });
+
+test('a published upstream listener bypasses the mesh, unless it is bound to loopback', () => {
+  const Networks = [{ Mode: 'bridge', ReservedPorts: [{ Label: 'p', Value: 9300, To: 5432 }] }];
+  const found = (LocalBindAddress: string) =>
+    meshBypasses(jobWith(upstream({ LocalBindAddress }), { Networks }));
+  assert.deepEqual(found('0.0.0.0'), [{ service: 'api', label: 'p' }]);
+  assert.deepEqual(['', '127.0.0.2', '::1'].flatMap(found), []);
+});

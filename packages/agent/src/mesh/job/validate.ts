@@ -244,15 +244,22 @@ function checkPorts({ group, service, error }: Place, taken: Map<string, string>
     error('another mesh service in the group has the same name');
 }
 
-/** Returns the published ports through which a job's sidecar services can be reached without mTLS or intentions. */
+/** Returns the published ports through which a job's sidecar services or their upstreams can be reached without mTLS or intentions. */
 export function meshBypasses(job: Job): { readonly service: string; readonly label: string }[] {
   return (job.TaskGroups ?? []).flatMap((group) =>
     meshServicesOf(group)
       .filter(({ Connect }) => Connect?.SidecarService)
       .flatMap((service) => {
         const local = sidecarLocalPort(service);
+        // Whoever reaches an upstream's listener calls its destination with this service's identity.
+        const listeners = upstreamsOf(service)
+          .filter(
+            ({ LocalBindPort, LocalBindAddress }) =>
+              LocalBindPort > 0 && !/^(127\.|::1$|$)/.test(LocalBindAddress),
+          )
+          .map(({ LocalBindPort }) => String(LocalBindPort));
         const isLocal = ({ Label, To, Value }: Port): boolean =>
-          Label === local || String(To > 0 ? To : Value) === local;
+          Label === local || [local, ...listeners].includes(String(To > 0 ? To : Value));
         const labels = groupNetworkPorts(group)
           .filter(isLocal)
           .map(({ Label }) => Label);

@@ -209,7 +209,14 @@ for (const CanaryTags of [tagsOf('host=canary.test'), ['canary-${NOMAD_ALLOC_IND
     const version = (v: string): Job => {
       const job = jobWith('host=a.test', { service: { CanaryTags } });
       const Update = make(UpdateStrategy, { ...defaultUpdateStrategy, Canary: 1 });
-      return { ...job, TaskGroups: (job.TaskGroups ?? []).map((group) => ({ ...group, Update, Tasks: [mockTask({ Env: { v } })] })) };
+      return {
+        ...job,
+        TaskGroups: (job.TaskGroups ?? []).map((group) => ({
+          ...group,
+          Update,
+          Tasks: [mockTask({ Env: { v } })],
+        })),
+      };
     };
     await cluster.run(version('1'));
     // The job's static port needs a second node.

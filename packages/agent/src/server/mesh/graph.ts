@@ -200,7 +200,7 @@ function instanceProblems(state: StateReader, destination: MeshIdentity): { Prob
   return [
     {
       Problem: `${meshKey(destination)} has no instance in the mesh.`,
-      Fix: 'Run a job whose service has that name, a port and a connect block.',
+      Fix: 'Run a job whose service has that name, a port and a connect block. If there is one, `serai job status` shows whether its allocations are lost or unplaced.',
     },
   ];
 }

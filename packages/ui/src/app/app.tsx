@@ -32,13 +32,18 @@ export function App({
     discardDrafts();
     location.reload();
   };
+  const changeUser = (next: CurrentUser): void => {
+    // Drafts belong to the token that typed them and may hold values that only it can read. Token names are not unique.
+    if (user?.kind === 'user') discardDrafts();
+    setUser(next);
+  };
   if (!user) return <SignInPage onDone={setUser} reason={entry.reason} />;
   return (
     <SignedInApp
       key={`${user.kind} ${user.id}`}
       pages={pages}
       user={user}
-      onUserChange={setUser}
+      onUserChange={changeUser}
       onLeave={() => void leave()}
     />
   );
@@ -95,7 +100,7 @@ function SignedInApp(props: {
   );
 }
 
-/** Single sign-on leaves the page, which would lose unsaved input, so a sign-in in another tab is picked up too. */
+/** The sign-in form over the current page. It also picks up a sign-in in another tab. */
 function SignInDialog({
   hasExpired,
   onClose,

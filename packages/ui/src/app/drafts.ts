@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Unsaved form input. It is kept outside the page, so that it survives navigation and a new sign-in. It may contain
-// secrets, so it stays in memory.
+// Unsaved form input. It is kept outside the page, so that it survives navigation and a new sign-in with the same
+// token. It may contain secrets, so it stays in memory.
 
 import { useReducer } from 'preact/hooks';
 import { region } from './location.ts';

@@ -93,6 +93,16 @@ async function newProdToken(stage: UiFixture): Promise<string> {
   return (await put<{ SecretID: string }>(api(stage, 'acl/token'), token, stage.admin)).SecretID;
 }
 
+/** Drops the session while the job editor is open, and signs in through the dialog that appears. */
+async function signInAgain(page: Page, secret: string): Promise<void> {
+  await page.context().clearCookies();
+  const signIn = page.getByLabel('Secret ID of a token');
+  while (!(await signIn.isVisible())) await page.getByRole('button', { name: 'Plan' }).dispatchEvent('click');
+  await signIn.fill(secret);
+  await press(page.getByRole('dialog'), 'Sign in');
+  await signIn.waitFor({ state: 'detached' });
+}
+
 /** Clicks the button with this name. */
 export const press = (within: Page | Locator, name: string): Promise<void> =>
   within.getByRole('button', { name, exact: true }).click();
@@ -106,6 +116,20 @@ export const sees = (page: Page, text: string | RegExp): Promise<void> =>
 /** Browser checks of namespaces, unsaved input, and the pages for services, storage, KV, tenancy and Sentinel. */
 export const tenantChecks: readonly UiCheck[] = [
   {
+    name: 'unsaved input does not pass to another token, even one with the same name',
+    run: async (stage) => {
+      const context = await signedInContext(stage, await setUpTenants(stage));
+      const page = await context.newPage();
+      await page.goto('/ui/jobs/billing@prod/edit');
+      const release = page.getByLabel('-var release', { exact: true });
+      const stored = await release.inputValue();
+      await release.fill('swordfish');
+      await signInAgain(page, await newProdToken(stage));
+      assert.equal(await release.inputValue(), stored);
+      await context.close();
+    },
+  },
+  {
     name: 'a tenant edits only its own job, and its input survives navigation and a new sign-in',
     run: async (stage) => {
       const secret = await setUpTenants(stage);
@@ -118,20 +142,8 @@ export const tenantChecks: readonly UiCheck[] = [
       assert.equal(await page.getByRole('row', { name: /billing/ }).count(), 1);
       await page.goBack();
 
-      const { AccessorID } = (await (await request(stage, 'acl/token/self', secret)).json()) as {
-        AccessorID: string;
-      };
       await page.getByLabel('-var release', { exact: true }).waitFor();
-      await fetch(api(stage, `acl/token/${AccessorID}`), {
-        method: 'DELETE',
-        headers: { 'x-nomad-token': stage.admin },
-      });
-      const signIn = page.getByLabel('Secret ID of a token');
-      while (!(await signIn.isVisible()))
-        await page.getByRole('button', { name: 'Plan' }).dispatchEvent('click');
-      await signIn.fill(await newProdToken(stage));
-      await press(page.getByRole('dialog'), 'Sign in');
-      await signIn.waitFor({ state: 'detached' });
+      await signInAgain(page, secret);
 
       await press(page, 'Plan');
       await sees(page, 'This updates job billing in namespace prod.');

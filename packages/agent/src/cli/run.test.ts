@@ -396,3 +396,22 @@ test('the browser is sent to the port that is made for it, signed in by a one-ti
   const { ui: without } = await run('ui -show-url -address=http://h:1');
   assert.equal(without.out, 'URL for web UI: http://h:1/ui/\n');
 });
+
+test('a link to the web UI carries the namespace and region', async () => {
+  const link = async (line: string, ...namespaces: string[]): Promise<string> => {
+    const body = namespaces.map((Namespace) => ({ ID: 'web', Namespace }));
+    const { ui } = await run(`ui -show-url -address=http://h:1 ${line}`, { 'GET /v1/jobs': { body } });
+    return (ui.out + ui.err).replace('URL for web UI: http://h:1/ui/', '').trim();
+  };
+  assert.equal(await link('web', 'default'), 'jobs/web@default');
+  assert.equal(await link('-namespace b -region west we', 'b'), 'jobs/web@b?region=west');
+  assert.equal(await link('-namespace * web', 'b'), 'jobs/web@b');
+  assert.match(await link('-namespace * web', 'a', 'b'), /exists in the namespaces a, b: choose one/);
+  assert.equal(await link('-namespace b'), 'jobs?namespace=b');
+});
+
+test('a link to a port that needs a client certificate comes with a warning', async () => {
+  const denied = { 'GET /v1/agent/tls/status': { status: 403, body: 'Permission denied' } };
+  const { ui } = await run('ui -show-url -address=https://127.0.0.1:1 -client-cert=c -client-key=k', denied);
+  assert.match(ui.err, /add -proxy/);
+});

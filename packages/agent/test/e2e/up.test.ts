@@ -165,6 +165,8 @@ test('one command makes a cluster that is secured, and later commands need no va
     'status 200',
   );
   assert.equal(await exchanged(exchange), '', 'it counts once');
+  const unprivileged = (await user.ok('ui -show-url -token=00000000-0000-4000-8000-000000000000')).stdout;
+  assert.ok(unprivileged.includes(`${browsers}/ui/`), 'the port is found without agent:read');
 
   // No secret in a file that others can read.
   const open = readableForOthers(user.data);

@@ -3,13 +3,15 @@
 import { once } from 'node:events';
 import { routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
+import { dataDirLayout, readAgentStatus } from '#bootstrap';
 import { isUnspecified, joinHostPort, splitHostPort } from '#config';
 import type { Command, CommandContext } from '../command.ts';
 import { type Api, connect } from '../connection/api.ts';
 import { startBrowserProxy } from '../connection/browser-proxy.ts';
-import { isLocalUrl, isLoopbackUrl } from '../connection/local-endpoint.ts';
+import { isLocalUrl, isLoopbackUrl, isSameLocalEndpoint } from '../connection/local-endpoint.ts';
 import { apiSettings } from '../connection/settings.ts';
 import { transportTls } from '../connection/tls-files.ts';
+import type { SavedContext } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { openBrowser } from '../output/browser.ts';
 import { findObjectsByPrefix } from './status.ts';
@@ -42,15 +44,27 @@ connections from a loopback port with your certificate, until you press Ctrl-C.`
     if (args.length > 1) throw new UsageError('this command takes either no arguments or one: the id');
     const [id] = args;
     const api = connect(context, flags);
-    const path = id === undefined ? '' : await pageOf(api, id);
-    const own = await browserAddress(api);
-    const page = `/ui/${path}${flags.bool('authenticate') ? `?ott=${await oneTimeSecret(api)}` : ''}`;
+    const start = api.namespaceGiven ? 'jobs' : '';
+    const path = id === undefined ? start : await pageOf(api, id);
     const { tls, saved } = apiSettings(flags, context.env);
+    const ports = await api.client.value(routes.agent.tlsStatus, {}).catch(() => undefined);
+    // A token without agent:read cannot ask for the web UI port.
+    const address = ports
+      ? ports.Ports?.find(({ Port }) => Port === 'ui')?.Address
+      : localUiAddress(api, saved);
+    const own = browserUrl(api, address);
+    const query = new URLSearchParams({
+      ...(id === undefined && api.namespaceGiven ? { namespace: api.namespace } : {}),
+      ...(api.region === '' ? {} : { region: api.region }),
+      ...(flags.bool('authenticate') ? { ott: await oneTimeSecret(api) } : {}),
+    });
+    const page = `/ui/${path}${query.size > 0 ? `?${query}` : ''}`;
     const isRemote = !isLocalUrl(api.address());
-    // A token without agent:read cannot see the web UI port.
     const needsProxy =
       tls.clientCert !== '' &&
-      (own === undefined ? isRemote || saved?.joinAddress !== undefined : isRemote && isLoopbackUrl(own));
+      (own === undefined
+        ? !ports || isRemote || saved?.joinAddress !== undefined
+        : isRemote && isLoopbackUrl(own));
     if (flags.bool('proxy') || (needsProxy && !flags.bool('show-url')))
       return await relay(context, flags, { api, page });
     if (needsProxy) context.ui.warn(useProxy);
@@ -113,11 +127,16 @@ async function asksForCertificate(api: Api): Promise<boolean> {
   return tls?.HTTP === true && tls.VerifyHTTPSClient;
 }
 
-/** Returns the URL of the agent's dedicated web UI port, if it has one. */
-async function browserAddress(api: Api): Promise<string | undefined> {
-  const status = await api.client.value(routes.agent.tlsStatus, {}).catch(() => undefined);
-  const port = status?.Ports?.find(({ Port }) => Port === 'ui');
-  const own = port && splitHostPort(port.Address);
+/** Returns the web UI address of the agent that `serai up` runs on this machine, if the command is connected to it. */
+function localUiAddress(api: Api, saved: SavedContext | undefined): string | undefined {
+  if (!saved?.dataDir) return undefined;
+  if (saved.address !== api.address() && !isSameLocalEndpoint(saved.address, api.address())) return undefined;
+  return readAgentStatus(dataDirLayout(saved.dataDir))?.config.ui.address;
+}
+
+/** Returns the URL of the agent's dedicated web UI port, given the address that it listens on. */
+function browserUrl(api: Api, address: string | undefined): string | undefined {
+  const own = address ? splitHostPort(address) : undefined;
   if (own?.port === undefined) return undefined;
   const host = isUnspecified(own.host)
     ? new URL(api.address()).hostname.replace(/^\[(.*)\]$/, '$1')
@@ -138,9 +157,22 @@ async function pageOf(api: Api, id: string): Promise<string> {
     if (page === undefined || found === undefined) continue;
     if (ids.length > 1 && found !== id)
       throw new Error(`${JSON.stringify(id)} matches multiple IDs: ${ids.join(', ')}`);
-    return `${page}/${encodeURIComponent(found)}`;
+    const namespace = name === 'Jobs' ? `@${await namespaceOfJob(api, found)}` : '';
+    return `${page}/${found.split('/').map(encodeURIComponent).join('/')}${namespace}`;
   }
   throw new Error(`No job, allocation or node with prefix or ID ${JSON.stringify(id)} found`);
+}
+
+/** Returns the selected namespace or, if that is `*`, the only one that has this job. */
+async function namespaceOfJob(api: Api, id: string): Promise<string> {
+  if (api.namespace !== '*') return api.namespace;
+  const jobs = await api.client.value(routes.jobs.list, { options: { prefix: id, namespace: '*' } });
+  const namespaces = (jobs ?? []).filter(({ ID }) => ID === id).map(({ Namespace }) => Namespace);
+  const [only] = namespaces;
+  if (only !== undefined && namespaces.length === 1) return only;
+  throw new Error(
+    `job ${JSON.stringify(id)} exists in the namespaces ${namespaces.join(', ')}: choose one with -namespace`,
+  );
 }
 
 function open({ ui }: CommandContext, url: string): Promise<void> {

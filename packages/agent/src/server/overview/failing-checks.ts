@@ -16,14 +16,19 @@ export interface FailingCheck {
  * process may take until `healthy_deadline` to start, and the deployment reports the outcome.
  */
 export function failingChecksOf(state: StateReader, alloc: Allocation): readonly FailingCheck[] {
-  const failing = state
+  const failing = currentlyFailingChecksOf(state, alloc);
+  if (failing.length === 0 || typeof alloc.DeploymentStatus?.Healthy === 'boolean') return failing;
+  const deployment = state.get('deployments', alloc.DeploymentID);
+  return deployment && !isTerminalDeployment(deployment) ? [] : failing;
+}
+
+/** Returns an allocation's failing health checks, even if a deployment still waits for it. */
+export function currentlyFailingChecksOf(state: StateReader, alloc: Allocation): readonly FailingCheck[] {
+  return state
     .servicesByAlloc(alloc.ID)
     .flatMap(({ ID, ServiceName: service }) =>
       (state.get('serviceChecks', ID)?.Checks ?? [])
         .filter(isFailingServiceCheck)
         .map((check) => ({ service, check })),
     );
-  if (failing.length === 0 || typeof alloc.DeploymentStatus?.Healthy === 'boolean') return failing;
-  const deployment = state.get('deployments', alloc.DeploymentID);
-  return deployment && !isTerminalDeployment(deployment) ? [] : failing;
 }

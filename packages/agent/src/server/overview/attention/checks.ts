@@ -1,28 +1,41 @@
 // SPDX-License-Identifier: MPL-2.0
 // The attention issue for a job whose health checks fail.
 
-import { failingChecksOf } from '../failing-checks.ts';
+import { currentlyFailingChecksOf, failingChecksOf } from '../failing-checks.ts';
 import { truncateMessage } from './failures.ts';
 import type { Issue } from './issue.ts';
 import { type JobView, jobIssueSubject } from './job-view.ts';
 
-/** Reports a job's running allocations that fail a health check, with the check that has failed for longest. */
+/** How long a deployment may leave a service without a passing instance before that is reported, in milliseconds. */
+const startGraceMs = 30_000;
+
+/**
+ * Reports a job's running allocations that fail a health check, with the check that has failed for longest. Those that
+ * a deployment still waits for count only if no allocation of their group passes.
+ */
 export function failingCheckIssue({ state, job, live }: JobView): Issue | undefined {
   const running = live.filter(({ ClientStatus }) => ClientStatus === 'running');
+  const servingGroups = new Set(
+    running
+      .filter((alloc) => currentlyFailingChecksOf(state, alloc).length === 0)
+      .map(({ TaskGroup }) => TaskGroup),
+  );
   const failing = running.flatMap((alloc) =>
-    failingChecksOf(state, alloc).map(({ service, check }) => ({
-      alloc,
-      service,
-      check,
-      sinceMs: Date.parse(check.Since ?? '') || alloc.ModifyTime / 1e6,
-    })),
+    (servingGroups.has(alloc.TaskGroup) ? failingChecksOf : currentlyFailingChecksOf)(state, alloc).map(
+      ({ service, check }) => ({
+        alloc,
+        service,
+        check,
+        sinceMs: Date.parse(check.Since ?? '') || alloc.ModifyTime / 1e6,
+      }),
+    ),
   );
   const [first] = failing.toSorted((a, b) => a.sinceMs - b.sinceMs);
   if (!first) return undefined;
   const { alloc, service, check, sinceMs } = first;
   const count = new Set(failing.map((each) => each.alloc.ID)).size;
-  const inGroup = running.filter(({ TaskGroup }) => TaskGroup === alloc.TaskGroup);
-  const isDown = inGroup.every(({ ID }) => failing.some((each) => each.alloc.ID === ID));
+  const isDown = !servingGroups.has(alloc.TaskGroup);
+  const isStarting = running.every((each) => failingChecksOf(state, each).length === 0);
   return {
     ...jobIssueSubject(job),
     kind: 'check-failing',
@@ -32,6 +45,7 @@ export function failingCheckIssue({ state, job, live }: JobView): Issue | undefi
     next: "read the check's output and the task's logs",
     command: `serai alloc checks ${alloc.ID.slice(0, 8)}`,
     sinceMs,
+    ...(isStarting ? { fromMs: sinceMs + startGraceMs } : {}),
     count,
   };
 }

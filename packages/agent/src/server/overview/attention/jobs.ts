@@ -96,8 +96,11 @@ function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
     waits ||= states.some(({ State, Restarts }) => State === 'pending' && Restarts > 0);
   }
   const replaced = allocs.filter(
-    ({ ClientStatus, NextAllocation, FollowupEvalID }) =>
-      ClientStatus === 'failed' && (NextAllocation !== '' || FollowupEvalID !== ''),
+    ({ ClientStatus, NextAllocation, FollowupEvalID, Job: ran }) =>
+      ClientStatus === 'failed' &&
+      (NextAllocation !== '' || FollowupEvalID !== '') &&
+      // A later version that became healthy ends the crashes of earlier ones.
+      !(job.Stable && ran && ran.Version < job.Version),
   );
   for (const alloc of replaced) {
     const failure = lastFailure(alloc);

@@ -29,7 +29,11 @@ export function Overview({ job, overview }: JobTabProps): JSX.Element {
       {overview && overview.Waiting > 0 && <PlacementFailures job={job} />}
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />
-      {hasLaunches ? <LatestLaunch job={job} /> : <Newest job={job} title={strings.recentAllocations} />}
+      {hasLaunches ? (
+        <LatestLaunch job={job} />
+      ) : (
+        <Newest job={job} title={strings.recentAllocations} stableVersion={job.Stable ? job.Version : 0} />
+      )}
       {!isParent && <UsageCharts of="job" id={job.ID} namespace={job.Namespace} />}
       <JobDetails job={job} />
       <Timeline job={job} />
@@ -46,7 +50,12 @@ function LatestLaunch({ job }: { readonly job: JobTarget }): JSX.Element | null 
   return launch ? <Newest job={launch} title={strings.lastLaunch} /> : null;
 }
 
-function Newest({ job, title }: { readonly job: JobTarget; readonly title: string }): JSX.Element | null {
+function Newest(props: {
+  readonly job: JobTarget;
+  readonly title: string;
+  readonly stableVersion?: number;
+}): JSX.Element | null {
+  const { job, title, stableVersion = 0 } = props;
   const { value } = useLive(
     routes.allocations.list,
     {
@@ -62,8 +71,10 @@ function Newest({ job, title }: { readonly job: JobTarget; readonly title: strin
   if (!value?.length) return null;
   const running = value.find(({ ClientStatus }) => ClientStatus === 'running');
   const pending = value.find(({ ClientStatus }) => ClientStatus === 'pending');
-  const failed = value.find(({ ClientStatus }) => ClientStatus === 'failed');
-  const troubled = failed ?? value.find((alloc) => allocationState(alloc).tone === 'bad');
+  // Failures of earlier versions are history once the current one is healthy.
+  const current = value.filter(({ JobVersion }) => JobVersion >= stableVersion);
+  const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
+  const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');
   return (
     <Section
       title={title}

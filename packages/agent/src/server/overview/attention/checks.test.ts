@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { StateReader } from '#state';
+import { mockAlloc, mockJob } from '#testing';
+import { failingCheckIssue } from './checks.ts';
+
+const Since = '2026-01-01T00:00:00Z';
+
+/** Returns the issue of a job with one allocation per check status, all of which a deployment waits for. */
+function issueDuringDeployment(...statuses: string[]): ReturnType<typeof failingCheckIssue> {
+  const live = statuses.map((_, index) => ({ ...mockAlloc(), ID: `${index}`, ClientStatus: 'running' }));
+  const state = {
+    servicesByAlloc: (ID: string) => [{ ID, ServiceName: 'web' }],
+    get: (table: string, id: string) =>
+      table === 'deployments'
+        ? { Status: 'running' }
+        : { Checks: [{ ID: 'c', Name: 'alive', Status: statuses[Number(id)], Output: 'refused', Since }] },
+  } as unknown as StateReader;
+  return failingCheckIssue({ state, job: mockJob(), allocs: live, live });
+}
+
+test('a deployment that leaves a service without a passing instance is reported after 30 seconds', () => {
+  const issue = issueDuringDeployment('critical', 'critical');
+  assert.deepEqual(
+    [issue?.severity, issue?.why, issue?.fromMs],
+    ['high', 'check alive of service web: refused', Date.parse(Since) + 30_000],
+  );
+});
+
+test('an allocation that is still starting is not reported while another one passes', () => {
+  assert.equal(issueDuringDeployment('passing', 'critical'), undefined);
+});

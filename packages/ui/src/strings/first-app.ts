@@ -64,7 +64,8 @@ export const composeStrings = {
   name: 'Job name',
   nameHint: 'Default: the name in the file.',
   hostname: 'Node for volumes',
-  hostnameHint: 'The host name of the node that keeps the volumes.',
+  hostnameHint:
+    'The output of “hostname” on the node that keeps the volumes. It may differ from the node’s name.',
   env: 'Contents of .env',
   envHint: 'Values for ${NAME} in the file, one NAME=value per line.',
   convert: 'Convert to a job',

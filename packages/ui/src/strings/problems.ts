@@ -7,7 +7,8 @@ export const problemStrings = {
   offlineHint: 'It may be restarting, or the network may be down. Retrying automatically.',
   denied: 'Permission denied',
   deniedHint: 'Your token lacks a required permission.',
-  deniedExplain: (id: string): string => `An operator can see which one: serai acl explain ${id}`,
+  deniedExplain: (id: string): string =>
+    `Your token lacks a required permission. An operator can see which one: serai acl explain ${id}`,
   notFound: 'Not found',
   notFoundHint: 'It may have been deleted, or it is in a namespace that you can’t read.',
   rateLimited: 'Too many requests',

@@ -44,3 +44,9 @@ test('what a pasted Compose file lacks is named, and its size is limited', () =>
     /expands too much/,
   );
 });
+
+test('the notes say what a node needs for the volumes of a pasted Compose file', () => {
+  const { notes } = convert('volumes: ["data:/data"]', { top: 'volumes: {data: {}}' });
+  assert.match(notes.join('\n'), /host name node1, which must allow them with plugin "docker"/);
+  assert.doesNotMatch(convert('').notes.join('\n'), /must allow/);
+});

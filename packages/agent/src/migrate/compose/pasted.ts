@@ -86,6 +86,11 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
   const notes = [
     ...[...missing].map((variable) => `the variable ${variable} has no value: it is empty`),
     ...stack.remarks,
+    ...(stack.usesLocalData
+      ? [
+          `its volumes are Docker volumes on the node whose operating system has the host name ${hostname}, which must allow them with plugin "docker" { config { volumes { enabled = true } } }; that gives jobs root access to the node, which host volumes do not`,
+        ]
+      : []),
     ...[...stack.hostNetworks].map(
       ([network, cidr]) => `the node needs host_network "${network}" { cidr = "${cidr}" }`,
     ),

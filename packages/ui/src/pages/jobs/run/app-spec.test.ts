@@ -11,7 +11,7 @@ test('a name and an image are enough, and half a secret is not', () => {
   assert.deepEqual(invalidAppFields(app), []);
   assert.deepEqual(invalidAppFields({ ...app, secretName: 'KEY' }), ['secretValue']);
   assert.deepEqual(invalidAppFields({ ...app, secretValue: 'x' }), ['secretName']);
-  assert.doesNotMatch(appJobFile(app), /template|volume|ingress/);
+  assert.doesNotMatch(appJobFile({ ...app, namespace: 'default' }), /template|volume|ingress/);
 });
 
 test('no field can add HCL or template syntax to the job file', () => {
@@ -24,7 +24,18 @@ test('no field can add HCL or template syntax to the job file', () => {
 });
 
 test('the job file never holds the value of the secret', () => {
-  const file = appJobFile({ ...app, secretName: 'DB_PASSWORD', secretValue: 'swordfish' });
+  const file = appJobFile({
+    ...app,
+    namespace: 'default',
+    secretName: 'DB_PASSWORD',
+    secretValue: 'swordfish',
+  });
   assert.match(file, /DB_PASSWORD=\{\{ \.db_password/);
   assert.doesNotMatch(file, /swordfish/);
+});
+
+test('apps with the same name in two namespaces get different volumes', () => {
+  const file = (namespace: string): string => appJobFile({ ...app, namespace, volumePath: '/data' });
+  assert.match(file('default'), /source = "shop-data"/);
+  assert.match(file('b'), /source = "b_shop-data"/);
 });

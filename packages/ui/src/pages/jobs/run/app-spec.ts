@@ -52,11 +52,15 @@ export function invalidAppFields(form: AppForm): (keyof AppForm)[] {
 
 /** Returns the path of the variable that holds the secret of an app from the web UI's form. Its tasks may read it. */
 export const appVariablePath = ({ name }: AppForm): string => `nomad/jobs/${name}`;
-/** Returns the name of the host volume of an app from the web UI's form. */
-export const appVolumeName = ({ name }: AppForm): string => `${name}-data`;
+/** An app from the web UI's form, with the namespace that it is deployed to. */
+export type NamespacedApp = AppForm & { readonly namespace: string };
+
+/** Returns the name of the host volume of an app from the web UI's form. A node's volume names span all namespaces. */
+export const appVolumeName = ({ name, namespace }: NamespacedApp): string =>
+  namespace === 'default' ? `${name}-data` : `${namespace}_${name}-data`;
 
 /** Generates the job file for the form that deploys an app. It names the secret, but never holds its value. */
-export function appJobFile(form: AppForm): string {
+export function appJobFile(form: NamespacedApp): string {
   const { name, image, port, checkPath, host, memory, secretName, volumePath } = form;
   const tags = `
       tags     = ["ingress.host=${host.toLowerCase()}"]`;

@@ -28,15 +28,14 @@ import {
   appVolumeName,
   emptyAppForm,
   invalidAppFields,
+  type NamespacedApp,
 } from './app-spec.ts';
 import { plan, registerPlannedJob } from './submit.ts';
-
-type Draft = AppForm & { readonly namespace: string };
 
 /** The page with a form for a first app. It shows the job file that it generates, and what the cluster lacks to run it. */
 export function Page(): JSX.Element {
   const home = useHomeNamespace();
-  const unsaved = useDraft<Draft>('new app');
+  const unsaved = useDraft<NamespacedApp>('new app');
   const { value: form = { ...emptyAppForm, namespace: home }, set } = unsaved;
   const [isTried, setTried] = useState(false);
   const [busy, setBusy] = useState(false);
@@ -92,9 +91,9 @@ export function Page(): JSX.Element {
 }
 
 function Fields(props: {
-  readonly form: Draft;
+  readonly form: NamespacedApp;
   readonly invalid: readonly (keyof AppForm)[];
-  readonly onChange: (form: Draft) => void;
+  readonly onChange: (form: NamespacedApp) => void;
 }): JSX.Element {
   const { form, invalid, onChange } = props;
   const field = (name: keyof AppForm): Parameters<typeof Field>[0] => ({
@@ -125,7 +124,7 @@ function Fields(props: {
   );
 }
 
-function Preview({ form }: { readonly form: AppForm }): JSX.Element {
+function Preview({ form }: { readonly form: NamespacedApp }): JSX.Element {
   const shown = { ...form, name: form.name || 'shop', image: form.image || 'nginx:1.27' };
   const source = appJobFile(shown);
   return (
@@ -140,7 +139,7 @@ function Preview({ form }: { readonly form: AppForm }): JSX.Element {
 const eligible = 'Status == ready and SchedulingEligibility == eligible';
 
 /** Warns about what the cluster lacks for the app: a node, Docker or an ingress. */
-function ClusterGaps({ form }: { readonly form: Draft }): JSX.Element {
+function ClusterGaps({ form }: { readonly form: NamespacedApp }): JSX.Element {
   const nodes = useLive(routes.nodes.list, { options: { filter: eligible, perPage: 1 } });
   const docker = useLive(routes.nodes.list, {
     options: { filter: `${eligible} and "docker" in Drivers and Drivers.docker.Healthy == true`, perPage: 1 },
@@ -176,7 +175,7 @@ function ClusterGaps({ form }: { readonly form: Draft }): JSX.Element {
 }
 
 /** Plans first, so that nothing is created for a job that would be rejected. It never replaces a job or variable. */
-async function deploy(form: Draft): Promise<void> {
+async function deploy(form: NamespacedApp): Promise<void> {
   const { namespace } = form;
   const secrets =
     form.secretName === ''
@@ -188,7 +187,7 @@ async function deploy(form: Draft): Promise<void> {
   await registerPlannedJob(planned);
 }
 
-async function ensureVolume(form: Draft): Promise<void> {
+async function ensureVolume(form: NamespacedApp): Promise<void> {
   const Name = appVolumeName(form);
   const options = { namespace: form.namespace };
   const found = await client().value(routes.volumes.list, { query: { type: 'host' }, options });

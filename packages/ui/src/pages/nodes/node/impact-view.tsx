@@ -50,7 +50,7 @@ export function ImpactView({
       )}
       {gaps.length > 0 && (
         <Notice tone="warn" title={strings.unavailable}>
-          {gaps.map(({ Name }) => Name).join(', ')}
+          {[...new Set(gaps.map(({ Name, Namespace }) => `${Name} (${Namespace})`))].join(', ')}
         </Notice>
       )}
     </div>

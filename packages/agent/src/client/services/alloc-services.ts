@@ -2,14 +2,7 @@
 // The services of one allocation: registered and health-checked while their tasks are ready, and deregistered before
 // the tasks stop. They are re-evaluated on every change to the allocation or its tasks.
 
-import type {
-  Allocation,
-  CheckQueryResult,
-  Node,
-  Service,
-  ServiceCheckState,
-  ServiceRegistration,
-} from '@serai/api';
+import type { Allocation, CheckQueryResult, Node, Service, ServiceRegistration } from '@serai/api';
 import type { KeyedSemaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
@@ -22,6 +15,7 @@ import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
 import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
+import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
 import {
@@ -117,7 +111,7 @@ export class AllocServices {
   readonly #checks = new Map<string, CheckRunner>();
   readonly #stopping = new Set<string>();
   /** The state that was last sent to the servers, by check ID. */
-  readonly #reported = new Map<string, ServiceCheckState>();
+  readonly #reported = new Map<string, CheckReport>();
   readonly #createdMs: number;
   /** The checks that the allocation had when this agent started to run it, by ID. */
   #firstChecks: ReadonlySet<string> = new Set();
@@ -262,7 +256,7 @@ export class AllocServices {
     return service.Provider === 'consul' && this.#deps.registry.consul !== undefined;
   }
 
-  /** Adds check states to a registration. Output changes often, so it is sent only when the status changes. */
+  /** Adds check states to a registration. A change of only the output is sent rarely. */
   #withChecks({ registration, checks }: PlannedService): PlannedService['registration'] {
     if (checks.length === 0) return registration;
     const Checks = checks.map(({ id, check }) => {
@@ -270,19 +264,24 @@ export class AllocServices {
       const status = runner?.status ?? 'critical';
       const known = this.#reported.get(id);
       const isPending = runner?.isPending ?? true;
-      if (known?.Status === status && (known.Pending === true) === isPending) return known;
+      const [Output, nowMs] = [runner?.result.Output ?? '', this.#deps.clock.nowMs()];
+      if (known?.state.Status === status && (known.state.Pending === true) === isPending) {
+        const report = withCurrentCheckOutput(known, Output, nowMs);
+        this.#reported.set(id, report);
+        return report.state;
+      }
       const ID = `_nomad-check-${id}`;
       const state = {
         ID,
         Name: check.Name,
         Type: check.Type,
         Status: status,
-        Output: runner?.result.Output ?? '',
-        Since: new Date(this.#deps.clock.nowMs()).toISOString(),
+        Output,
+        Since: new Date(nowMs).toISOString(),
         ...(isPending ? { Pending: true } : {}),
         ...(isAwaited(check) ? {} : { Readiness: true }),
       };
-      this.#reported.set(id, state);
+      this.#reported.set(id, { state, atMs: nowMs });
       return state;
     });
     return { ...registration, Checks };

@@ -3,6 +3,7 @@
 
 import type { Allocation, AllocMetric, Job, Node, TaskGroup } from '@serai/api';
 import { hash32, type Random, seededRandom } from '#base';
+import { allocResourcesTotal } from '#model';
 import { newAllocation } from './alloc-rows.ts';
 import type { SchedulerDeps, StateView } from './contract.ts';
 import { csiRule } from './feasible/csi-volumes.ts';
@@ -121,6 +122,12 @@ export class Placer {
     const resources = fit.offer(row, () => this.#picks.float());
     const node = this.fleet.rows[row]?.node;
     if (!resources || !node) return { kind: 'failed', metric: ranking.metric({ failed: true }) };
+    // What whole cores count against a CPU quota depends on the node.
+    const beyondQuota =
+      fit.ask.cores > 0 &&
+      this.quota?.lacks(request.job, allocResourcesTotal({ AllocatedResources: resources }));
+    if (beyondQuota)
+      return { kind: 'failed', metric: { ...ranking.metric({ failed: true }), QuotaExhausted: beyondQuota } };
     const endNs = nowNs();
     const { previousId, deploymentId, deploymentStatus, rescheduleTracker } = request.row;
     const placed = newAllocation({

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A cluster's security findings, and the facts that agents report to produce them. Not in Nomad.
 
-import { bool, duration, int, list, ptr, type Static, str, struct, time } from '../schema.ts';
+import { bool, duration, int, list, opt, ptr, type Static, str, struct, time } from '../schema.ts';
 import { AgentTlsStatus } from './tls-status.ts';
 
 /**
@@ -77,6 +77,8 @@ export const AgentFacts = struct('AgentFacts', {
   /** Whether servers create task tokens with their own Vault token. */
   VaultToken: bool,
   Volumes: list(PostureVolume),
+  /** The agent's data directory. Like the volumes' paths, it has its links resolved. */
+  DataDir: opt(str),
   Files: list(PostureFile),
   TLS: ptr(AgentTlsStatus),
   /** The configuration files have errors, so the agent would not start again. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The security-relevant settings that this agent is running with.
 
-import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { realpath, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/api';
 import type { Clock } from '#base';
 import { nameFilter } from '#client';
@@ -94,11 +94,7 @@ export async function agentFacts(
     ChangedSandboxSettings: changedSandboxSettings(options),
     OpenVaults: openVaults(options),
     VaultToken: server?.vaults?.some(({ auth }) => auth.kind === 'token') === true,
-    Volumes: Object.entries(client?.hostVolumes ?? {}).map(([Name, { path, readOnly }]) => ({
-      Name,
-      Path: path,
-      ReadOnly: readOnly,
-    })),
+    ...(await volumeFacts(options)),
     Files: await filesOf(options),
     TLS: tls,
     ConfigInvalid: pending === 'invalid',
@@ -130,6 +126,19 @@ function capabilitiesOf(options: AgentOptions): string[] {
 }
 
 /** Returns the mode and owner of the agent's sensitive files that exist. */
+async function volumeFacts({
+  client,
+  dataDir,
+}: AgentOptions): Promise<Pick<AgentFacts, 'Volumes' | 'DataDir'>> {
+  const real = (path: string): Promise<string> => realpath(path).catch(() => resolve(path));
+  const volumes = Object.entries(client?.hostVolumes ?? {}).map(async ([Name, { path, readOnly }]) => ({
+    Name,
+    Path: await real(path),
+    ReadOnly: readOnly,
+  }));
+  return { Volumes: await Promise.all(volumes), DataDir: await real(dataDir) };
+}
+
 async function filesOf({ tls, dataDir, audit }: AgentOptions): Promise<PostureFile[]> {
   const files: readonly (readonly [kind: string, path: string])[] = [
     ['tls key', tls.keyFile],

@@ -3,10 +3,7 @@
 
 import type { AgentFacts, PostureFile } from '@serai/api';
 import { agentCheck, type CheckFinding, type SecurityCheck } from '../check.ts';
-
-/** Host paths that give a task control of its machine. */
-const sensitive =
-  /^\/(|etc|root|boot|proc|sys|dev|run|var|var\/run|var\/lib|usr|bin|sbin|lib|home)\/?$|docker\.sock|containerd|\/\.ssh/;
+import { hostVolumeCheck } from './host-volumes.ts';
 
 /** Whether a file's mode has any of these permission bits. */
 const isOpen = ({ Mode }: PostureFile, bits: number): boolean => (Mode & bits) !== 0;
@@ -378,20 +375,5 @@ export const machineChecks: readonly SecurityCheck[] = [
       }),
     ),
   },
-  {
-    id: 'host-volume-machine',
-    severity: 'high',
-    title: 'No host volume exposes system directories',
-    why: 'a task that writes there controls the machine',
-    find: ({ agents }) =>
-      agents.flatMap((agent) =>
-        (agent.Volumes ?? [])
-          .filter(({ Path, ReadOnly }) => !ReadOnly && sensitive.test(Path))
-          .map(({ Name, Path }) => ({
-            where: `agent ${agent.Name}`,
-            what: `host volume "${Name}" is ${Path}, and writable`,
-            fix: `host_volume "${Name}" { read_only = true }, or a dedicated directory`,
-          })),
-      ),
-  },
+  hostVolumeCheck,
 ];

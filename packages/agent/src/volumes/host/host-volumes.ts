@@ -62,6 +62,13 @@ export class HostVolumes {
   async start(): Promise<void> {
     await this.#deps.made.restore(this.#deps.onChange);
     await this.#look();
+    for (const { name } of this.#deps.made.ready.filter(({ name }) =>
+      Object.hasOwn(this.#configured, name),
+    )) {
+      const message = `The host_volume block "${name}" hides the dynamic volume of that name: rename the block`;
+      this.#deps.log.warn(message);
+      this.#deps.onEvent(message, { volume: name });
+    }
     this.#work.run('host volumes', async (signal) => {
       while (!signal.aborted) {
         await this.#deps.clock.sleep(volumePeriodMs, signal);

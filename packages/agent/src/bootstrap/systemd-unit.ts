@@ -10,7 +10,7 @@ export function systemdUnit(layout: DataDirLayout, program: string): string {
 [Unit]
 Description=Serai agent (${layout.dataDir})
 Wants=network-online.target
-After=network-online.target
+After=network-online.target docker.service
 
 [Service]
 ExecStart=${quoted(program)} up -foreground ${quoted(`-data-dir=${layout.dataDir}`)}

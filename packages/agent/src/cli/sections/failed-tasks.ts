@@ -5,7 +5,7 @@ import { type AllocListStub, rootCauseEvent } from '@serai/api';
 import { shortId } from '../output/format.ts';
 import { type DisplayOptions, heading } from './job.ts';
 
-/** Maximum number of distinct task failures that `job status` lists. Older ones are omitted. */
+/** Maximum number of distinct task failures that `job status` lists. Older ones are only counted. */
 const maxFailuresShown = 5;
 
 type Stub = Pick<
@@ -39,5 +39,6 @@ export function failedTasksText(
     }
   }
   if (lines.size === 0) return '';
-  return [heading(ui, 'Failed Tasks'), ...[...lines.values()].slice(0, maxFailuresShown)].join('\n');
+  const more = lines.size > maxFailuresShown ? [`and ${lines.size - maxFailuresShown} more`] : [];
+  return [heading(ui, 'Failed Tasks'), ...[...lines.values()].slice(0, maxFailuresShown), ...more].join('\n');
 }

@@ -70,6 +70,14 @@ describe('a quota', () => {
     );
   });
 
+  test('counts whole cores as CPU, and says so', async (t) => {
+    const cluster = await under(t, { CPU: 100 });
+    const Tasks = [mockTask({ Resources: make(Resources, { Cores: 1, MemoryMB: 100 }) })];
+    await cluster.run(job('web', 1, { TaskGroups: [mockTaskGroup({ Count: 1, Networks: null, Tasks })] }));
+    const [metric] = Object.values(waiting(cluster, 'web')?.FailedTGAllocs ?? {});
+    assert.match(metric?.QuotaExhausted?.join() ?? '', /^cpu exhausted/);
+  });
+
   test('lets run what fits; the rest waits, says why, and comes when there is room', async (t) => {
     const cluster = await under(t, { MemoryMB: 350 });
     await cluster.run(job('web', 2));

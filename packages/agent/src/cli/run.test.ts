@@ -415,3 +415,9 @@ test('a link to a port that needs a client certificate comes with a warning', as
   const { ui } = await run('ui -show-url -address=https://127.0.0.1:1 -client-cert=c -client-key=k', denied);
   assert.match(ui.err, /add -proxy/);
 });
+
+test('top lists the namespaces of a job that exists in several', async () => {
+  const body = ['a', 'b'].map((Namespace) => ({ ...web, Namespace }));
+  const { ui } = await run('top -namespace * web', { 'GET /v1/jobs': { body } });
+  assert.match(ui.err, /matched multiple jobs.*web +a .*web +b /s);
+});

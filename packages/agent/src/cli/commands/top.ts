@@ -4,6 +4,7 @@ import { routes, type UsageHistory, type UsagePoint, type UsageRanking, type Usa
 import { UsageError } from '#base';
 import type { Command, CommandContext } from '../command.ts';
 import { connect } from '../connection/api.ts';
+import { findJob } from '../connection/find.ts';
 import type { Flags } from '../flags.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
 import { formatBytes, shortId } from '../output/format.ts';
@@ -53,9 +54,12 @@ With a job ID, it charts the job's usage over time and suggests a size for each 
     if (misplaced)
       throw new UsageError(`-${misplaced} ${job === undefined ? 'needs' : "can't be used with"} a job ID`);
     const block = context.ui.interactive && flags.bool('watch') ? new LiveBlock(context.ui) : undefined;
-    const { client } = connect(context, flags);
+    const api = connect(context, flags);
+    const { client } = api;
+    const namespace =
+      job !== undefined && api.namespace === '*' ? (await findJob(api, job)).Namespace : undefined;
     do {
-      const text = await report(context, flags, { client, job });
+      const text = await report(context, flags, { client, job, namespace });
       if (text !== undefined && block) await block.draw(text.split('\n'));
       else if (text !== undefined) context.ui.output(text);
       if (flags.bool('watch')) await context.clock.sleep(refreshMs, context.signal).catch(() => {});
@@ -71,11 +75,20 @@ async function report(
   {
     client,
     job,
-  }: { readonly client: ReturnType<typeof connect>['client']; readonly job: string | undefined },
+    namespace,
+  }: {
+    readonly client: ReturnType<typeof connect>['client'];
+    readonly job: string | undefined;
+    readonly namespace: string | undefined;
+  },
 ): Promise<string | undefined> {
   if (job !== undefined) {
     const range = flags.text('range');
-    const value = await client.value(routes.usage.job, { params: { id: job }, query: { range } });
+    const value = await client.value(routes.usage.job, {
+      params: { id: job },
+      query: { range },
+      options: namespace ? { namespace } : {},
+    });
     const isData = await printData(context, flags, { value, schema: schemaOf(routes.usage.job) });
     return isData ? undefined : formatHistory(value, range) + formatMissing(value);
   }
@@ -89,7 +102,10 @@ async function report(
 
 const formatMissing = ({ MissingNodes: count }: { readonly MissingNodes: number }): string =>
   count === 0 ? '' : `\n\nIncomplete: ${count === 1 ? '1 node' : `${count} nodes`} did not report usage.`;
-const percent = (used: number, all: number): string => (all > 0 ? `${Math.round((used / all) * 100)}%` : '-');
+const percent = (used: number, all: number): string => {
+  if (all <= 0) return '-';
+  return used > 0 && used < all / 100 ? '<1%' : `${Math.round((used / all) * 100)}%`;
+};
 const megahertz = (value: number): string => `${value} MHz`;
 
 function formatRanking({ Rows, Total }: UsageRanking, by: string): string {

@@ -4,7 +4,7 @@
 import type { Allocation } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type PageProps, setQuery } from '../../app/index.ts';
+import { type PageProps, setQuery, usePermissions } from '../../app/index.ts';
 import { Button, EmptyState, Field, Notice, Select } from '../../design/index.ts';
 import { terminalStrings as strings } from '../../strings/logs.ts';
 import { Terminal } from '../../widgets/terminal/index.ts';
@@ -36,6 +36,9 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
   const [run, setRun] = useState<Run | undefined>(
     isRunning ? { number: 0, task: chosen, command: '' } : undefined,
   );
+  const permission = `alloc-exec on namespace ${JSON.stringify(alloc.Namespace)}`;
+  const denied = usePermissions([permission]).deniedReason(permission);
+  if (denied !== undefined) return <Notice tone="warn" title={denied} />;
   if (!run && running.length === 0)
     return <EmptyState title={strings.notRunning}>{strings.notRunningHint}</EmptyState>;
   return (

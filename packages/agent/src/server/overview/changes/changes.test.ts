@@ -77,3 +77,13 @@ test('changes, refusals and secrets that were read are remembered, and other rea
     ['job.get permission denied', 'variable.read ', 'job.register '],
   );
 });
+
+test('starting a stopped job is listed as a start', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  await cluster.run(mockJob({ ID: 'web' }));
+  await cluster.stopJob('web');
+  await cluster.run(mockJob({ ID: 'web' }));
+  const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls: [] });
+  assert.match(all.map(({ What }) => What).join('\n'), /^version 2: started$/m);
+});

@@ -106,6 +106,7 @@ function changedFields(diff: JobDiff): string[] {
     (Fields ?? [])
       .filter(({ Type }) => Type !== 'None')
       .map(({ Name, Old, New }) => {
+        if (Name === 'Stop') return New === 'true' ? 'stopped' : 'started';
         const isShown = /^(Config|Resources)$/.test(part) || /^(Count|Driver|Priority|User)$/.test(Name);
         return isShown ? `${Name} ${short(Old) || 'none'} → ${short(New) || 'none'}` : Name;
       }),

@@ -116,6 +116,16 @@ export const sees = (page: Page, text: string | RegExp): Promise<void> =>
 /** Browser checks of namespaces, unsaved input, and the pages for services, storage, KV, tenancy and Sentinel. */
 export const tenantChecks: readonly UiCheck[] = [
   {
+    name: 'Deploy is disabled for a token that may not submit jobs',
+    run: async (stage) => {
+      const context = await signedInContext(stage, stage.reader);
+      const page = await context.newPage();
+      await page.goto('/ui/deploy');
+      await page.getByRole('button', { name: 'Deploy', exact: true, disabled: true }).waitFor();
+      await context.close();
+    },
+  },
+  {
     name: 'unsaved input does not pass to another token, even one with the same name',
     run: async (stage) => {
       const context = await signedInContext(stage, await setUpTenants(stage));

@@ -14,6 +14,7 @@ import {
   useClusterActions,
   useDraft,
   useHomeNamespace,
+  usePermissions,
 } from '../../../app/index.ts';
 import { Button, CopyButton, Field, Notice, PageHeader, Section } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
@@ -42,9 +43,10 @@ export function Page(): JSX.Element {
   const [failure, setFailure] = useState('');
   const { change } = useClusterActions();
   const invalid = invalidAppFields(form);
+  const denied = useDeniedReason(form);
   const submit = async (): Promise<void> => {
     setTried(true);
-    if (busy || invalid.length > 0) return;
+    if (busy || denied !== undefined || invalid.length > 0) return;
     setBusy(true);
     setFailure('');
     try {
@@ -79,7 +81,7 @@ export function Page(): JSX.Element {
           <Fields form={form} invalid={isTried ? invalid : []} onChange={set} />
           {failure !== '' && <Notice tone="bad" title={failure} />}
           <div class="actions">
-            <Button kind="main" icon="play" type="submit" busy={busy}>
+            <Button kind="main" icon="play" type="submit" busy={busy} disabledReason={denied}>
               {strings.deploy}
             </Button>
           </div>
@@ -88,6 +90,18 @@ export function Page(): JSX.Element {
       </div>
     </>
   );
+}
+
+/** Names the first permission that the token lacks to deploy this app, if any. */
+function useDeniedReason(form: NamespacedApp): string | undefined {
+  const namespace = `namespace ${JSON.stringify(form.namespace)}`;
+  const variable = `variable ${JSON.stringify(appVariablePath(form))} of ${namespace}`;
+  const actions = [
+    `job.register on ${namespace}`,
+    ...(form.secretName === '' || form.name === '' ? [] : [`variable.put on ${variable}`]),
+  ];
+  const { deniedReason } = usePermissions(actions);
+  return actions.map(deniedReason).find((reason) => reason !== undefined);
 }
 
 function Fields(props: {

@@ -228,6 +228,10 @@ test('volumes', () => {
     'volume cannot be per_alloc when canaries are in use',
   );
   check(
+    { Volumes: { d: { Type: 'host', Source: 'x', Sticky: true } }, Update: { Canary: 1 } },
+    'volume cannot be sticky when canaries are in use',
+  );
+  check(
     { Volumes: { d: { Type: 'host', Source: 'x', MountOptions: {} } } },
     'host volumes cannot have mount options',
   );

@@ -10,7 +10,7 @@ const systemDirectory = /^\/(boot|proc|sys|dev|usr|bin|sbin|lib|home)$/;
 const runtimeSocket = /(docker|containerd|podman|crio)\.sock$/;
 /** Paths with credentials, sockets of container runtimes or the data of all containers. Reading them is enough. */
 const privatePaths = [
-  ...['/etc/shadow', '/root/.ssh', '/var/lib/docker', '/var/lib/containers', '/var/lib/containerd'],
+  ...['/etc/shadow', '/var/lib/docker', '/var/lib/containers', '/var/lib/containerd'],
   ...['/run', '/var/run'].flatMap((run) =>
     ['docker.sock', 'containerd', 'podman'].map((name) => `${run}/${name}`),
   ),
@@ -29,7 +29,7 @@ function volumeFindings({ Name: agent, Volumes, DataDir }: AgentFacts): CheckFin
     if (runtimeSocket.test(path)) return finding('which controls the container runtime', remove);
     if (DataDir && overlaps(path, DataDir))
       return finding("which exposes the agent's data directory", remove);
-    const exposed = /\/(\.ssh|containerd)(\/|$)/.test(path)
+    const exposed = /^\/root$|\/(\.ssh|containerd)(\/|$)/.test(path)
       ? path
       : privatePaths.find((each) => overlaps(path, each));
     if (exposed) return finding(`which exposes ${exposed}`, remove);

@@ -29,6 +29,10 @@ export function validateVolumes(errors: ErrorList, group: TaskGroup, job: Job): 
         'volume cannot be per_alloc for system or sysbatch jobs',
       );
       inner.addIf(volume.PerAlloc && canaries, 'volume cannot be per_alloc when canaries are in use');
+      inner.addIf(
+        volume.Sticky === true && canaries,
+        'volume cannot be sticky when canaries are in use: a canary would start on another volume, without the data',
+      );
     });
   }
 }

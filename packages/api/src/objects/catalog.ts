@@ -56,6 +56,8 @@ export const CatalogService = struct('CatalogService', {
   Connect: any,
   /** The region and zone, if specified. */
   Locality: opt(any),
+  /** Only in lists of mesh instances, for the service of a job outside the namespace `default`. */
+  Namespace: opt(str),
   ...indexes,
 });
 export interface CatalogService extends Static<typeof CatalogService> {}

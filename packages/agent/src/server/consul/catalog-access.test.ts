@@ -376,3 +376,16 @@ test("a task's lookup fails with the reason if the catalog is off", async (t) =>
   const Task = { Identity: '', Namespace: 'default', ServiceNamespace: '' };
   await assert.rejects(cluster.call(Catalog_ServiceInstances, { ServiceName: 'db', Task }), /turned off/);
 });
+
+test('mesh instances name their namespace, from which Traefik derives their SPIFFE ID', async (t) => {
+  const { cluster, call, red, node } = await setUp(t);
+  const native = mockRegistration(red.alloc, { ServiceName: 'api', Port: 9, Provider: 'consul' });
+  const Services = [{ ...native, Mesh: { Service: 'api', ServiceID: native.ID, Native: true } }];
+  await call(ServiceRegistration_Upsert, { Services, AuthToken: node.SecretID });
+  await cluster.settle();
+  const { Instances } = await call(Catalog_ServiceInstances, { ServiceName: 'api', Connect: true });
+  assert.deepEqual(
+    Instances?.map(({ Service }) => Service.Namespace),
+    ['red'],
+  );
+});

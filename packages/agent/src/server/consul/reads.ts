@@ -8,6 +8,7 @@ import {
   Catalog_NodeServices,
   Catalog_ServiceInstances,
   type CatalogCheck,
+  type CatalogInstance,
   type CatalogNode,
   type ServiceRegistrationStub,
 } from '@serai/api';
@@ -24,7 +25,7 @@ import type { CatalogAccess } from './catalog-access.ts';
 import type { CatalogContext } from './context.ts';
 import { instancesInMesh, instancesOf } from './instances.ts';
 import { catalogQuery } from './permissions.ts';
-import { parseServiceName, renamedService } from './service-owners.ts';
+import { instanceNamespace, parseServiceName, renamedService } from './service-owners.ts';
 
 /** Returns the endpoints that list the catalog's nodes, services, instances and checks. */
 export function catalogReadEndpoints(context: CatalogContext): readonly Endpoint[] {
@@ -144,13 +145,23 @@ function instances(context: CatalogContext): Endpoint {
         ? instancesInMesh(snapshot, name, selection)
         : instancesOf(snapshot, name, selection);
       const seen = access.within(namespace).instances(name, all);
+      if (args.Connect)
+        return { index, value: { Instances: seen.map((each) => withNamespace(snapshot, each)) } };
       const Instances =
-        namespace === '' || args.Connect
+        namespace === ''
           ? seen
           : seen.map((each) => ({ ...each, Service: renamedService(each.Service, args.ServiceName) }));
       return { index, value: { Instances } };
     });
   });
+}
+
+/** Mesh clients such as Traefik derive the SPIFFE ID that they expect from this field, and assume `default` without it. */
+function withNamespace(state: StateReader, instance: CatalogInstance): CatalogInstance {
+  const Namespace = instanceNamespace(state, instance.Node.Node, instance.Service.ID);
+  return !Namespace || Namespace === 'default'
+    ? instance
+    : { ...instance, Service: { ...instance.Service, Namespace } };
 }
 
 function checks(context: CatalogContext): Endpoint {

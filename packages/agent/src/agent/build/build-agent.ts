@@ -14,11 +14,10 @@ import {
   RecentCalls,
   SecurityWatch,
 } from '#audit';
-import { AppError, installPaths, must, Notifier, TaskSet } from '#base';
+import { AppError, installPaths, must, Notifier, splitHostPort, TaskSet } from '#base';
 import type { AgentTls } from '#certs';
 import { type AgentPort, tlsReport } from '#certs';
 import { buildConsul, Client, deregisterCatalogOnlyNode } from '#client';
-import { splitHostPort } from '#config';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
 import type { Authenticator, HttpDependencies, HttpServer } from '#http';

@@ -2,9 +2,8 @@
 // Requests to the HTTP API of another client in the region. HTTPS requests present this agent's certificate.
 
 import { connect, type Socket } from 'node:net';
-import { AppError, openHttp } from '#base';
+import { AppError, openHttp, splitHostPort } from '#base';
 import type { NodeHttpRequest } from '#client';
-import { splitHostPort } from '#config';
 import { type TlsStore, tlsConnect } from '#pki';
 
 const defaultPort = 4646;

@@ -2,7 +2,8 @@
 // Converts the `consul` block into the services with which an agent registers itself, as Nomad's agents do. Pure.
 
 import { createHash } from 'node:crypto';
-import { type CompiledConfig, isUnspecified, joinHostPort, splitHostPort } from '#config';
+import { splitHostPort } from '#base';
+import { type CompiledConfig, isUnspecified, joinHostPort } from '#config';
 
 /** A service with which an agent registers one of its ports, as the body of Consul's `agent/service/register`. */
 export interface AgentService {

@@ -3,7 +3,8 @@
 
 import { join } from 'node:path';
 import type { Clock, Lifecycle, LogHub, Random } from '#base';
-import { joinHostPort, splitHostPort } from '#config';
+import { splitHostPort } from '#base';
+import { joinHostPort } from '#config';
 import type { CatalogOptions } from '#consul';
 import {
   AgentTokens,

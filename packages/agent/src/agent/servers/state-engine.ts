@@ -3,8 +3,8 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { AppError, type Clock, type Logger, type Metrics, type Random } from '#base';
-import { type CompiledConfig, splitHostPort } from '#config';
+import { AppError, type Clock, type Logger, type Metrics, type Random, splitHostPort } from '#base';
+import type { CompiledConfig } from '#config';
 import {
   type EngineOptions,
   embeddedDirectory,

@@ -82,3 +82,13 @@ function sharePrefix(a: ArrayLike<number>, b: ArrayLike<number>, bits: number): 
   for (let i = 0; i < whole; i++) if (a[i] !== b[i]) return false;
   return ((a[whole] ?? 0) ^ (b[whole] ?? 0)) >> (8 - (bits & 7)) === 0;
 }
+
+/** Host and port of `host`, `host:port`, `[v6]:port` or a bare IPv6 address. */
+export function splitHostPort(text: string): { host: string; port: number | undefined } | undefined {
+  if (isIPv6(text)) return { host: text, port: undefined };
+  const match = /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(\d{1,5}))?$/.exec(text);
+  if (!match) return undefined;
+  const port = match[3] === undefined ? undefined : Number(match[3]);
+  if (port !== undefined && port > 65_535) return undefined;
+  return { host: match[1] ?? match[2] ?? '', port };
+}

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { UsageError, writeFileAtomic } from '#base';
+import { splitHostPort, UsageError, writeFileAtomic } from '#base';
 import {
   checkNewConfig,
   clientConfigHcl,
@@ -18,7 +18,7 @@ import {
   startAgent,
   systemdUnit,
 } from '#bootstrap';
-import { joinHostPort, splitHostPort, systemNetwork } from '#config';
+import { joinHostPort, systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
 import { runInForeground } from '../agent/foreground.ts';
 import { saveAgentContext } from '../agent/save-context.ts';

@@ -72,13 +72,3 @@ export function inNetwork(address: string, network: string): boolean | undefined
 export function joinHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
-
-/** Host and port of `host`, `host:port`, `[v6]:port` or a bare IPv6 address. */
-export function splitHostPort(text: string): { host: string; port: number | undefined } | undefined {
-  if (familyOf(text) === 'ipv6') return { host: text, port: undefined };
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(\d{1,5}))?$/.exec(text);
-  if (!match) return undefined;
-  const port = match[3] === undefined ? undefined : Number(match[3]);
-  if (port !== undefined && port > 65_535) return undefined;
-  return { host: match[1] ?? match[2] ?? '', port };
-}

@@ -2,15 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  isLinkLocal,
-  isLoopback,
-  isPrivate,
-  isPublic,
-  isUnspecified,
-  joinHostPort,
-  splitHostPort,
-} from './ip.ts';
+import { splitHostPort } from '#base';
+import { isLinkLocal, isLoopback, isPrivate, isPublic, isUnspecified, joinHostPort } from './ip.ts';
 import { defaultRouteOf, type NetworkInfo, systemNetwork } from './network.ts';
 import { expandAddressTemplate } from './template.ts';
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Resolves the agent's bind and advertise addresses, expanding templates and applying defaults.
 
-import { isLoopback, isUnspecified, joinHostPort, splitHostPort } from '../address/ip.ts';
+import { splitHostPort } from '#base';
+import { isLoopback, isUnspecified, joinHostPort } from '../address/ip.ts';
 import type { NetworkInfo } from '../address/network.ts';
 import {
   expandAddressTemplate,

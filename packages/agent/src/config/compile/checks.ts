@@ -2,8 +2,7 @@
 // Configuration checks that involve more than one key. Each reports problems by the key's path.
 
 import { isAbsolute } from 'node:path';
-import { parseCidr } from '#base';
-import { splitHostPort } from '../address/ip.ts';
+import { parseCidr, splitHostPort } from '#base';
 import type { AgentSettings } from '../schema/agent.ts';
 import { protectionKeys } from '../schema/security.ts';
 import { parsePorts } from './port-ranges.ts';

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts the `catalog` block into options for the catalog's components.
 
-import { type CompiledConfig, isUnspecified, splitHostPort } from '#config';
+import { splitHostPort } from '#base';
+import { type CompiledConfig, isUnspecified } from '#config';
 import type { ConfiguredTokens } from '../acl/agent-tokens.ts';
 import type { HttpAccessOptions } from '../agent/http-access.ts';
 import {

@@ -2,7 +2,7 @@
 // The headers that the ingress passes on, and who it takes a request's client to be. Pure.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
-import { type Cidr, cidrContains, parseIp, unmapIp } from '#base';
+import { type Cidr, cidrContains, parseIp, splitHostPort, unmapIp } from '#base';
 
 /** Headers that describe one connection (RFC 9110 7.6.1). */
 const hopByHop: ReadonlySet<string> = new Set([
@@ -86,11 +86,17 @@ export function forwardedOrigin(
   for (const hop of String(headers['x-forwarded-for'] ?? '')
     .split(',')
     .reverse()) {
-    if (!isInNetworks(trusted, address) || !parseIp(hop.trim())) break;
-    address = hop.trim();
+    if (!isInNetworks(trusted, address) || hop.trim() === '') break;
+    address = addressOfHop(hop.trim());
   }
   const proto = headers['x-forwarded-proto'];
   return { address, isSecure: proto === undefined ? peer.isSecure : proto === 'https' };
+}
+
+/** Some proxies append a port. An entry without an address is in no network, so that it doesn't get the proxy's access. */
+function addressOfHop(hop: string): string {
+  const host = splitHostPort(hop)?.host ?? '';
+  return parseIp(host) ? host : 'unknown';
 }
 
 /** Returns the key under which the ingress limits a client: its IPv4 address, or its IPv6 /64 network. */

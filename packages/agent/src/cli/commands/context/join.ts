@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { makeDurableDirectory, UsageError } from '#base';
-import { joinHostPort, splitHostPort } from '#config';
+import { makeDurableDirectory, splitHostPort, UsageError } from '#base';
+import { joinHostPort } from '#config';
 import { type JoinToken, keyPem, newKey, parseJoinToken, roleName } from '#pki';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';

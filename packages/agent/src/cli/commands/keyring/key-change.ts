@@ -13,7 +13,7 @@ export const gossipTypeFlag: FlagSpecs = {
   type: { kind: 'text', hint: 'server', help: 'Only servers have gossip keys.', hidden: true },
 };
 
-/** The hidden `-type` and `-key` flags of the commands that change a gossip key. `-key` replaces the argument. */
+/** Hidden CLI flags of the gossip keyring commands: `-key=<key>` instead of the positional key, and `-type=server`. */
 export const gossipKeyFlags: FlagSpecs = {
   ...gossipTypeFlag,
   key: { kind: 'text', hint: 'key', help: 'The key, instead of an argument.', hidden: true },

@@ -313,6 +313,8 @@ test('a workload identity works as a token, with the policies that are attached 
   assert.deepEqual(await ports('db', { AuthToken }), [2]);
   assert.deepEqual(await ports('db_ns_red', { AuthToken }), [1]);
   assert.equal((await call(KVS_Apply, { ...write, AuthToken })).Done, true);
+  const ownKey = { AuthToken, Resource: 'key', Name: 'serai/jobs/blue/app/mode', Access: 'read' };
+  assert.equal((await call(CatalogACL_Explain, ownKey)).Rule, "a task reads its job's keys");
   await assert.rejects(call(KVS_Apply, { ...write, AuthToken: red.as().Task.Identity }), { code: 'denied' });
 });
 

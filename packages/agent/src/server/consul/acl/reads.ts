@@ -193,6 +193,7 @@ function explain(
   // A task reads its job's keys without a rule.
   const level = resource === 'key' ? caller.authorizer.key(name) : decided.level;
   const allowed = allows(level, access as Exclude<AccessLevel, 'deny'>);
+  const implicitRule = level === decided.level ? '' : "a task reads its job's keys";
   const wanted = named.includes(resource)
     ? `${resource} ${JSON.stringify(name)} { policy = "${access}" }`
     : `${resource} = "${access}"`;
@@ -202,7 +203,7 @@ function explain(
     AccessorID: caller.principal.id,
     Description: caller.principal.name,
     Policies: caller.ruleSets.map((each) => ({ ID: '', Name: each.name })),
-    Rule: caller.management ? 'global-management' : (rule?.block ?? ''),
+    Rule: caller.management ? 'global-management' : (rule?.block ?? implicitRule),
     Policy: rule?.policy ?? '',
     Line: rule?.line ?? 0,
     Remedy: allowed ? '' : wanted,

@@ -6,6 +6,7 @@ import { emptyTaskSetup, type TaskSetup } from '#drivers';
 import { buildTaskEnv } from '../task/env-builder.ts';
 import { visiblePaths } from '../task/visible-paths.ts';
 import { resolveTaskUser } from './hooks/task-user.ts';
+import { RenewedVariables } from './renewed-variables.ts';
 import type { TaskContext, TaskHook, TaskRun } from './task-hook.ts';
 
 /**
@@ -47,8 +48,9 @@ export class HookRunner {
   processRuns(context: TaskContext, run: TaskRun): void {
     this.processEnded();
     const { signal } = this.#ended;
+    const shared = { ...run, renewed: new RenewedVariables() };
     for (const hook of this.#hooks) {
-      void hook.whileRunning?.({ ...context, signal }, run).catch((error: unknown) => {
+      void hook.whileRunning?.({ ...context, signal }, shared).catch((error: unknown) => {
         if (!signal.aborted) context.log.error('task hook failed', { hook: hook.name, error });
       });
     }

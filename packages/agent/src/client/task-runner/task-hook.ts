@@ -8,6 +8,7 @@ import type { Logger } from '#base';
 import type { DriverNetwork, ExecSession, TaskDriver, TaskExec, TaskPaths, TaskSetup } from '#drivers';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../task/task-events.ts';
+import type { RenewedVariables } from './renewed-variables.ts';
 
 /**
  * The task, allocation and node that a client's task setup or teardown step (hook) works on. Other dependencies are
@@ -41,6 +42,8 @@ export interface TaskRun {
   readonly setup: TaskSetup;
   /** True if a previous agent process started it. */
   readonly recovered: boolean;
+  /** Variables that were renewed since the process started. */
+  readonly renewed?: RenewedVariables;
   /** Controls the process. */
   readonly process: {
     restart(reason: string): void;

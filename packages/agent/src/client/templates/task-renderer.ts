@@ -100,6 +100,11 @@ export class TaskRenderer {
     for (const entry of this.#entries) if (!isFinal(entry)) entry.isDirty = true;
   }
 
+  /** Marks templates for rendering, as if their data had changed. */
+  touch(names: ReadonlySet<string>): void {
+    this.#markChanged((entry) => names.has(entry.of.name) && !isFinal(entry));
+  }
+
   /** Whether a `once` template has been rendered and no longer follows its data. */
   isFinal(name: string): boolean {
     return this.#entries.some((entry) => entry.of.name === name && isFinal(entry));
@@ -250,8 +255,11 @@ export class TaskRenderer {
   }
 
   #noteChange(key: string): void {
-    for (const entry of this.#entries) {
-      if (!entry.used.has(key)) continue;
+    this.#markChanged((entry) => entry.used.has(key));
+  }
+
+  #markChanged(isAffected: (entry: Entry) => boolean): void {
+    for (const entry of this.#entries.filter(isAffected)) {
       entry.isDirty = true;
       entry.changes += 1;
     }

@@ -199,8 +199,9 @@ export class TaskTemplates {
 
   /** Keeps the templates up to date until the process exits. */
   async keep(context: TaskContext, run: TaskRun): Promise<void> {
+    if (run.recovered) this.#env = run.setup.env;
+    run.renewed?.follow((renewed) => this.#renewVariables(renewed));
     if (run.recovered) {
-      this.#env = run.setup.env;
       await this.#catchUp(context);
       await this.#applyChanged(context, run);
     }
@@ -209,6 +210,14 @@ export class TaskTemplates {
 
   close(): void {
     this.#renderer.close();
+  }
+
+  /** Renders the templates again that mention a variable whose value has changed. */
+  #renewVariables(renewed: TaskSetup['env']): void {
+    const changed = Object.keys(renewed).filter((name) => renewed[name] !== this.#env[name]);
+    this.#env = { ...this.#env, ...renewed };
+    const affected = this.#all.filter(({ source }) => changed.some((name) => source.includes(name)));
+    if (affected.length > 0) this.#renderer.touch(new Set(affected.map(({ name }) => name)));
   }
 
   /** Renders after an agent restart. Templates whose data does not arrive must not hold up the others for long. */

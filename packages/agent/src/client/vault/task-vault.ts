@@ -137,9 +137,15 @@ export class TaskVault {
   ): Promise<void> {
     this.#context = context;
     await this.#load();
+    const renewVariable = (): void => {
+      if (this.#vault.Env && this.#current) run.renewed?.set({ VAULT_TOKEN: this.token.reveal() });
+    };
+    // A previous agent may have replaced the token that the task was started with.
+    renewVariable();
     const notifyTask = async (): Promise<void> => {
       const { token } = this;
       await write(token);
+      renewVariable();
       if (context.signal.aborted) return;
       const { ChangeMode: mode, ChangeSignal: signal } = this.#vault;
       if (mode === 'restart') run.process.restart('Vault: new Vault token acquired');

@@ -13,6 +13,7 @@ import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
+import { credentialVariablesHook } from './credential-variables.ts';
 import { csiPluginHook } from './csi-plugin.ts';
 import { devicesHook } from './devices.ts';
 import { dispatchPayloadHook } from './dispatch-payload.ts';
@@ -66,9 +67,10 @@ export const taskHooks = (deps: TaskHookDependencies): readonly TaskHook[] => [
   taskUserHook,
   identityHook(deps),
   vaultHook(deps),
-  secretsHook(deps),
   taskApiHook(deps),
   connectNativeHook(deps),
+  credentialVariablesHook,
+  secretsHook(deps),
   dispatchPayloadHook,
   artifactsHook(deps),
   templatesHook(deps),

@@ -25,6 +25,7 @@ import {
 import { AllocDir } from '../../task/alloc-dir.ts';
 import { defaultTemplateSettings, type TemplateSettings } from '../../templates/settings.ts';
 import { maxUnpacedRenderings } from '../../templates/task-renderer.ts';
+import { RenewedVariables } from '../renewed-variables.ts';
 import type { TaskContext, TaskRun } from '../task-hook.ts';
 import { templatesHook } from './templates.ts';
 
@@ -172,7 +173,8 @@ async function scene(t: TestContext, options: Options) {
     path,
     read: (name: string): Promise<string> => readFile(path(name), 'utf8'),
     prestart: async () => (await first.prestart?.(context, setup))?.env ?? {},
-    run: () => void first.whileRunning?.(context, { setup, recovered: false, process }).catch(() => {}),
+    run: (renewed = new RenewedVariables()) =>
+      void first.whileRunning?.(context, { setup, recovered: false, process, renewed }).catch(() => {}),
     recover: () =>
       void hook()
         .whileRunning?.(context, { setup, recovered: true, process })
@@ -555,6 +557,19 @@ test('a template with once still follows a secret that expires, and says so', as
   vault.set('db', 'two');
   await until(() => told.length > 0);
   assert.equal(await read('local/a'), 'two');
+});
+
+test('a template follows a replaced Vault token', async (t) => {
+  const { told, prestart, run, read, until } = await scene(t, {
+    setup: { env: { VAULT_TOKEN: 'first' } },
+    templates: [{ EmbeddedTmpl: '{{ env "VAULT_TOKEN" }}', DestPath: 'local/a' }],
+  });
+  await prestart();
+  const renewed = new RenewedVariables();
+  run(renewed);
+  renewed.set({ VAULT_TOKEN: 'second' });
+  await until(() => told.length > 0);
+  assert.equal(await read('local/a'), 'second');
 });
 
 type Scene = Awaited<ReturnType<typeof scene>>;

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { emptyTaskSetup } from '#drivers';
+import { mockNode, mockTask } from '#testing';
+import type { TaskContext } from '../task-hook.ts';
+import { credentialVariablesHook } from './credential-variables.ts';
+
+test("the job's env block can refer to tokens, but dispatch metadata cannot", async () => {
+  const Env = {
+    AUTH: 'Bearer ${VAULT_TOKEN} ${NOMAD_META_x}',
+    ADDR: '${NOMAD_UNIX_ADDR}',
+    X: '${NOMAD_META_x}',
+  };
+  const context = { task: mockTask({ Env }), node: mockNode(), region: 'global' } as TaskContext;
+  const env = { ...Env, NOMAD_META_x: '${VAULT_TOKEN}', VAULT_TOKEN: 's3cret', NOMAD_UNIX_ADDR: 'unix:///a' };
+  assert.deepEqual(await credentialVariablesHook.prestart?.(context, { ...emptyTaskSetup, env }), {
+    env: { AUTH: 'Bearer s3cret ${VAULT_TOKEN}', ADDR: 'unix:///a' },
+  });
+});

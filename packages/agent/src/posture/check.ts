@@ -11,6 +11,7 @@ import type {
   Job,
   Namespace,
   Node,
+  QuotaSpec,
   SentinelPolicy,
   Task,
   TaskGroup,
@@ -33,6 +34,7 @@ export interface ClusterFacts {
   readonly authMethods: readonly ACLAuthMethod[];
   readonly bindingRules: readonly ACLBindingRule[];
   readonly namespaces: readonly Namespace[];
+  readonly quotas?: readonly QuotaSpec[];
   readonly nodes: readonly Node[];
   readonly jobs: readonly Job[];
   readonly sentinelPolicies: readonly SentinelPolicy[];

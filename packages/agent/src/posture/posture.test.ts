@@ -13,6 +13,7 @@ import {
   make,
   Namespace,
   Node,
+  QuotaSpec,
   SentinelPolicy,
   TlsCertificateDetails,
   TlsPortStatus,
@@ -218,6 +219,10 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'host-volume-machine': agents({ Volumes: [{ Name: 'etc', Path: '/etc', ReadOnly: false }] }),
   'tenant-raw-exec': {
     rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }],
+  },
+  'quota-region': {
+    namespaces: [make(Namespace, { Name: 'dev', Quota: 'q' })],
+    quotas: [make(QuotaSpec, { Name: 'q' })],
   },
   'catalog-bootstrap': catalog({ openBootstrap: { accessorId: undefined } }),
   'catalog-management-token': catalog({ privilegedTokens: [{ accessorId: 'c3a1b2d4', description: '' }] }),

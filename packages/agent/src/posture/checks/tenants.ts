@@ -113,6 +113,24 @@ export const tenantChecks: readonly SecurityCheck[] = [
     find: ({ rawExecExposures = [] }) => rawExecExposures.map(rawExecFinding),
   },
   {
+    id: 'quota-region',
+    severity: 'medium',
+    title: 'Quotas have a limit for this region',
+    why: 'a quota without one limits nothing here, as happens after a region is renamed',
+    find: ({ quotas = [], namespaces, region }) =>
+      quotas
+        .filter(
+          ({ Name, Limits }) =>
+            namespaces.some(({ Quota }) => Quota === Name) &&
+            !Limits?.some(({ Region }) => Region === region),
+        )
+        .map(({ Name }) => ({
+          where: `quota ${Name}`,
+          what: `it has no limit for region ${region}`,
+          fix: `set region = "${region}" in its limit block, then: serai quota apply <file>`,
+        })),
+  },
+  {
     id: 'catalog-bootstrap',
     severity: 'high',
     title: "An operator bootstrapped the catalog's ACLs",

@@ -23,6 +23,7 @@ export function auditInputFromState(state: StateReader): OfState {
     authMethods: [...state.list('aclAuthMethods')],
     bindingRules: [...state.list('aclBindingRules')],
     namespaces: [...state.list('namespaces')],
+    quotas: [...state.list('quotaSpecs')],
     nodes: [...state.list('nodes')],
     jobs: [...state.list('jobs')],
     meshBypasses: [...state.list('jobs')]

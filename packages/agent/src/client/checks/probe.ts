@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Probes a check of a job's service once, with Nomad's conventions.
 
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, escapeRequestPath } from '#base';
 import {
   type CheckOutcome,
   consulConventions,
@@ -53,7 +53,7 @@ async function probeByType(
   const name = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   switch (check.Type) {
     case 'http': {
-      const path = check.Path.startsWith('/') ? check.Path : `/${check.Path}`;
+      const path = escapeRequestPath(check.Path.startsWith('/') ? check.Path : `/${check.Path}`);
       return await probeHttp({ secure: check.Protocol === 'https', host, port, path }, check, context);
     }
     case 'tcp':

@@ -90,7 +90,7 @@ export function forwardedOrigin(
     address = addressOfHop(hop.trim());
   }
   const proto = headers['x-forwarded-proto'];
-  return { address, isSecure: proto === undefined ? peer.isSecure : proto === 'https' };
+  return { address, isSecure: proto === undefined ? peer.isSecure : /^https\s*(,|$)/i.test(String(proto)) };
 }
 
 /** Some proxies append a port. An entry without an address is in no network, so that it doesn't get the proxy's access. */

@@ -3,10 +3,15 @@
 
 import { isIPv6 } from 'node:net';
 import type { AllocatedPortMapping, Allocation, ConsulUpstream, Service, TaskGroup } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, escapeRequestPath } from '#base';
 import { meshKey } from '../identity.ts';
 import { sidecarPortLabel, upstreamIdentity, upstreamsOf } from './services.ts';
-import { transparentOpenPorts, transparentOutboundPort, transparentProxyOf } from './transparent.ts';
+import {
+  groupNetworkPorts,
+  transparentOpenPorts,
+  transparentOutboundPort,
+  transparentProxyOf,
+} from './transparent.ts';
 
 /**
  * An address and port in an allocation's network namespace, on which the service mesh proxy listens or to which it
@@ -55,12 +60,25 @@ export function sidecarLocalPort(service: Service): string {
   return port > 0 ? String(port) : service.PortLabel;
 }
 
+/**
+ * Whether an exposed path of a mesh service forwards to its own listener's port. Jobs written for Envoy publish that
+ * proxy's metrics this way.
+ */
+export function isEnvoyMetricsPath({ listenerPort, localPort }: ExposedPath, group: TaskGroup): boolean {
+  return groupNetworkPorts(group).some(
+    ({ Label, To, Value }) => Label === listenerPort && String(To > 0 ? To : Value) === localPort,
+  );
+}
+
 /** Returns the paths that a mesh service exposes, through `expose` blocks and through its checks. */
 export function exposedPathsOf(service: Service): ExposedPath[] {
   const ofChecks = (service.Checks ?? [])
     .filter(({ Expose }) => Expose)
     .map(({ Type, Path, PortLabel }) => ({
-      path: Type === 'grpc' ? '/grpc.health.v1.Health/Check' : Path.replace(/\?.*/s, '').replace(/^\/?/, '/'),
+      path:
+        Type === 'grpc'
+          ? '/grpc.health.v1.Health/Check'
+          : escapeRequestPath(Path).replace(/\?.*/s, '').replace(/^\/?/, '/'),
       http2: Type === 'grpc',
       listenerPort: PortLabel,
       localPort: sidecarLocalPort(service),
@@ -116,12 +134,14 @@ export function planSidecars(alloc: Allocation, group: TaskGroup): SidecarPlan[]
             openPorts: transparentOpenPorts(group, service).map((port) => local(port).port),
           },
         }),
-        exposed: exposedPathsOf(service).map(({ path, http2, listenerPort, localPort: port }) => ({
-          path,
-          http2,
-          listen: listen(listenerPort),
-          local: local(port),
-        })),
+        exposed: exposedPathsOf(service)
+          .filter((path) => !isEnvoyMetricsPath(path, group))
+          .map(({ path, http2, listenerPort, localPort: port }) => ({
+            path,
+            http2,
+            listen: listen(listenerPort),
+            local: local(port),
+          })),
       };
     });
 }

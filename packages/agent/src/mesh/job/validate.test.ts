@@ -144,3 +144,11 @@ test('a published upstream listener bypasses the mesh, unless it is bound to loo
   assert.deepEqual(found('0.0.0.0'), [{ service: 'api', label: 'p' }]);
   assert.deepEqual(['', '127.0.0.2', '::1'].flatMap(found), []);
 });
+
+test("a path that exposes Envoy's metrics is dropped with a warning", () => {
+  const Paths = [{ Path: '/metrics', LocalPathPort: 9102, ListenerPort: 'metrics' }];
+  const Networks = [{ Mode: 'bridge', DynamicPorts: [{ Label: 'metrics', To: 9102 }] }];
+  const { errors, warnings } = checkMeshJob(jobWith(proxy({ Expose: { Paths } }), { Networks }));
+  assert.deepEqual(errors, []);
+  assert.match(warnings.join(), /"\/metrics" is ignored.*no Envoy/);
+});

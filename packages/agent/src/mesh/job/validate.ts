@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import type { ConsulUpstream, Job, Port, Service, TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import { isMeshName, meshKey, parseMeshIdentity } from '../identity.ts';
-import { exposedPathsOf, sidecarLocalPort, upstreamsByVariable } from './alloc-plan.ts';
+import { exposedPathsOf, isEnvoyMetricsPath, sidecarLocalPort, upstreamsByVariable } from './alloc-plan.ts';
 import {
   allowedCallers,
   meshAllowKey,
@@ -205,7 +205,7 @@ function checkUpstream({ job, error, warn }: Place, upstream: ConsulUpstream): v
 }
 
 /** Checks that the sidecar's ports exist, and that no two listeners in the group's network namespace share one. */
-function checkPorts({ group, service, error }: Place, taken: Map<string, string>): void {
+function checkPorts({ group, service, error, warn }: Place, taken: Map<string, string>): void {
   const ports = groupNetworkPorts(group);
   const claim = (port: string, user: string, { mustBeLabel = false, address = '' } = {}): void => {
     const declared = ports.find(({ Label }) => Label === port);
@@ -234,7 +234,14 @@ function checkPorts({ group, service, error }: Place, taken: Map<string, string>
       claim(String(LocalBindPort), `upstream ${i + 1} of ${quote(service.Name)} (${DestinationName})`, {
         address,
       });
-  for (const { http2, listenerPort, localPort } of exposedPathsOf(service)) {
+  for (const exposed of exposedPathsOf(service)) {
+    const { path, http2, listenerPort, localPort } = exposed;
+    if (isEnvoyMetricsPath(exposed, group) && localPort !== sidecarLocalPort(service)) {
+      warn(
+        `the exposed path ${quote(path)} is ignored, because it forwards to its own port. There is no Envoy: the agent's metrics cover the mesh`,
+      );
+      continue;
+    }
     claim(localPort, 'the application', local);
     claim(listenerPort, `the exposed ${http2 ? 'HTTP/2' : 'HTTP'} listener of ${quote(service.Name)}`, {
       mustBeLabel: true,

@@ -211,6 +211,16 @@ test("a job's http check: 429 is a warning with the provider consul only", async
   assert.match(await jobCheck(port, { Type: 'http', Path: '/' }, 'nomad'), /^critical/);
 });
 
+test("a job's http check encodes its path", async (t) => {
+  const server = createServer(({ url }, response) =>
+    response.writeHead(url === '/sant%C3%A9%20a%2Fb' ? 200 : 404).end(),
+  );
+  assert.match(
+    await jobCheck((await listen(t, server)).port, { Type: 'http', Path: '/santé a%2Fb' }),
+    /^passing/,
+  );
+});
+
 test('catalog tcp and udp: an open port passes and a closed TCP port is critical', async (t) => {
   const TCP = `127.0.0.1:${(await listen(t, createTcpServer())).port}`;
   assert.equal(await catalogCheck({ TCP }), `passing: TCP connect ${TCP}: Success`);

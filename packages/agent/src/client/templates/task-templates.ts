@@ -66,6 +66,8 @@ export class TaskTemplates {
   readonly #renderer: TaskRenderer;
   readonly #times: RenderTimes;
   readonly #notified: NotifiedDigests;
+  /** The digest of the output that was last written, by template. */
+  readonly #written = new Map<string, string>();
   #env: TaskSetup['env'];
   readonly #status = new UpdateStatus();
   /** The error of the last rendering that failed. */
@@ -176,7 +178,7 @@ export class TaskTemplates {
     let envBytes = 0;
     for (const file of this.#all) {
       const bytes = this.#bytes(file);
-      if (file.target) await this.#files.write(file.target, bytes);
+      if (file.target && !(await this.#isOnDisk(file, bytes))) await this.#write(file, bytes);
       envBytes += file.of.Envvars ? bytes.length : 0;
       if (envBytes > maxTemplateEnvBytes)
         throw new AppError(
@@ -347,8 +349,7 @@ export class TaskTemplates {
       const changed = isDone || readsFiles ? this.#renderer.takeChanged() : new Set();
       if (isDone) return;
       // Another template may be waiting for one of these files.
-      for (const file of this.#all)
-        if (file.target && changed.has(file.name)) await this.#files.write(file.target, this.#bytes(file));
+      for (const file of this.#all) if (changed.has(file.name)) await this.#write(file, this.#bytes(file));
       if (this.#renderer.dirty().size > 0 || hadExpiredValue !== this.#renderer.hasExpiredValue) continue;
       const nowMs = clock.monotonicMs();
       if (nowMs >= nextEventMs) {
@@ -369,7 +370,7 @@ export class TaskTemplates {
     const changed: Template[] = [];
     for (const file of files) {
       const bytes = this.#bytes(file);
-      if (file.target) await this.#files.write(file.target, bytes);
+      await this.#write(file, bytes);
       const digest = this.#notified.digest(bytes);
       if (this.#notified.of(file.name) === digest) continue;
       // Left unrecorded, a restart that is still queued is requested again after an agent restart.
@@ -399,6 +400,18 @@ export class TaskTemplates {
         reason: AppError.from(error).message,
       });
     }
+  }
+
+  async #write({ name, target }: TaskFile, bytes: Buffer): Promise<void> {
+    if (!target) return;
+    await this.#files.write(target, bytes);
+    this.#written.set(name, this.#notified.digest(bytes));
+  }
+
+  /** Whether this output was written before and its file still exists. A restart keeps what the task has changed in it. */
+  async #isOnDisk({ name, target }: TaskFile, bytes: Buffer): Promise<boolean> {
+    const isSame = this.#written.get(name) === this.#notified.digest(bytes);
+    return isSame && target !== undefined && (await this.#files.exists(target));
   }
 
   #bytes({ name }: TaskFile): Buffer {

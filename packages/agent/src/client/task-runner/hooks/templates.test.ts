@@ -164,6 +164,7 @@ async function scene(t: TestContext, options: Options) {
   return {
     root,
     setup,
+    context,
     clock,
     vault,
     events,
@@ -570,6 +571,22 @@ test('a template follows a replaced Vault token', async (t) => {
   renewed.set({ VAULT_TOKEN: 'second' });
   await until(() => told.length > 0);
   assert.equal(await read('local/a'), 'second');
+});
+
+test('a restart keeps what the task changed in a file, unless render_templates is set', async (t) => {
+  const { vault, context, path, prestart, read } = await scene(t, {
+    templates: [{ EmbeddedTmpl: password, DestPath: 'local/a', Once: true }],
+  });
+  vault.hasLeases = false;
+  vault.set('db', 'one');
+  await prestart();
+  await writeFile(path('local/a'), 'state');
+  vault.set('db', 'two');
+  await prestart();
+  assert.equal(await read('local/a'), 'state');
+  Object.assign(context.task, { RestartPolicy: { RenderTemplates: true } });
+  await prestart();
+  assert.equal(await read('local/a'), 'two');
 });
 
 type Scene = Awaited<ReturnType<typeof scene>>;

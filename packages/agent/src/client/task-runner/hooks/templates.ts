@@ -36,6 +36,8 @@ export const templatesHook = (given: TemplateDependencies): TaskHook => {
     prestart: async (context, setup) => {
       if (!context.task.Templates?.length) return {};
       const key = keyOf(context);
+      // Starting afresh reads all data again, also for `once`, and rewrites the files.
+      if (context.task.RestartPolicy?.RenderTemplates) close(key);
       try {
         const templates = await templatesOf(context, setup);
         return { env: await templates.prepare(context, setup) };

@@ -134,6 +134,12 @@ export class TaskFiles implements TemplateSource {
     return true;
   }
 
+  /** Whether a regular file is at the destination. */
+  async exists({ path: seen }: FileTarget): Promise<boolean> {
+    const { dir, path } = this.#resolve(seen);
+    return (await dir.stat(path).catch(() => undefined))?.kind === 'file';
+  }
+
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
     const { dir, path } = this.#resolve(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };

@@ -108,3 +108,11 @@ test('a job is a new version when the user changed something', () => {
   }));
   assert.equal(jobSpecChanged({ ...scaled, TaskGroups: numbered ?? null }, scaled), false);
 });
+
+test('with surge, a changed check needs a new allocation, and a changed tag does not', () => {
+  const web = (Surge: number, Path: string, Tags = ['a']): Job =>
+    job({}, { Update: { Surge }, Services: [{ Name: 'web', Tags, Checks: [{ Type: 'http', Path }] }] });
+  assert.equal(reason(web(1, '/helth'), web(1, '/health')), 'service names or checks');
+  assert.equal(reason(web(1, '/health', ['b']), web(1, '/health')), undefined);
+  assert.equal(reason(web(0, '/helth'), web(0, '/health')), undefined);
+});

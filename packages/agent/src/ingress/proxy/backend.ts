@@ -31,12 +31,26 @@ export interface BackendDependencies {
   readonly onDrained: (backend: Backend) => void;
 }
 
+interface PooledSession {
+  readonly connected: Promise<ClientHttp2Session>;
+  session?: ClientHttp2Session;
+  streams: number;
+}
+
+/** The stream limit that is assumed until a backend has sent its own (RFC 9113 6.5.2 recommends at least this). */
+const assumedStreams = 100;
+
+const hasRoom = ({ session, streams }: PooledSession): boolean =>
+  !session?.closed &&
+  !session?.destroyed &&
+  streams < (session?.remoteSettings?.maxConcurrentStreams ?? assumedStreams);
+
 /** One service instance behind the ingress, with its pooled connections and requests in flight. */
 export class Backend {
   readonly target: IngressBackend;
   readonly #deps: BackendDependencies;
   #agent: Agent | undefined;
-  #session: Promise<ClientHttp2Session> | undefined;
+  readonly #sessions = new Set<PooledSession>();
   #active = 0;
   #isRetired = false;
   /** When a connection last failed, on the monotonic clock. */
@@ -87,25 +101,33 @@ export class Backend {
     });
   }
 
-  /** Returns the shared HTTP/2 session. @throws ConnectFailure */
-  async session(): Promise<ClientHttp2Session> {
-    const known = this.#session;
-    const session = await known;
-    if (session && !session.closed && !session.destroyed) return session;
-    if (this.#session === known || !this.#session) this.#session = this.#newSession();
-    return await this.#session;
+  /**
+   * Reserves a stream on an HTTP/2 session, and opens another session if all have reached the backend's stream limit. The
+   * caller must call `release` when its stream is over. @throws ConnectFailure
+   */
+  async session(): Promise<{ readonly session: ClientHttp2Session; readonly release: () => void }> {
+    const pooled = [...this.#sessions].find(hasRoom) ?? this.#newSession();
+    pooled.streams += 1;
+    const session = await pooled.connected;
+    const release = (): void => {
+      pooled.streams -= 1;
+      if (pooled.streams === 0 && this.#sessions.size > 1 && this.#sessions.delete(pooled)) session.close();
+    };
+    return { session, release };
   }
 
-  async #newSession(): Promise<ClientHttp2Session> {
-    try {
-      const socket = await this.connect();
+  #newSession(): PooledSession {
+    const forget = (): void => void this.#sessions.delete(pooled);
+    const connected = this.connect().then((socket) => {
       const settings = { enablePush: false, maxHeaderListSize: maxIngressHeaderBytes };
       const session = connectHttp2('http://backend', { createConnection: () => socket, settings });
-      return session.on('error', () => session.destroy());
-    } catch (error) {
-      this.#session = undefined;
-      throw error;
-    }
+      pooled.session = session;
+      return session.on('error', () => session.destroy()).on('close', forget);
+    });
+    connected.catch(forget);
+    const pooled: PooledSession = { connected, streams: 0 };
+    this.#sessions.add(pooled);
+    return pooled;
   }
 
   #newAgent(): Agent {
@@ -160,7 +182,7 @@ export class Backend {
 
   #close(): void {
     this.#agent?.destroy();
-    this.#session?.then((session) => session.close()).catch(() => {});
+    for (const { connected } of this.#sessions) connected.then((session) => session.close()).catch(() => {});
     this.#deps.onDrained(this);
   }
 }

@@ -2,7 +2,7 @@
 // Forwards one request from a client of the ingress to a backend, and the response back.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
-import { type ClientHttp2Session, constants } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, constants } from 'node:http2';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError } from '#base';
 import { type Backend, ConnectFailure } from './backend.ts';
@@ -93,7 +93,14 @@ export class Forwarding {
       this.#fail({ status: 501, text: 'this service does not support WebSockets' });
     else
       backend.session().then(
-        (session) => this.#guard(() => this.#sendHttp2(backend, session)),
+        ({ session, release }) => {
+          let stream: ClientHttp2Stream | undefined;
+          this.#guard(() => {
+            stream = this.#sendHttp2(backend, session);
+          });
+          if (stream) stream.once('close', release);
+          else release();
+        },
         (error: Error) => this.#onError(backend, error, false),
       );
   }
@@ -190,7 +197,7 @@ export class Forwarding {
     else request.end();
   }
 
-  #sendHttp2(backend: Backend, session: ClientHttp2Session): void {
+  #sendHttp2(backend: Backend, session: ClientHttp2Session): ClientHttp2Stream {
     const { method, authority, body, headers } = this.#exchange;
     const pseudo = { ':method': method, ':path': this.#path, ':authority': authority, ':scheme': 'http' };
     const te = headers['te'] === 'trailers' ? { te: 'trailers' } : {};
@@ -222,6 +229,7 @@ export class Forwarding {
       if (!hasEnded) this.#onError(backend, failure, stream.rstCode === constants.NGHTTP2_REFUSED_STREAM);
     });
     if (body) this.#upload(body, stream);
+    return stream;
   }
 
   #upload(body: Readable, to: Writable): void {

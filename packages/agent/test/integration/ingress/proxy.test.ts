@@ -167,6 +167,26 @@ test('malformed and oversized requests get a clear response and never reach a ba
   );
 });
 
+test("requests beyond an HTTP/2 backend's stream limit get another connection", async (t) => {
+  let held = 0;
+  const server = createHttp2Server({ settings: { maxConcurrentStreams: 1 } }).on(
+    'stream',
+    (stream, headers) => {
+      stream.on('error', () => {});
+      if (headers[':path'] === '/hold') held += 1;
+      else stream.respond({ ':status': 204 }, { endStream: true });
+    },
+  );
+  const ingress = await TestIngress.start(
+    t,
+    routesOf('host=shop.test protocol=h2c', [await serve(t, server, 'h2c')]),
+  );
+  assert.equal((await ingress.get('/')).status, 204);
+  ingress.session.request({ ':authority': 'shop.test', ':path': '/hold' }).on('error', () => {});
+  await until(() => held === 1);
+  assert.equal((await ingress.get('/')).status, 204);
+});
+
 test('slow clients and silent backends time out', async (t) => {
   let waiting = 0;
   const ingress = await TestIngress.start(

@@ -17,7 +17,7 @@ import { checkReadiness, type Readiness } from './readiness.ts';
 /** How long to wait for an agent that may be waiting for other servers, in milliseconds. It is then left running. */
 const readyMs = 10_000;
 /** How long any other agent has to become ready, in milliseconds. A small, busy machine can be slow. */
-const startMs = 30_000;
+const startMs = 120_000;
 /** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */
 const joinReadyMs = 60_000;
 

@@ -80,3 +80,22 @@ test('a large log is read only as fast as it is delivered, in small batches, and
   }
   assert.equal(delivered, total);
 });
+
+test('text without a newline is delivered while the task keeps running, and only once', async () => {
+  const seen = Promise.withResolvers<void>();
+  const open = async () =>
+    (async function* () {
+      yield Buffer.from('fir');
+      yield Buffer.from('st\nConnecting... ');
+      await seen.promise;
+      yield Buffer.from('\r\n\nlast');
+    })();
+  const log = new JobLog(systemClock);
+  void log.add({ ...source('a'), open });
+  const texts: string[] = [];
+  for await (const batch of log.lines(AbortSignal.timeout(30_000), () => false)) {
+    texts.push(...batch.map(({ Text }) => Text));
+    if (texts.includes('Connecting... ')) seen.resolve();
+  }
+  assert.deepEqual(texts, ['first', 'Connecting... ', '', 'last']);
+});

@@ -2,7 +2,7 @@
 // Merges the logs of many tasks: existing lines in the order of their timestamps, then new lines as they arrive.
 
 import type { JobLogLine } from '@serai/api';
-import type { Clock } from '#base';
+import type { Clock, Timer } from '#base';
 import { LineSplitter, timeIn } from './lines.ts';
 
 /** One task's log stream that is merged into a job's logs. */
@@ -15,6 +15,8 @@ export interface LogSource {
 const quietMs = 250;
 /** Maximum time in milliseconds spent collecting existing lines. */
 const longestMs = 3_000;
+/** Milliseconds without output after which text without a newline, such as a prompt, is sent as a line. */
+const partialLineMs = 1_000;
 /**
  * Maximum number of characters buffered for the reader of a job's merged logs. Beyond it, reading from the tasks' logs
  * pauses, and existing lines that follow are not sorted.
@@ -61,10 +63,18 @@ export class JobLog {
         await this.#put({ ...of, Time, Text, Error: '' });
       }
     };
+    let idle: Timer | undefined;
     try {
-      for await (const bytes of await open()) await take(lines.push(bytes));
+      for await (const bytes of await open()) {
+        idle?.cancel();
+        await take(lines.push(bytes));
+        if (lines.hasPartialLine) idle = this.#clock.after(partialLineMs, () => void take(lines.flush()));
+      }
+      idle?.cancel();
       await take(lines.end());
     } catch (error) {
+      idle?.cancel();
+      await take(lines.flush());
       await this.#put({ ...of, Time: this.#clock.nowIso(), Text: '', Error: messageOf(error) });
     } finally {
       this.#open -= 1;

@@ -19,7 +19,7 @@ interface Ran {
 
 async function run(
   argv: readonly string[],
-  { cwd = '/', env = {} }: { cwd?: string; env?: Record<string, string> } = {},
+  { cwd = '/', env = {}, body = '[]' }: { cwd?: string; body?: string; env?: Record<string, string> } = {},
 ): Promise<Ran> {
   const ui = new FakeTerminal();
   const requests: ApiRequest[] = [];
@@ -34,7 +34,7 @@ async function run(
     stdinIsPiped: false,
     transport: async (request) => {
       requests.push(request);
-      const text = async (): Promise<string> => '[]';
+      const text = async (): Promise<string> => body;
       return { status: 200, headers: {}, text, close: () => {} } as Awaited<
         ReturnType<import('@serai/api').ApiTransport>
       >;
@@ -131,4 +131,19 @@ test('the token goes into a header, from the flag before the environment, and th
 test('a key may hold what means something in a path', async () => {
   const { requests } = await run(['kv', 'delete', '/a b/ö?x#y']);
   assert.equal(requests[0]?.path, '/v1/kv/a%20b/%C3%B6%3Fx%23y');
+});
+
+test('kv get -detailed, export and import keep all digits of 64-bit flags', async () => {
+  for (const flags of ['42', '3304740253564472344', '18446744073709551615']) {
+    const body = `[{"Key":"k","Flags":${flags},"Value":"dg==","LockIndex":0,"CreateIndex":1,"ModifyIndex":1}]`;
+    const shown = await run(['kv', 'get', '-detailed', 'k'], { body });
+    assert.match(shown.ui.out, new RegExp(`^Flags +${flags}$`, 'm'));
+    const exported = await run(['kv', 'export'], { body });
+    assert.match(exported.ui.out, new RegExp(`"flags": ${flags},`));
+    const imported = await run(['kv', 'import', exported.ui.out], { body: 'true' });
+    assert.deepEqual(
+      imported.requests.map(({ path }) => path),
+      [`/v1/kv/k?flags=${flags}`],
+    );
+  }
 });

@@ -14,9 +14,24 @@ import {
 } from './api.ts';
 import { columns } from './format.ts';
 
+/** A key's flags: an unsigned 64-bit integer, which is raw JSON if a number would round it. */
+type KeyFlags = number | { readonly rawJSON: string };
+
+/** Parses JSON, keeping all digits of `Flags` and `flags`. */
+function parseWithExactFlags(text: string): unknown {
+  const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
+  return JSON.parse(text, (name, value: unknown, parsed?: { readonly source?: string }) =>
+    /^[Ff]lags$/.test(name) && typeof value === 'number' && !Number.isSafeInteger(value) && parsed?.source
+      ? rawJSON(parsed.source)
+      : value,
+  );
+}
+
+const digitsOf = (flags: KeyFlags): string => (typeof flags === 'object' ? flags.rawJSON : String(flags));
+
 interface Pair {
   readonly Key: string;
-  readonly Flags: number;
+  readonly Flags: KeyFlags;
   readonly Value: string | null;
   readonly LockIndex: number;
   readonly Session?: string;
@@ -32,7 +47,8 @@ const keyOf = (text: string | undefined): string => (text ?? '').replace(/^\//, 
 
 async function pairs(api: ConsulApi, key: string, query: ConsulQuery = {}): Promise<readonly Pair[]> {
   try {
-    return (await api.get<Pair[] | null>(`kv/${encodeKeyPath(key)}`, { query })) ?? [];
+    const response = await api.send('GET', `kv/${encodeKeyPath(key)}`, { query });
+    return (parseWithExactFlags((await response.text()).trim() || 'null') as Pair[] | null) ?? [];
   } catch (error) {
     if (error instanceof ConsulError && error.status === 404) return [];
     throw error;
@@ -46,7 +62,7 @@ const bytesOf = ({ Value }: Pair, flags: Flags): Buffer =>
 function detailed(pair: Pair, flags: Flags): string {
   const rows = Object.entries({
     CreateIndex: pair.CreateIndex,
-    Flags: pair.Flags,
+    Flags: digitsOf(pair.Flags),
     Key: pair.Key,
     LockIndex: pair.LockIndex,
     ModifyIndex: pair.ModifyIndex,
@@ -178,7 +194,7 @@ export const remove = consulCommand({
 
 interface Exported {
   readonly key: string;
-  readonly flags: number;
+  readonly flags: KeyFlags;
   readonly value: string;
 }
 
@@ -207,13 +223,13 @@ export const importKeys = consulCommand({
     const text = await given(context, args[0] ?? '');
     let entries: readonly Exported[];
     try {
-      entries = JSON.parse(text) as readonly Exported[];
+      entries = parseWithExactFlags(text) as readonly Exported[];
       if (!Array.isArray(entries)) throw new Error('expected a JSON array');
     } catch (error) {
       throw new Error(`Cannot unmarshal data: ${error instanceof Error ? error.message : String(error)}`);
     }
     for (const { key, flags, value } of entries) {
-      const query = { flags: flags ? String(flags) : undefined };
+      const query = { flags: flags ? digitsOf(flags) : undefined };
       await api.put(`kv/${encodeKeyPath(key)}`, { query, body: Buffer.from(value, 'base64') });
       print(`Imported: ${key}`);
     }

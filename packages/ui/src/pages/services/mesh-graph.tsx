@@ -5,7 +5,7 @@ import type { MeshEdge, MeshGraph } from '@serai/api';
 import type { JSX } from 'preact';
 import { type Tone, truncateMiddle } from '../../design/index.ts';
 import { meshStrings as strings } from '../../strings/mesh.ts';
-import { layOutMesh } from './mesh-layout.ts';
+import { layOutMesh, meshServiceTone } from './mesh-layout.ts';
 
 /** Maximum number of services that the web UI draws in its mesh graph. */
 const maxDrawnServices = 80;
@@ -48,20 +48,15 @@ export function MeshDrawing({ graph }: { readonly graph: MeshGraph }): JSX.Eleme
         {names.map((name) => {
           const { x, y } = at(name);
           const service = services.get(name);
-          const tone = !service
-            ? 'off'
-            : service.Healthy === 0
-              ? 'bad'
-              : service.Healthy < service.Instances
-                ? 'warn'
-                : 'good';
+          const tone = meshServiceTone(service);
+          const hasCount = service !== undefined && tone !== 'off';
           return (
             <g key={name} class={tone}>
               <rect x={x} y={y} width={box.width} height={box.height} rx="6" />
-              <text x={x + 10} y={y + (service ? 20 : 28)}>
+              <text x={x + 10} y={y + (hasCount ? 20 : 28)}>
                 {truncateMiddle(name || strings.unknownSource, 23)}
               </text>
-              {service && (
+              {hasCount && (
                 <text x={x + 10} y={y + 38}>
                   {strings.healthy(service.Healthy, service.Instances)}
                 </text>

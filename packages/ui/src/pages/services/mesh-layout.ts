@@ -37,3 +37,15 @@ export function layOutMesh(
     }),
   );
 }
+
+/**
+ * Returns the color of a service in the mesh graph. It is neutral without instances that accept connections, as for a
+ * service that only calls others.
+ */
+export function meshServiceTone(
+  service: { readonly Healthy: number; readonly Instances: number } | undefined,
+): 'off' | 'bad' | 'warn' | 'good' {
+  if (!service || service.Instances === 0) return 'off';
+  if (service.Healthy === 0) return 'bad';
+  return service.Healthy < service.Instances ? 'warn' : 'good';
+}

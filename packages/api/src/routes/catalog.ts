@@ -53,7 +53,7 @@ export const catalogRoutes = {
     path: '/v1/operator/catalog/key/:key',
     response: json(KvPair),
   }),
-  /** Serai extension: writes a key if it is still at the body's `ModifyIndex`, which is 0 for a new key. */
+  /** Serai extension: writes a key if it is still at the body's `ModifyIndex`, which is 0 for a new key; else 409. */
   putKey: route({
     ...plain,
     name: 'kv.put',
@@ -63,7 +63,7 @@ export const catalogRoutes = {
     response: json(bool),
     security: { ...writes, bodyLimitBytes: smallBodyBytes },
   }),
-  /** Serai extension: deletes a key if it is still at the modify index `cas`. */
+  /** Serai extension: deletes a key if it is still at the modify index `cas`; else 409. */
   deleteKey: route({
     ...plain,
     name: 'kv.delete',

@@ -12,10 +12,16 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import type { HandlersOf } from '../request/call.ts';
-import { json } from '../response/outcome.ts';
+import { json, type Outcome } from '../response/outcome.ts';
 import { maxValueBytes } from './consul/entry.ts';
 import { isUint64 } from './consul/parameters.ts';
 import { found, listed } from './found.ts';
+
+/** A failed check-and-set is an error, so that the audit log and the list of changes don't record it as a write. */
+function applied(isDone: boolean, Index: number): Outcome {
+  if (!isDone) throw new AppError('conflict', 'the key is not at the given modify index', { status: 409 });
+  return json(true, { Index });
+}
 
 /**
  * Handlers of the Nomad-compatible HTTP API for the built-in Consul catalog's key/value store and its services that are
@@ -69,7 +75,7 @@ export const catalogHandlers: HandlersOf<typeof routes.catalog> = {
       { ...call.write(), Op: 'cas', Pair },
       call,
     );
-    return json(Done, { Index });
+    return applied(Done, Index);
   },
   deleteKey: async (call) => {
     const Pair = make(KvPair, { Key: call.params.key, ModifyIndex: call.query.cas ?? 0 });
@@ -78,6 +84,6 @@ export const catalogHandlers: HandlersOf<typeof routes.catalog> = {
       { ...call.write(), Op: 'delete-cas', Pair },
       call,
     );
-    return json(Done, { Index });
+    return applied(Done, Index);
   },
 };

@@ -13,6 +13,7 @@ import {
   type HttpMethod,
   Ingress_GetAuthority,
   Keyring_GetConfig,
+  KVS_Apply,
   make,
   NodePool,
   NodePool_GetNodePool,
@@ -167,6 +168,7 @@ function prepare({ rpc, agent }: TestHttp): void {
     NodePool: make(NodePool, { Name: 'x1' }),
   }));
   rpc.on(Ingress_GetAuthority, () => ({ ...zero(Ingress_GetAuthority.reply), CertificatePEM: 'x' }));
+  rpc.on(KVS_Apply, () => ({ ...zero(KVS_Apply.reply), Done: true }));
   rpc.on(Keyring_GetConfig, () => ({ ...zero(Keyring_GetConfig.reply), Issuer: 'https://x1' }));
   rpc.on(Operator_ServerHealth, () => ({ ...zero(Operator_ServerHealth.reply), Healthy: true }));
   rpc.onStream(FileSystem_Logs, one).onStream(FileSystem_Stream, one).onStream(Agent_Monitor, one);
@@ -215,6 +217,13 @@ test('every route answers each of its methods and reaches what is behind it', as
       assert.ok(call.signal, `${line} cannot be given up`);
     }
   }
+});
+
+test('a key write or deletion that fails its check-and-set is a conflict, not a success', async (t) => {
+  const { ask, rpc } = await testHttp(t);
+  rpc.on(KVS_Apply, () => ({ ...zero(KVS_Apply.reply), Done: false }));
+  assert.equal((await ask('PUT /v1/operator/catalog/key/a', { body: '{"Value":"eA=="}' })).status, 409);
+  assert.equal((await ask('DELETE /v1/operator/catalog/key/a?cas=7')).status, 409);
 });
 
 test('every other method is refused', async (t) => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The page of one key.
 
-import { KvPair, make, routes } from '@serai/api';
+import { ApiError, KvPair, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
@@ -46,6 +46,13 @@ export function Page({ query }: PageProps): JSX.Element {
   return <Loaded result={result}>{(pair) => <KeyForm key={key} pair={pair} />}</Loaded>;
 }
 
+/** Returns a rejection handler that replaces a failed check-and-set with `message`. */
+const explainConflict =
+  (message: string) =>
+  (cause: unknown): never => {
+    throw cause instanceof ApiError && cause.status === 409 ? new Error(message) : cause;
+  };
+
 interface Form {
   readonly key: string;
   readonly text: string;
@@ -64,8 +71,9 @@ function KeyForm({ pair }: { readonly pair: KvPair }): JSX.Element {
   const save = (): Promise<void> =>
     act(async () => {
       const body = { ...pair, Key: form.key, Value: toBase64(form.text), ModifyIndex: form.index };
-      const isSaved = await client().value(routes.catalog.putKey, { params: { key: form.key }, body });
-      if (!isSaved) throw new Error(isNew ? strings.exists(form.key) : strings.conflict);
+      await client()
+        .value(routes.catalog.putKey, { params: { key: form.key }, body })
+        .catch(explainConflict(isNew ? strings.exists(form.key) : strings.conflict));
       draft.discard();
       if (isNew) navigate(to('kv/edit', { key: form.key }), { replace: true });
     }, strings.saved(form.key));
@@ -124,11 +132,9 @@ function DeleteKey({ pair: { Key: key, ModifyIndex } }: { readonly pair: KvPair 
   const [open, setOpen] = useState(false);
   const { change } = useClusterActions();
   const remove = async (): Promise<void> => {
-    const isDeleted = await client().value(routes.catalog.deleteKey, {
-      params: { key },
-      query: { cas: ModifyIndex },
-    });
-    if (!isDeleted) throw new Error(strings.conflict);
+    await client()
+      .value(routes.catalog.deleteKey, { params: { key }, query: { cas: ModifyIndex } })
+      .catch(explainConflict(strings.conflict));
     navigate(to('kv', { prefix: key.slice(0, key.lastIndexOf('/') + 1) }));
   };
   return (

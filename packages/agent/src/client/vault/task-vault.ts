@@ -261,7 +261,7 @@ export class TaskVault {
     }
     if (!current) return 0;
     const step = nextLeaseStep(current, clock.nowMs(), random.float(), replacementLeadMs(this.#context.task));
-    const mayRunOut = this.#vault.AllowTokenExpiration === true && step.kind !== 'renew';
+    const mayRunOut = this.#vault.AllowTokenExpiration === true;
     return step.kind === 'none' || mayRunOut ? undefined : Math.max(leastStepMs, step.afterMs);
   }
 

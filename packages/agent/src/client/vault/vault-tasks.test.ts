@@ -236,7 +236,6 @@ test('a token that can not be renewed is replaced in time, or runs out where the
   await one.clock.advance(hour);
   assert.deepEqual([one.told.length, countOf(one.vault, 'auth/token/renew-self')], [1, 0]);
   const other = scene(t, { AllowTokenExpiration: true, Env: false, DisableFile: true });
-  other.vault.renewable = false;
   const { hook: short } = other.agent();
   assert.deepEqual(await other.start(short), {});
   assert.equal(other.file(), undefined);

@@ -23,7 +23,7 @@ const writes: Security = {
   audit: 'write',
 };
 const plain = { query: {}, request: noBody, blocking: false, paginated: false } as const;
-const reading = { ...plain, methods: read, security: reads } as const;
+const reading = { ...plain, methods: read, security: reads, blocking: true } as const;
 
 /**
  * HTTP route declarations of Serai's main (Nomad-style) API for the built-in Consul KV store and the Consul services

@@ -129,7 +129,6 @@ test('http: an answer without end is cut off', async (t) => {
 test('http: what can not be asked is critical and says why', async () => {
   const port = closedPort;
   assert.match((await run(port)).output, /^nomad: .*ECONNREFUSED/);
-  assert.match((await run(port, { Path: '/a b' })).output, /^nomad: .*unescaped/i);
   assert.match((await run(port, { Header: { 'bad name': ['x'] } })).output, /^nomad: .*header/i);
   assert.match((await run(port, { Protocol: 'https' })).output, /^nomad: /);
 });

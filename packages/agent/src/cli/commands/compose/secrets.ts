@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Stores the secrets of a Compose project in its job's variable.
 
+import { isUtf8 } from 'node:buffer';
 import { make, routes, Variable } from '@serai/api';
 import { AppError } from '#base';
 import type { ConvertedStack } from '#migrate';
@@ -33,6 +34,11 @@ export async function prepareComposeSecrets(
         `Error reading the secret in ${source.file}`,
         context.readBytes(source.file),
       );
+      if (!isUtf8(bytes))
+        throw new AppError(
+          'invalid',
+          `the secret in ${source.file} is not UTF-8 text, which a variable can't hold: encode it in base64, and decode it in the service`,
+        );
       items.set(key, Buffer.from(bytes).toString());
     } else if (!items.has(key))
       throw new AppError(

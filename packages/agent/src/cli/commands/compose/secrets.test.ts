@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { prepareComposeSecrets } from './secrets.ts';
+
+test('a secret file that is not text is rejected instead of being corrupted', async () => {
+  const prepare = (bytes: Uint8Array): Promise<unknown> =>
+    prepareComposeSecrets(
+      { client: { value: async () => undefined } } as never,
+      { readBytes: async () => bytes } as never,
+      { job: 'shop', secretItems: new Map([['store', { file: 'store.p12' }]]) } as never,
+    );
+  await prepare(Buffer.from('pässword'));
+  await assert.rejects(prepare(Buffer.from('3082ff00', 'hex')), /store\.p12 is not UTF-8 text/);
+});

@@ -2,10 +2,22 @@
 // Prints the merged logs of a job's allocations.
 
 import type { JobLogLine } from '@serai/api';
+import type { FlagSpecs } from '../flags.ts';
 import { shortId } from './format.ts';
 import { type Color, paint, type Ui } from './ui.ts';
 
 const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
+
+/** The CLI flags for the amount and format of a job's merged logs. */
+export const jobLogFlags: FlagSpecs = {
+  bytes: {
+    kind: 'int',
+    hint: 'number',
+    default: 20_000,
+    help: 'Number of bytes to read from the end of each log.',
+  },
+  json: { kind: 'bool', help: 'Print one JSON object per line.' },
+};
 
 /** Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those. */
 export async function printJobLogs(

@@ -4,7 +4,7 @@ import { routes } from '@serai/api';
 import { UsageError } from '#base';
 import type { Command } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
-import { printJobLogs } from '../../output/job-logs.ts';
+import { jobLogFlags, printJobLogs } from '../../output/job-logs.ts';
 import { composeProjectFlags, requireComposeJob, selectedComposeNames } from './project.ts';
 
 const { alias: _, ...fileFlag } = composeProjectFlags.file;
@@ -19,13 +19,7 @@ its allocation and service.`,
     ...composeProjectFlags,
     file: fileFlag,
     follow: { kind: 'bool', alias: 'f', help: 'Follow the logs until interrupted.' },
-    bytes: {
-      kind: 'int',
-      hint: 'number',
-      default: 20_000,
-      help: 'Number of bytes to read from the end of each log.',
-    },
-    json: { kind: 'bool', help: 'Print one JSON object per line.' },
+    ...jobLogFlags,
   },
   usesApi: true,
   flagsAnywhere: true,

@@ -6,7 +6,7 @@ import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { printJobLogs } from '../../output/job-logs.ts';
+import { jobLogFlags, printJobLogs } from '../../output/job-logs.ts';
 
 /** The `serai job logs` command. */
 export const command: Command = {
@@ -22,13 +22,7 @@ follows the logs, including those of new allocations.`,
     stdout: { kind: 'bool', help: 'Only standard output.' },
     stderr: { kind: 'bool', help: 'Only standard error.' },
     running: { kind: 'bool', help: 'Only running allocations.' },
-    bytes: {
-      kind: 'int',
-      hint: 'number',
-      default: 20_000,
-      help: 'Number of bytes to read from the end of each log.',
-    },
-    json: { kind: 'bool', help: 'Print one JSON object per line.' },
+    ...jobLogFlags,
   },
   usesApi: true,
   run: async (context, flags, args) => {

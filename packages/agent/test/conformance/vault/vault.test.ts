@@ -7,7 +7,7 @@ import { VaultProgram } from '../../e2e/stage/vault-program.ts';
 import { vaultSuite } from './vault-suite.ts';
 
 const program = peerProgram('vault');
-if (program === undefined) test('Vault is not installed here', { skip: true });
+if (program === undefined) test('Vault', { skip: 'Vault is not installed' });
 else
   vaultSuite('Vault', async (scope) => {
     const vault = await VaultProgram.start(scope, program);

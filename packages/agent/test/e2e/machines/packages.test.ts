@@ -24,6 +24,7 @@ import { skipWithoutMachines } from './stage/machine.ts';
 
 const all = process.env['SERAI_ALL_PACKAGES'] === '1';
 const skip = skipWithoutMachines() || (spawnSync('dpkg-deb', ['--version']).error ? 'needs dpkg-deb' : false);
+const skipUnlessAll = skip || (!all && 'needs all package formats: set SERAI_ALL_PACKAGES=1');
 const directory = mkdtempSync(join(tmpdir(), 'serai-packages-'));
 const made = join(directory, 'made');
 const debian = join(directory, 'debian');
@@ -123,7 +124,9 @@ test('the Debian package: installed, a job, an upgrade that leaves its task alon
   assert.equal(clean.ok(`${pidOfTask}; ls /usr/lib/serai /usr/bin/serai 2>/dev/null || true`), '');
 });
 
-test('the steps of installing.md keep the same secured cluster', { skip: skip || all }, async (t) => {
+test('the steps of installing.md keep the same secured cluster', {
+  skip: skip || (all && 'runs only without SERAI_ALL_PACKAGES'),
+}, async (t) => {
   const clean = await machine(t, '/');
   clean.copy(file(/\.deb$/));
   clean.copy(join(import.meta.dirname, 'stage/systemctl.sh'));
@@ -188,7 +191,7 @@ test('a machine that can not run the Node that is brought along says so, and wha
   return undefined;
 });
 
-test('the same sources give the same bytes; sums and parts are listed', { skip: skip || !all }, () => {
+test('the same sources give the same bytes; sums and parts are listed', { skip: skipUnlessAll }, () => {
   const again = join(directory, 'again');
   makePackages('archive,deb,rpm,image', again);
   assert.equal(
@@ -200,14 +203,14 @@ test('the same sources give the same bytes; sums and parts are listed', { skip: 
   assert.ok(packages.length > 30 && packages.every((part: object) => 'licenseDeclared' in part));
 });
 
-test('the rpm package installs and runs', { skip: skip || !all }, async (t) => {
+test('the rpm package installs and runs', { skip: skipUnlessAll }, async (t) => {
   const clean = await machine(t, debian);
   clean.outside(['rpm', '--root=/mnt/root', '--nodeps', '--install', file(/\.rpm$/)]);
   assert.match(clean.ok('serai version && id serai'), /rpm package/);
   runsJob(clean, 'serai');
 });
 
-test('the image is a root directory that runs a server', { skip: skip || !all }, async (t) => {
+test('the image is a root directory that runs a server', { skip: skipUnlessAll }, async (t) => {
   const [image, lower] = [join(directory, 'image'), join(directory, 'image-root')];
   for (const folder of [image, lower]) mkdirSync(folder);
   execFileSync('tar', ['xf', file(/-image-.*\.tar$/), '-C', image]);

@@ -131,11 +131,13 @@ export interface HeldPorts {
   heldPorts?(address: string): readonly { readonly Port: number; readonly Namespace: string }[];
 }
 
+const noPorts: readonly number[] = [];
+
 /** Returns the ports of an address that are held for namespaces other than this one. */
-export function portsWithheldFrom(namespace: string, address: string, state: HeldPorts): number[] {
-  return (state.heldPorts?.(address) ?? []).flatMap((held) =>
-    held.Namespace === namespace ? [] : held.Port,
-  );
+export function portsWithheldFrom(namespace: string, address: string, state: HeldPorts): readonly number[] {
+  const held = state.heldPorts?.(address);
+  if (!held?.length) return noPorts;
+  return held.filter(({ Namespace }) => Namespace !== namespace).map(({ Port }) => Port);
 }
 
 /** Calls `visit` for every host port of an allocation, with its address and label. */

@@ -4,7 +4,7 @@
 import type { Allocation } from '@serai/api';
 import { allocResourcesTotal, isClientTerminal } from '#model';
 import { addressesOf, coresOf, type Fleet, portsOf } from '../fleet/fleet.ts';
-import { forEachPort, type PortUse, portUseOf } from '../fleet/port-use.ts';
+import { forEachPort, type HostAddresses, type PortUse, portUseOf } from '../fleet/port-use.ts';
 
 /**
  * A listener that is notified whenever the scheduler's plan under construction adds an allocation to a node or removes
@@ -108,8 +108,7 @@ export class Proposal {
     if (!node) return undefined;
     const changes = this.#changes.get(row);
     const addresses = addressesOf(node);
-    const withheld = [...addresses.values()].map((address) => [address, this.#withheld(address)] as const);
-    if (!changes && withheld.every(([, ports]) => ports.length === 0)) return portsOf(node);
+    if (!changes && !this.#withholdsAny(addresses)) return portsOf(node);
     let use: PortUse;
     if (changes?.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.active, changes));
     else {
@@ -117,7 +116,8 @@ export class Proposal {
       for (const alloc of changes?.placed ?? [])
         forEachPort(alloc, addresses, (address, port) => use.take(address, port));
     }
-    for (const [address, ports] of withheld) for (const port of ports) use.take(address, port);
+    for (const address of addresses.values())
+      for (const port of this.#withheld(address)) use.take(address, port);
     this.#ports.set(row, use);
     return use;
   }
@@ -132,6 +132,11 @@ export class Proposal {
       : coresOf(node);
     const taken = new Set([...held, ...(node.node.ReservedResources?.Cpu.ReservedCpuCores ?? [])]);
     return (node.node.NodeResources?.Cpu.ReservableCpuCores ?? []).filter((core) => !taken.has(core));
+  }
+
+  #withholdsAny(addresses: HostAddresses): boolean {
+    for (const address of addresses.values()) if (this.#withheld(address).length > 0) return true;
+    return false;
   }
 
   #changesOf(row: number): RowChanges {

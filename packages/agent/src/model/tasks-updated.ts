@@ -36,14 +36,14 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   if ((a.Consul?.Namespace ?? '') !== (b.Consul?.Namespace ?? '')) return 'consul namespace';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
   if (!equalObjects(a.MaxRunDuration, b.MaxRunDuration)) return 'max run duration';
-  // In place, all instances would be out of traffic at once until the new checks pass, which may be never.
+  // In place, all instances would leave the catalog at once until the new checks pass, which may be never.
   if (groupSurge(b) > 0 && !equalObjects(healthOf(a), healthOf(b))) return 'service names or checks';
   return undefined;
 }
 
-function healthOf(group: TaskGroup): readonly Pick<Service, 'Name' | 'Checks'>[] {
+function healthOf(group: TaskGroup): readonly Pick<Service, 'Name' | 'PortLabel' | 'Checks'>[] {
   const services = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
-  return services.map(({ Name, Checks }) => ({ Name, Checks: Checks ?? [] }));
+  return services.map(({ Name, PortLabel, Checks }) => ({ Name, PortLabel, Checks: Checks ?? [] }));
 }
 
 /** Reports a change in affinities or spreads at any level, which requires selecting nodes again. */

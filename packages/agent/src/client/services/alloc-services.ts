@@ -15,6 +15,7 @@ import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
 import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
+import { type HandedOverService, withAllChecks, withCheckHandover } from './check-handover.ts';
 import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
@@ -117,6 +118,8 @@ export class AllocServices {
   #firstChecks: ReadonlySet<string> = new Set();
   #planned: readonly PlannedService[] = [];
   #ready: readonly PlannedService[] = [];
+  /** The ready services as they are registered. */
+  #registered: readonly HandedOverService[] = [];
   /** Whether the allocation is stopping, so that nothing is registered. */
   #withdrawn = false;
   #ended = false;
@@ -180,24 +183,27 @@ export class AllocServices {
             obstacle === undefined && isServiceReady({ tasks, task, stopping: this.#stopping, isRestarting }),
         );
     this.#ready = ready;
-    this.#runChecks(ready);
-    this.#offer(ready);
+    this.#handOver(ready);
+    this.#runChecks(this.#registered.map(withAllChecks));
+    this.#offer(this.#registered);
   }
 
   /** Deregisters all services, and waits briefly for the servers to confirm. */
   async withdraw(signal: AbortSignal): Promise<void> {
+    const before = this.#registered;
     this.#withdrawn = true;
     this.evaluate();
-    await this.#untilRemoved(signal);
+    await this.#untilRemoved(before, signal);
   }
 
   /** Deregisters the services of a task that is about to stop or restart, and waits briefly for confirmation. */
   async withdrawTask(name: string, signal: AbortSignal): Promise<void> {
     const concerned = this.#planned.some(({ task }) => task === name || task === undefined);
     if (this.#withdrawn || !concerned) return;
+    const before = this.#registered;
     this.#stopping.add(name);
     this.evaluate();
-    await this.#untilRemoved(signal);
+    await this.#untilRemoved(before, signal);
   }
 
   /** Stops the checks but keeps the registrations, since the tasks may outlive this client. */
@@ -233,7 +239,24 @@ export class AllocServices {
       .map(({ id }) => this.#checks.get(id)?.health ?? waiting);
   }
 
-  #offer(ready: readonly PlannedService[]): void {
+  #handOver(ready: readonly PlannedService[]): void {
+    const before = this.#registered;
+    this.#registered = withCheckHandover(ready, before, (id) => this.#checks.get(id)?.status === 'passing');
+    for (const { successor, task, registration } of this.#registered)
+      if (successor && !before.some((each) => each.successor && each.registration.ID === registration.ID))
+        this.#served.emitEvent(
+          task,
+          `Service "${registration.ServiceName}" keeps its previous checks until the new ones pass`,
+        );
+  }
+
+  /** Whether a check is new, and its service still relies on its previous checks. */
+  #isOnTrial(id: string): boolean {
+    const isIn = (service: PlannedService | undefined) => service?.checks.some((check) => check.id === id);
+    return this.#registered.some((each) => isIn(each.successor) && !isIn(each));
+  }
+
+  #offer(ready: readonly HandedOverService[]): void {
     if (!this.#offered && ready.length === 0) return;
     this.#offered = true;
     const { ID } = this.#served.alloc();
@@ -245,10 +268,8 @@ export class AllocServices {
         withMeshRegistrations(this.#withChecks(each), each.service, this.#served.alloc()),
       ),
     );
-    consul?.set(
-      ID,
-      ready.filter((service) => this.#isConsuls(service)),
-      (task, message) => this.#served.emitEvent(task, message),
+    consul?.set(ID, ready.filter((service) => this.#isConsuls(service)).map(withAllChecks), (task, message) =>
+      this.#served.emitEvent(task, message),
     );
   }
 
@@ -325,7 +346,7 @@ export class AllocServices {
         runScript,
         isRecovering,
         taskStartedMs: startedMs,
-        restart,
+        restart: (task, reason) => void (this.#isOnTrial(id) || restart(task, reason)),
         onResult: () => this.#onCheckResult(),
         ...this.#askConsul(check, service),
       });
@@ -368,7 +389,7 @@ export class AllocServices {
     return isAllocRestarting(alloc) || groupSurge(findTaskGroup(alloc.Job, alloc.TaskGroup)) > 0;
   }
 
-  async #untilRemoved(signal: AbortSignal): Promise<void> {
+  async #untilRemoved(before: readonly HandedOverService[], signal: AbortSignal): Promise<void> {
     if (!this.#offered) return;
     const { registry, clock } = this.#deps;
     const { ID } = this.#served.alloc();
@@ -380,7 +401,9 @@ export class AllocServices {
         Promise.all([registry.sync.untilRemoved(ID, either), registry.consul?.untilRemoved(ID, either)]),
         clock.sleep(isGraceful ? maxGracefulWithdrawMs : maxWithdrawMs, either),
       ]);
-      const leaving = this.#planned.filter((service) => !this.#ready.includes(service));
+      const leaving = [...this.#planned, ...before.filter(({ successor }) => successor)].filter(
+        (each: HandedOverService) => !this.#ready.includes(each.successor ?? each),
+      );
       // The ingress reaches a mesh service at its sidecar's port.
       const alloc = this.#served.alloc();
       await registry.drain?.(

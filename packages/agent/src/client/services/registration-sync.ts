@@ -45,6 +45,8 @@ export interface RegistrationSyncDependencies {
 interface Removal {
   readonly namespace: string;
   readonly allocId: string;
+  /** The IDs of the services that were added in the same change. */
+  readonly replacedBy: readonly string[];
 }
 
 /** Keeps this node's service registrations in sync with the servers. */
@@ -85,10 +87,11 @@ export class RegistrationSync {
   /** Replaces an allocation's desired services, deregistering those that are gone. */
   set(allocId: string, registrations: readonly ServiceRegistration[]): void {
     const ids = new Set(registrations.map((registration) => registration.ID));
+    const replacedBy = [...ids].filter((id) => !this.#wanted.has(id));
     for (const known of [...this.#wanted.values()]) {
       if (known.AllocID !== allocId || ids.has(known.ID)) continue;
       this.#wanted.delete(known.ID);
-      this.#removals.set(known.ID, { namespace: known.Namespace, allocId });
+      this.#removals.set(known.ID, { namespace: known.Namespace, allocId, replacedBy });
     }
     for (const registration of registrations) {
       this.#wanted.set(registration.ID, registration);
@@ -179,14 +182,26 @@ export class RegistrationSync {
       .filter(({ service, text }) => this.#settled.get(service.ID) !== text);
   }
 
-  /** Sends removals first, since a stopping task may be waiting for them. */
+  /**
+   * Sends removals first, since a stopping task may be waiting for them. Only a renamed service is registered under its
+   * new ID before the old one is removed, so that it is never absent.
+   */
   async #flush(signal: AbortSignal): Promise<void> {
+    await this.#sendRemovals(signal);
+    await this.#sendNews(signal);
+  }
+
+  async #sendRemovals(signal: AbortSignal): Promise<void> {
     for (const [id, removal] of [...this.#removals]) {
+      if (removal.replacedBy.some((next) => this.#wanted.has(next) && !this.#settled.has(next))) continue;
       await this.#remove(id, removal, signal);
       this.#settled.delete(id);
       if (this.#removals.get(id) === removal) this.#removals.delete(id);
       this.#progress.notify();
     }
+  }
+
+  async #sendNews(signal: AbortSignal): Promise<void> {
     const round = this.#round;
     const batch = firstCall(this.#news());
     if (batch.length === 0) return;

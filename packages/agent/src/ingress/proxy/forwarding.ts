@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Forwards one request from a client of the ingress to a backend, and the response back.
 
-import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { type ClientHttp2Session, type ClientHttp2Stream, constants } from 'node:http2';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError } from '#base';
@@ -18,6 +18,13 @@ const streamIdleTimeoutMs = 3_600_000;
 const slowReaderTimeoutMs = 60_000;
 
 const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
+
+/** Browsers read one challenge per `WWW-Authenticate` line, so those lines are not joined. */
+function responseHeaders(response: IncomingMessage): IncomingHttpHeaders {
+  const name: string = 'www-authenticate';
+  const { headers } = response;
+  return headers[name] === undefined ? headers : { ...headers, [name]: response.headersDistinct[name] };
+}
 
 /**
  * Pipes two connections into each other, so that the ingress relays raw bytes between a client and a backend. Each
@@ -181,7 +188,7 @@ export class Forwarding {
       });
       const status = response.statusCode ?? 0;
       const isComplete = method === 'HEAD' || status === 204 || status === 304;
-      if (this.#sendHead(status, response.headers, isComplete)) {
+      if (this.#sendHead(status, responseHeaders(response), isComplete)) {
         this.#sendBody(response, isComplete, () =>
           response.rawTrailers.length > 0 ? response.trailers : undefined,
         );

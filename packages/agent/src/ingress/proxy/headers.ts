@@ -39,7 +39,9 @@ export function endToEndHeaders(headers: IncomingHttpHeaders, drop?: RegExp): Ou
   const copy: OutgoingHttpHeaders = {};
   for (const name of Object.keys(headers)) {
     if (name[0] === ':' || name === '__proto__' || hopByHop.has(name) || drop?.test(name)) continue;
-    if (name !== 'content-length' && !named?.includes(name)) copy[name] = headers[name];
+    if (name === 'content-length' || named?.includes(name)) continue;
+    // Node joins repeated headers with commas, which gRPC libraries reject in base64 metadata.
+    copy[name] = name.endsWith('-bin') ? String(headers[name]).split(', ') : headers[name];
   }
   // Without its length, a body could be read as a second request. It comes last, because Node re-encodes a
   // `Content-Disposition` that follows it.
@@ -96,7 +98,7 @@ export function forwardedOrigin(
 /** Some proxies append a port. An entry without an address is in no network, so that it doesn't get the proxy's access. */
 function addressOfHop(hop: string): string {
   const host = splitHostPort(hop)?.host ?? '';
-  return parseIp(host) ? host : 'unknown';
+  return parseIp(host) ? host.replace(/^::ffff:(?=\d+\.)/i, '') : 'unknown';
 }
 
 /** Returns the key under which the ingress limits a client: its IPv4 address, or its IPv6 /64 network. */

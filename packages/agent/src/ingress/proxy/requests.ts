@@ -49,16 +49,19 @@ export function decideRequest(
   const route = rules.routes.find(host, path);
   if (!route) return { response: { status: 404, text: `no service is published at this path of ${host}` } };
   const { Policy, RedirectTo, Path } = route.spec;
-  const needsTls = !origin.isSecure && Policy.TLS !== 'off';
+  const guards = rules.routes.guardsOf(route, path);
+  const needsTls = !origin.isSecure && guards.some(({ spec }) => spec.Policy.TLS !== 'off');
   if (needsTls || RedirectTo !== '') {
     const newPort = !needsTls ? port : rules.httpsPort === 443 ? '' : `:${rules.httpsPort}`;
     const location = `${needsTls || origin.isSecure ? 'https' : 'http'}://${RedirectTo || host}${newPort}${target}`;
     return { route, response: { status: 308, text: location, headers: { location } } };
   }
-  const response = route.refusal(origin.address, headers.authorization) ?? bodyRefusal(exchange, route);
-  if (response) return { route, response };
+  for (const guard of guards) {
+    const response = guard.refusal(origin.address, headers.authorization) ?? bodyRefusal(exchange, guard);
+    if (response) return { route, response };
+  }
   const sent = backendHeaders(headers, authority, origin);
-  if (Policy.BasicAuth?.length) delete sent['authorization'];
+  if (guards.some(({ spec }) => spec.Policy.BasicAuth?.length)) delete sent['authorization'];
   if (!Policy.StripPath || Path === '/') return { route, path: target, headers: sent };
   if (!target.startsWith(Path) || !/^([/?]|$)/.test(target.slice(Path.length)))
     return { route, response: { status: 400, text: `the path must start with exactly ${Path}` } };

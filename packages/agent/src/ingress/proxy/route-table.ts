@@ -44,6 +44,12 @@ export class Route {
     });
   }
 
+  /** Whether the route turns some clients away. */
+  get isGuarded(): boolean {
+    const { Allow, BasicAuth, RateLimit } = this.#spec.Policy;
+    return Boolean(Allow?.length || BasicAuth?.length || RateLimit > 0);
+  }
+
   /** Returns the response with which a client is turned away, or undefined if it may pass. */
   refusal(address: string, authorization: string | undefined): LocalResponse | undefined {
     const { Allow, RateLimit, BasicAuth } = this.#spec.Policy;
@@ -109,6 +115,18 @@ export function matchedPath(target: string): string | undefined {
     : `/${segments.join('/')}`;
 }
 
+/** Folds a path's letter case as loosely as any backend does, for which `ſ`, `ı` and the Kelvin sign may be ASCII letters. */
+function foldCase(path: string): string {
+  if (!/[\x80-\xff]/.test(path)) return path.toLowerCase();
+  return Buffer.from(path, 'latin1').toString().replaceAll('İ', 'i').toUpperCase().toLowerCase();
+}
+
+/** Whether a backend may read a case-folded path as one under a prefix. Some ignore an extension or trailing spaces. */
+function resembles(folded: string, prefix: string): boolean {
+  const next = folded[prefix.length] ?? '/';
+  return folded.startsWith(prefix.toLowerCase()) && (next === '/' || next === '.' || next <= ' ');
+}
+
 /** The routes of the ingress process, by host and path prefix. */
 export class RouteTable {
   readonly #clock: Clock;
@@ -138,5 +156,21 @@ export class RouteTable {
     return (this.#hosts.get(host) ?? this.#hosts.get(wildcardOfHost(host)))?.find(
       ({ spec: { Path } }) => Path === '/' || (path.startsWith(Path) && (path[Path.length] ?? '/') === '/'),
     );
+  }
+
+  /**
+   * Returns the routes whose access rules apply to a request for a path on `route`: that route, and each guarded one with
+   * a longer prefix that the backend may take the path for, such as `/admin` for `/Admin` or `/admin.json`.
+   */
+  guardsOf(route: Route, path: string): Route[] {
+    const guards = [route];
+    let folded: string | undefined;
+    for (const other of this.#hosts.get(route.spec.Host) ?? []) {
+      if (other.spec.Path.length <= route.spec.Path.length) break;
+      if (!other.isGuarded) continue;
+      folded ??= foldCase(path);
+      if (resembles(folded, other.spec.Path)) guards.push(other);
+    }
+    return guards;
   }
 }

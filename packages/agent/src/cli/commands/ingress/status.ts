@@ -69,7 +69,11 @@ function formatStatus(status: IngressStatus, withBackends: boolean): string {
   );
   const problems = [...problemsOf(status)];
   return [
-    ...(all.length === 0 ? ['No routes. Publish a service with the tag "ingress.host=<name>".'] : []),
+    ...(all.length === 0
+      ? [
+          `No routes. Publish a service with the tag "ingress.host=<name>", or pass -namespace='*' for all namespaces.`,
+        ]
+      : []),
     ...table(
       'Routes',
       ['Address', 'Namespace', 'Job', 'Service', 'Backends'],

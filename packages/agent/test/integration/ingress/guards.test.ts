@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import { routesOf, serve, TestIngress } from './proxy-fixture.ts';
+
+test('a guard covers every spelling that a backend may take for its path', async (t) => {
+  const web = [await serve(t, ({ headers }, response) => response.end(headers.authorization ?? 'none'))];
+  const hash = createHash('sha256').update('secret').digest('hex');
+  const ingress = await TestIngress.start(t, [
+    ...routesOf('host=shop.test tls=off', web),
+    ...routesOf(`host=shop.test path=/admin basic_auth=ann:${hash}`, web),
+    ...routesOf('host=shop.test path=/admin/api allow=127.0.0.1', web),
+    ...routesOf('host=shop.test path=/admin/help,/admin.css', web),
+    ...routesOf('host=shop.test path=/Tasks allow=10.0.0.1', web),
+  ]);
+  const expected = {
+    200: ['/', '/administrator', '/Admin-guide', '/admin/help', '/admin.css', '/admin/api'],
+    401: [
+      '/Admin',
+      '/ADMIN/x',
+      '/%41dmin',
+      '/admin.json',
+      '/admin%20',
+      '/admin%00',
+      '/adm%C4%B1n',
+      '/admin/API',
+    ],
+    403: ['/Tasks', '/tasks', '/ta%C5%BF%E2%84%AAs/1'],
+  };
+  for (const [status, paths] of Object.entries(expected))
+    for (const path of paths) assert.equal(String((await ingress.get(path)).status), status, path);
+  assert.equal((await ingress.get('/Admin', { authorization: `Basic ${btoa('ann:secret')}` })).body, 'none');
+  assert.match(await ingress.raw('http', ['GET /Admin HTTP/1.1', 'Host: shop.test']), /^HTTP\/1.1 308/);
+});

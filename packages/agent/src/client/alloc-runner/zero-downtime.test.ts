@@ -76,3 +76,18 @@ test('a stop that has begun is finished even if a snapshot restore takes it back
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'complete');
 });
+
+test('pre_stop does not run again when the agent restarts while it runs', async (t) => {
+  const bench = await ClientHarness.create(t);
+  const alloc = fakeAlloc([
+    fakeTask('web', { PreStop: { Command: 'drain', Args: [], Timeout: 20 * second } }),
+  ]);
+  bench.server.put(alloc);
+  await bench.untilStatus(alloc.ID, 'running');
+  const task = bench.tasks.of('web');
+  bench.server.stop(alloc.ID);
+  await bench.until(() => task.execs.length === 1);
+  await bench.restart();
+  await bench.untilStatus(alloc.ID, 'complete');
+  assert.equal(task.execs.length, 1);
+});

@@ -2,7 +2,7 @@
 // Stops a task's process: deregisters its services, waits for in-flight callers, runs its `pre_stop` command, then has
 // the driver stop it.
 
-import { type Allocation, formatDuration, type Task } from '@serai/api';
+import { type Allocation, formatDuration, type Task, type TaskState } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import type { ExecSession } from '#drivers';
 import { isAllocRestarting } from '#model';
@@ -26,6 +26,12 @@ export interface TaskStopDependencies {
   readonly exec: (command: readonly string[]) => Promise<ExecSession>;
   readonly machine: TaskStateMachine;
   readonly requests: TaskRequests;
+}
+
+/** Whether the current process's `pre_stop` command was started already, by an agent that has since restarted. */
+function hasBegunPreStop({ Events }: TaskState): boolean {
+  const last = Events?.findLast(({ Type, Details }) => Type === 'Started' || Details?.['pre_stop_once']);
+  return last !== undefined && last.Type !== 'Started';
 }
 
 /** The shutdown sequence of a task's process. */
@@ -86,22 +92,31 @@ export class TaskStop {
         await clock.sleep(delayMs, cut).catch(() => {});
       }
     }
-    if (task?.PreStop && !requests.detached && process.attached) await this.#preStop(task.PreStop);
+    if (task?.PreStop && !requests.detached && process.attached)
+      await this.#preStop(task.PreStop, kill !== undefined || isRolling);
     if (requests.detached || !process.attached) return;
     const parameters = stopParameters(task, maxKillTimeoutMs);
     if (kill) machine.publish(taskEvents.killing(parameters.timeoutMs));
     await process.stop(parameters);
   }
 
-  /** Runs the `pre_stop` command. A failure does not prevent the stop. The output is discarded, since it may contain secrets. */
-  async #preStop({ Command, Args, Timeout }: NonNullable<Task['PreStop']>): Promise<void> {
+  /**
+   * Runs the `pre_stop` command. A failure does not prevent the stop. The output is discarded, since it may contain secrets.
+   * @param isResumable whether a restarted agent would continue this stop, and must then not repeat the command
+   */
+  async #preStop(
+    { Command, Args, Timeout }: NonNullable<Task['PreStop']>,
+    isResumable: boolean,
+  ): Promise<void> {
     const { clock, machine, requests, exec, maxKillTimeoutMs } = this.#deps;
+    if (hasBegunPreStop(machine.state)) return;
+    machine.add(taskEvents.runningPreStop(Command, isResumable));
+    await machine.changed({ urgent: true });
     const timeoutMs = Math.min(Timeout / 1e6, maxKillTimeoutMs);
     const late = new AbortController();
     const timer = clock.after(timeoutMs, () => late.abort());
     const fail = (problem: string): void =>
       machine.publish(taskEvents.hookFailed('pre_stop', `command ${JSON.stringify(Command)} ${problem}`));
-    machine.publish(taskEvents.hookMessage(`Running pre_stop command ${JSON.stringify(Command)}`));
     try {
       const session = await exec([Command, ...(Args ?? [])]);
       const { exitCode } = await scriptResult(session, AbortSignal.any([late.signal, requests.detachSignal]));

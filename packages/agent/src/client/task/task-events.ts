@@ -155,6 +155,11 @@ export const taskEvents = {
     }),
   hookMessage: (message: string) =>
     draft('Task hook message', message, { Message: message, Details: { message } }),
+  runningPreStop: (command: string, once: boolean) => {
+    const message = `Running pre_stop command ${JSON.stringify(command)}`;
+    const Details = { message, ...(once && { pre_stop_once: 'true' }) };
+    return draft('Task hook message', message, { Message: message, Details });
+  },
   hookFailed: (hook: string, error: string) =>
     draft('Task hook failed', `${hook}: ${error}`, { Details: { [hook]: error } }),
   failedRestoring: (error: string) =>

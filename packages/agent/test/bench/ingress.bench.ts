@@ -36,7 +36,7 @@ import {
   routesOf,
 } from '../integration/ingress/proxy-fixture.ts';
 
-const requests = 15_000;
+const [warmUpSeconds, rounds, roundSeconds] = [8, 3, 2];
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
 const [backendPort = 0, seraiPort = 0, caddyPort = 0] = await freePorts(3);
 const body = Buffer.alloc(1_024, 'x');
@@ -49,22 +49,45 @@ function cpuUs(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * 10_000;
 }
 
-async function load(port: number, count: number, protocol: readonly string[]): Promise<void> {
-  const args = [`-n${count}`, '-c16', ...protocol, `--connect-to=127.0.0.1:${port}`, 'https://shop.test/'];
-  const { stdout } = await promisify(execFile)('h2load', args);
-  if (!stdout.includes(`${count} 2xx`)) throw new Error(stdout);
+/** Sends requests for some seconds, and returns how many were answered. */
+async function load(port: number, seconds: number, protocol: readonly string[]): Promise<number> {
+  const args = [`-D${seconds}`, '-c16', ...protocol, `--connect-to=127.0.0.1:${port}`, 'https://shop.test/'];
+  const { stdout } = await promisify(execFile)('h2load', args, { timeout: (seconds + 10) * 1_000 });
+  const answered = Number(/(\d+) 2xx, 0 3xx, 0 4xx, 0 5xx/.exec(stdout)?.[1]);
+  if (!answered) throw new Error(stdout);
+  return answered;
 }
 
-async function measure(proxy: string, port: number, pid: number): Promise<void> {
+interface Proxy {
+  readonly port: number;
+  readonly pid: number;
+}
+
+/** The proxies take turns, so that other load on the machine affects both. The first round warms them up. */
+async function compare(proxies: readonly Proxy[]): Promise<void> {
   for (const [protocol, flags] of Object.entries({ 'HTTP/1.1': ['--h1'], 'HTTP/2': [] })) {
-    await load(port, requests / 2, flags);
-    const before = cpuUs(pid);
-    await load(port, requests, flags);
-    print({ proxy, protocol, cpuUsPerRequest: Math.round((cpuUs(pid) - before) / requests) });
+    const totals = proxies.map((proxy) => ({ ...proxy, us: 0, requests: 0 }));
+    for (const [i, { port }] of proxies.entries()) await load(port, i === 0 ? warmUpSeconds : 1, flags);
+    for (let round = 0; round < rounds; round++)
+      for (const total of totals) {
+        const before = cpuUs(total.pid);
+        total.requests += await load(total.port, roundSeconds, flags);
+        total.us += cpuUs(total.pid) - before;
+      }
+    const [seraiUs = 0, caddyUs = 0] = totals.map(({ us, requests }) => Math.round(us / requests));
+    const percentOfCaddy = Math.round((100 * caddyUs) / seraiUs);
+    print({
+      protocol,
+      requests: totals[0]?.requests,
+      seraiUs,
+      caddyUs,
+      percentOfCaddy,
+      target: 'at least 60',
+    });
   }
 }
 
-async function measureCaddy(): Promise<void> {
+async function compareWithCaddy(own: Proxy): Promise<void> {
   const { CertificatePEM, KeyPEM } = must(keyPairs[0], 'certificate');
   const [pem, config] = [join(directory, 'shop.pem'), join(directory, 'Caddyfile')];
   writeFileSync(pem, CertificatePEM + KeyPEM);
@@ -76,12 +99,12 @@ async function measureCaddy(): Promise<void> {
   });
   try {
     await until(() =>
-      load(caddyPort, 16, []).then(
+      load(caddyPort, 0.2, []).then(
         () => true,
         () => false,
       ),
     );
-    await measure('Caddy', caddyPort, caddy.pid ?? 0);
+    await compare([own, { port: caddyPort, pid: caddy.pid ?? 0 }]);
   } finally {
     caddy.kill();
     await once(caddy, 'exit');
@@ -127,11 +150,15 @@ async function measureRouteChange(): Promise<void> {
       return serai.applied();
     },
   };
+  let totalMs = 0;
   for (const [step, run] of Object.entries(steps)) {
     const startMs = performance.now();
     for (let i = 0; i < 10; i++) await run();
-    print({ step, hosts: View.Routes?.length, ms: Math.round((performance.now() - startMs) / 10) });
+    const ms = Math.round((performance.now() - startMs) / 10);
+    totalMs += ms;
+    print({ step, ms });
   }
+  print({ step: 'a route change', hosts: View.Routes?.length, ms: totalMs, target: 'at most 1000' });
   await cluster.stop();
 }
 
@@ -140,8 +167,7 @@ const serai = keptIngress(join(directory, 'ingress'));
 try {
   serai.set(httpsSetup(seraiPort, routesOf('host=shop.test', [backendAt(backendPort)])));
   await serai.applied();
-  if (has('h2load')) await measure('Serai', seraiPort, serai.pid ?? 0);
-  if (has('h2load') && has('caddy')) await measureCaddy();
+  if (has('h2load') && has('caddy')) await compareWithCaddy({ port: seraiPort, pid: serai.pid ?? 0 });
   else console.log('the comparison needs h2load (Debian: nghttp2-client) and caddy');
   await measureRouteChange();
 } finally {

@@ -187,9 +187,15 @@ test('no request to a single instance fails through a drain, an update and a rot
   await tenant('var', 'put', '-force', 'nomad/jobs/web', 'password=two');
   await untilOnly('v2 two server');
   await eventually(
-    'all old instances have stopped',
+    'the instance with the old secret is stopping',
     waitTimeoutMs,
     () => read(server, 'web/local/stopped').length === 2 || undefined,
+  );
+  assert.match(await tenant('job', 'restart', '-yes', 'web'), /was replaced by a healthy allocation/);
+  await eventually(
+    'all old instances have stopped',
+    waitTimeoutMs,
+    () => read(server, 'web/local/stopped').length === 3 || undefined,
   );
   assert.deepEqual(
     new Set(responses().slice(start)).difference(
@@ -198,7 +204,10 @@ test('no request to a single instance fails through a drain, an update and a rot
     new Set(),
   );
 
-  assert.match(await tenant('job', 'restart', '-on-error=fail', 'web'), /Allocation "\w+" is healthy/);
+  assert.match(
+    await tenant('job', 'restart', '-on-error=fail', '-reschedule=false', 'web'),
+    /Allocation "\w+" is healthy/,
+  );
   const denied = await server.serai(
     ['operator', 'api', '-X', 'POST', '/v1/job/web/restart?namespace=other'],
     { NOMAD_TOKEN },

@@ -12,6 +12,8 @@ export interface RestartOptions {
   readonly allTasks: boolean;
   /** Whether to replace the allocations instead of restarting their tasks in place. */
   readonly reschedule: boolean;
+  /** Whether to replace the allocations of groups with `update.surge`, because no flag asks for a restart in place. */
+  readonly prefersSurge: boolean;
   readonly noShutdownDelay: boolean;
   readonly batch: BatchSize;
   /** Milliseconds between batches, or 'ask' to prompt before each. */
@@ -93,6 +95,7 @@ export function parseRestartOptions(flags: Flags, { ask }: Pick<CommandContext, 
     tasks,
     allTasks,
     reschedule,
+    prefersSurge: !flags.has('reschedule') && !allTasks && tasks.length === 0,
     noShutdownDelay: flags.bool('no-shutdown-delay'),
     batch: parseBatchSize(flags.text('batch-size')),
     waitMs,

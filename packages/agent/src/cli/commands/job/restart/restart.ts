@@ -7,6 +7,7 @@ import { exactArgs, verboseFlag } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { findJob, jobTarget } from '../../../connection/find.ts';
 import { parseRestartOptions, restartFlags } from './options.ts';
+import { outageWarnings } from './outage.ts';
 import { JobRestarter } from './restarter.ts';
 import { checkRestartTargets, selectAllocsToRestart } from './selection.ts';
 
@@ -15,9 +16,10 @@ export const command: Command = {
   usage: 'job restart [options] <job>',
   help: `
 Restarts the allocations of a job in batches. By default, running tasks restart in place. With -reschedule, the
-allocations are stopped and the scheduler replaces them, possibly on other nodes; in a group with update.surge, the
-replacement starts first. In service and system jobs, each batch must be healthy again before the next begins, as the
-group's update block defines health. An interrupt skips the remaining batches.
+allocations are stopped and the scheduler replaces them, possibly on other nodes. A group with update.surge is
+replaced by default, new allocation first; -task, -all-tasks or -reschedule=false restarts it in place. In service and
+system jobs, each batch must be healthy again before the next begins, as the group's update block defines health. An
+interrupt skips the remaining batches.
 
 Exits with 0 if all allocations were restarted, and 1 if one failed or the restart was aborted.`,
   flags: { ...verboseFlag, ...restartFlags },
@@ -42,6 +44,7 @@ Exits with 0 if all allocations were restarted, and 1 if one failed or the resta
       context.ui.output('No allocations to restart');
       return 0;
     }
+    for (const warning of outageWarnings(job, chosen, options)) context.ui.warn(warning);
     return new JobRestarter(api, context, { stub, job, options }).run(chosen);
   },
 };

@@ -17,6 +17,7 @@ import { parseDurationMs } from '../../../flags.ts';
 import { Timeline } from '../../../monitor/timeline.ts';
 import { formatDuration, shortId } from '../../../output/format.ts';
 import { type RestartOptions, splitIntoBatches } from './options.ts';
+import { isReplaced } from './outage.ts';
 import { selectedTaskNames } from './selection.ts';
 
 interface Target {
@@ -162,7 +163,7 @@ export class JobRestarter {
     if (job.Type !== 'service' && job.Type !== 'system') return undefined;
     const body = {
       AllocIDs: [alloc.ID],
-      Mode: options.reschedule ? 'replace' : 'in-place',
+      Mode: isReplaced(job, alloc.TaskGroup, options) ? 'replace' : 'in-place',
       Tasks: of.names,
       AllTasks: options.allTasks,
       NoShutdownDelay: options.noShutdownDelay,
@@ -180,7 +181,7 @@ export class JobRestarter {
     }
   }
 
-  async #untilHealthy({ ID: id }: AllocListStub, restartId: string): Promise<void> {
+  async #untilHealthy({ ID: id, TaskGroup }: AllocListStub, restartId: string): Promise<void> {
     const { signal } = this.#context;
     for (;;) {
       const alloc = await this.#api.client.value(routes.allocations.get, { params: { id }, signal });
@@ -191,19 +192,20 @@ export class JobRestarter {
         throw new Error(restart.Description);
       await this.#timeline.pause();
     }
-    const state = this.#target.options.reschedule ? 'was replaced by a healthy allocation' : 'is healthy';
+    const { job, options } = this.#target;
+    const state = isReplaced(job, TaskGroup, options) ? 'was replaced by a healthy allocation' : 'is healthy';
     this.#timeline.line(`Allocation ${this.#id(id)} ${state}`);
   }
 
   #announce(alloc: AllocListStub, names: readonly string[]): void {
-    const { options } = this.#target;
+    const { job, options } = this.#target;
     const which =
       names.length > 0
         ? `tasks ${names.map((name) => JSON.stringify(name)).join(', ')}`
         : options.allTasks
           ? 'all tasks'
           : 'running tasks';
-    const action = options.reschedule ? 'Rescheduling' : `Restarting ${which} in`;
+    const action = isReplaced(job, alloc.TaskGroup, options) ? 'Rescheduling' : `Restarting ${which} in`;
     this.#timeline.line(
       `${action} allocation ${this.#id(alloc.ID)} for group ${JSON.stringify(alloc.TaskGroup)}`,
     );

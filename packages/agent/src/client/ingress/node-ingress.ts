@@ -93,6 +93,7 @@ export class NodeIngress {
   #credential: MeshCredential | undefined;
   #agentCa: string | undefined;
   #failure = '';
+  #portProblem = '';
   #revision = 0;
 
   constructor(options: Options, dependencies: NodeIngressDependencies) {
@@ -225,6 +226,9 @@ export class NodeIngress {
     const usable = ports.filter(
       ([kind, port]) => kind !== 'tcp' || ![options.httpPort, options.httpsPort].includes(port),
     );
+    this.#portProblem = clash
+      ? `tcp:${clash[1]} is not served, because the ingress uses that port for HTTP`
+      : '';
     if (clash)
       this.#deps.log.warn('not serving a TCP route on a port that the ingress uses for HTTP', {
         port: clash[1],
@@ -294,7 +298,7 @@ export class NodeIngress {
     for (; ; await clock.sleep(pauseMs, signal)) {
       await registration.untilRegistered(signal);
       const revision = this.#revision;
-      const Problem = this.#process.problem || this.#failure;
+      const Problem = this.#process.problem || this.#failure || this.#portProblem;
       let waitMs = reportIntervalMs;
       if (this.#served || Problem !== '') {
         const InUse = [

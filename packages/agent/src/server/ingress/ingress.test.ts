@@ -17,6 +17,7 @@ import {
   Ingress_Status,
   type IngressSettingsChange,
   type Job,
+  Job_Deregister,
   Job_Plan,
   Mesh_GetNodeView,
   Mesh_InitializeCA,
@@ -171,6 +172,26 @@ test("an instance's allow list holds after a newer job version has dropped it", 
   const Services = [mockRegistration(must(cluster.live('app')[0], 'alloc'), { Tags })];
   await cluster.call(ServiceRegistration_Upsert, { Services });
   assert.deepEqual((await view()).View.Routes?.[0]?.Policy.Allow, ['192.0.2.0/24']);
+});
+
+test("a stopped job's guarded path stays guarded until its last service has deregistered", async (t) => {
+  const { cluster, serves, view } = await start(t);
+  const job = jobWith('host=a.test');
+  const group = must(job.TaskGroups?.[0], 'group');
+  const admin = mockService({
+    Name: 'admin',
+    PortLabel: 'web',
+    Tags: tagsOf('host=a.test path=/admin allow=192.0.2.1'),
+  });
+  await cluster.run({ ...job, TaskGroups: [{ ...group, Services: [...(group.Services ?? []), admin] }] });
+  await serves('default a.test,default a.test');
+  const Services = [mockRegistration(must(cluster.live('app')[0], 'alloc'), { Tags: tagsOf('host=a.test') })];
+  await cluster.call(ServiceRegistration_Upsert, { Services });
+  await cluster.call(Job_Deregister, { JobID: 'app' });
+  assert.deepEqual(
+    (await view()).View.Routes?.map(({ Path, Policy }) => `${Path} ${Policy.Allow}`),
+    ['/ ', '/admin 192.0.2.1'],
+  );
 });
 
 test('the ingress may call a published mesh service until its last instance under the old name stops', async (t) => {

@@ -137,10 +137,13 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   };
   for (const job of ingressJobs(state))
     if (!job.Stop) for (const route of ingressRoutesOfJob(job)) routeOf(route);
+  const running = new Set<Job | null | undefined>();
   for (const [service, publication] of publishedInstances(state, watch)) {
     const { Namespace, ServiceName: Service, AllocID } = service;
     if ((spent.get(Namespace) ?? 0) > maxNamespaceRouteBytes) continue;
-    const JobID = state.alloc(AllocID)?.Job?.ParentID || service.JobID;
+    const job = state.alloc(AllocID)?.Job;
+    running.add(job);
+    const JobID = job?.ParentID || service.JobID;
     const backend = backendOf(state, service, { publication, watch });
     for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
       const route = routeOf(declared);
@@ -149,15 +152,24 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
       route.Backends.push(fits(Namespace, entryBytes) ? backend : { ...backend, Problem: tooLarge });
     }
   }
+  // The services of a stopped or outdated job deregister one by one. A guarded path must not fall to an open one meanwhile.
+  for (const route of [...running].flatMap(guardedRoutes))
+    if (!served.has(ingressRouteKey(route))) routeOf(route);
   return [...webUiRoutes(settings), ...routes.values()];
 }
+
+const guardedRoutes = (job: Job | null | undefined): DeclaredIngressRoute[] =>
+  (job ? ingressRoutesOfJob(job) : []).filter(
+    ({ Path, Policy }) => Path !== '/' && (Policy.Allow?.length || Policy.BasicAuth?.length),
+  );
 
 /** Keeps an instance's access restrictions in force when a newer job version, such as a canary, has dropped them. */
 function withRestrictionsOf(instance: IngressPolicy, route: IngressPolicy): IngressPolicy {
   let policy = route;
   for (const key of ['Allow', 'BasicAuth'] as const)
     if (instance[key]?.length && !policy[key]?.length) policy = { ...policy, [key]: instance[key] };
-  return policy;
+  // A password is never asked for over plain HTTP.
+  return policy.BasicAuth?.length && policy.TLS === 'off' ? { ...policy, TLS: instance.TLS } : policy;
 }
 
 function backendOf(

@@ -6,6 +6,7 @@ import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -36,7 +37,7 @@ import {
   routesOf,
 } from '../integration/ingress/proxy-fixture.ts';
 
-const [warmUpSeconds, rounds, roundSeconds] = [8, 3, 2];
+const [warmUpSeconds, rounds, roundSeconds] = [6, 3, 1.5];
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
 const [backendPort = 0, seraiPort = 0, caddyPort = 0] = await freePorts(3);
 const body = Buffer.alloc(1_024, 'x');
@@ -51,11 +52,27 @@ function cpuUs(pid: number): number {
 
 /** Sends requests for some seconds, and returns how many were answered. */
 async function load(port: number, seconds: number, protocol: readonly string[]): Promise<number> {
-  const args = [`-D${seconds}`, '-c16', ...protocol, `--connect-to=127.0.0.1:${port}`, 'https://shop.test/'];
+  const args = [
+    `-D${seconds * 1_000}ms`,
+    '-c16',
+    ...protocol,
+    `--connect-to=127.0.0.1:${port}`,
+    'https://shop.test/',
+  ];
   const { stdout } = await promisify(execFile)('h2load', args, { timeout: (seconds + 10) * 1_000 });
   const answered = Number(/(\d+) 2xx, 0 3xx, 0 4xx, 0 5xx/.exec(stdout)?.[1]);
   if (!answered) throw new Error(stdout);
   return answered;
+}
+
+function isListening(port: number): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1');
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 interface Proxy {
@@ -98,12 +115,7 @@ async function compareWithCaddy(own: Proxy): Promise<void> {
     env: { PATH: process.env['PATH'], HOME: directory },
   });
   try {
-    await until(() =>
-      load(caddyPort, 0.2, []).then(
-        () => true,
-        () => false,
-      ),
-    );
+    await until(() => isListening(caddyPort));
     await compare([own, { port: caddyPort, pid: caddy.pid ?? 0 }]);
   } finally {
     caddy.kill();

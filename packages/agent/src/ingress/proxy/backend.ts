@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The ingress's connections to one service instance.
 
-import { Agent, type ClientRequest, type OutgoingHttpHeaders, request } from 'node:http';
+import { Agent, type ClientRequest, request } from 'node:http';
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
@@ -89,7 +89,7 @@ export class Backend {
   }
 
   /** Starts an HTTP/1.1 request. It emits `socket` once it is connected, or fails with a ConnectFailure. */
-  request(method: string, path: string, headers: OutgoingHttpHeaders): ClientRequest {
+  request(method: string, path: string, headers: readonly string[]): ClientRequest {
     this.#agent ??= this.#newAgent();
     return request({
       agent: this.#agent,
@@ -136,6 +136,8 @@ export class Backend {
       maxFreeSockets: maxIdleBackendConnections,
       timeout: backendIdleTimeoutMs,
     });
+    // All connections go to one address.
+    agent.getName = () => 'backend';
     agent.createConnection = (_, done) => {
       this.connect().then(
         (socket) => done?.(null, socket),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Forwards one request from a client of the ingress to a backend, and the response back.
 
-import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { type ClientHttp2Session, type ClientHttp2Stream, constants } from 'node:http2';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError } from '#base';
@@ -16,8 +16,12 @@ export const maxBackendAttempts = 4;
 const streamIdleTimeoutMs = 3_600_000;
 /** Timeout in milliseconds for a client of the ingress to read more of a response. Then its request is aborted. */
 const slowReaderTimeoutMs = 60_000;
+/** Size in bytes up to which a response body fits into the client connection's buffer. */
+const smallBodyBytes = 16 * 1024;
 
 const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
+/** The methods whose requests need no length if they have no body. */
+const bodiless: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'DELETE', 'TRACE']);
 
 /** Browsers read one challenge per `WWW-Authenticate` line, so those lines are not joined. */
 function responseHeaders(response: IncomingMessage): IncomingHttpHeaders {
@@ -175,9 +179,16 @@ export class Forwarding {
 
   #sendHttp1(backend: Backend): void {
     const { method, authority, body, upgrade } = this.#exchange;
-    const headers: OutgoingHttpHeaders = { host: authority, ...this.#headers };
-    if (body && headers['content-length'] === undefined) headers['transfer-encoding'] = 'chunked';
-    if (upgrade) Object.assign(headers, { connection: 'upgrade', upgrade: 'websocket' });
+    // Node sends a list of headers as it is, which costs less than an object.
+    const headers = ['host', authority];
+    for (const [name, value] of Object.entries(this.#headers))
+      if (Array.isArray(value)) for (const each of value) headers.push(name, each);
+      else headers.push(name, String(value));
+    if (this.#headers['content-length'] === undefined) {
+      if (body) headers.push('transfer-encoding', 'chunked');
+      else if (!bodiless.has(method)) headers.push('content-length', '0');
+    }
+    if (upgrade) headers.push('connection', 'upgrade', 'upgrade', 'websocket');
     const request = backend.request(method, this.#path, headers);
     this.#cancel = () => request.destroy();
     request.on('error', (error) => this.#onError(backend, error, request.reusedSocket));
@@ -188,11 +199,13 @@ export class Forwarding {
       });
       const status = response.statusCode ?? 0;
       const isComplete = method === 'HEAD' || status === 204 || status === 304;
-      if (this.#sendHead(status, responseHeaders(response), isComplete)) {
+      if (!this.#sendHead(status, responseHeaders(response), isComplete)) return;
+      if (!isComplete && Number(response.headers['content-length']) <= smallBodyBytes)
+        this.#sendSmallBody(response, request);
+      else
         this.#sendBody(response, isComplete, () =>
           response.rawTrailers.length > 0 ? response.trailers : undefined,
         );
-      }
     });
     if (upgrade)
       request.on('upgrade', (response, socket, head) => {
@@ -269,6 +282,23 @@ export class Forwarding {
     this.error = '';
     this.#idleMs = 0;
     return true;
+  }
+
+  /** Ends the response together with its last chunk, which saves a write to the client. It needs no backpressure. */
+  #sendSmallBody(response: IncomingMessage, request: ClientRequest): void {
+    let left = Number(response.headers['content-length']);
+    const finish = (): void => {
+      if (request.writableEnded) this.#cancel = undefined;
+      this.#exchange.finish();
+    };
+    if (left === 0) finish();
+    response.on('data', (chunk: Buffer) => {
+      if (this.#isOver) return;
+      this.#idleMs = 0;
+      left -= chunk.length;
+      this.#exchange.output.write(chunk);
+      if (left === 0) finish();
+    });
   }
 
   /** @param ending returns the trailers, or false if the body was cut off */

@@ -5,6 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostStats, Node } from '@serai/api';
 import { KeyedSemaphore, Lifecycle, type Logger, makeDirectory, must, TaskSet } from '#base';
+import type { NativeMeshTask } from '#mesh';
 import { noDiagnostics, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
@@ -175,6 +176,10 @@ export class Client {
   /** The services of this node's allocations, for the agent's Consul API. */
   get services(): Pick<RegistrationSync, 'registrations' | 'onChange' | 'attachChecks'> {
     return this.#running.services;
+  }
+  /** Returns the running Connect native task to which this node gave a token, if any. */
+  nativeMeshTask(token: string): NativeMeshTask | undefined {
+    return this.#mesh.natives.taskOf(token);
   }
   get allocationCount(): number {
     return this.#running.allocs.size;

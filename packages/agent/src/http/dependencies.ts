@@ -19,6 +19,7 @@ import type {
 import type { Auditor } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
 import type { CatalogAgent } from '#consul';
+import type { NativeMeshTask } from '#mesh';
 import type { PeerIdentity, TlsStore } from '#pki';
 import type { AgentDiagnostics, RpcCaller } from '#rpc';
 import type { RateOptions } from './request/rates.ts';
@@ -174,6 +175,8 @@ export interface Services {
   readonly log: Logger;
   /** The agent's side of the Consul-compatible API. Absent if the catalog is disabled. */
   readonly catalog?: CatalogAgent;
+  /** Returns the Connect native task on this node that a token belongs to, if any. Absent without a client. */
+  readonly nativeMeshTask?: ((token: string) => NativeMeshTask | undefined) | undefined;
 }
 
 /**

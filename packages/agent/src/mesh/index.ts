@@ -5,6 +5,7 @@
 export * from './certificates/authority.ts';
 export * from './certificates/consul-views.ts';
 export * from './certificates/leaf-cache.ts';
+export * from './certificates/native-task.ts';
 export * from './certificates/workload-api.ts';
 export * from './identity.ts';
 export * from './intentions.ts';

@@ -3,6 +3,7 @@
 // and the connection pool. Knows the shape of requests and replies but not their meaning, and must not know about the
 // server or client modules. Everything runs on one event loop. Handlers may run concurrently, one per stream.
 
+export * from './cache-refresher.ts';
 export * from './caller.ts';
 export * from './context.ts';
 export { deadline } from './deadline.ts';

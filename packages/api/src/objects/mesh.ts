@@ -61,6 +61,11 @@ export const MeshLeaf = struct('MeshLeaf', {
   /** Unix milliseconds. */
   IssuedMs: int,
   NotAfterMs: int,
+  /**
+   * A certificate for the same key under the name `<name>_ns_<namespace>`, which the catalog lists where namespaces
+   * share a name. It is valid only for accepting connections, and only nodes get it.
+   */
+  Alias: opt(struct('MeshLeafAlias', { Name: str, CertificatePEM: str })),
 });
 export interface MeshLeaf extends Static<typeof MeshLeaf> {}
 

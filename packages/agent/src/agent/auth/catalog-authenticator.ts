@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { CatalogACL_Rights, make, type Route } from '@serai/api';
 import { AppError, type Clock } from '#base';
-import type { Authenticator, Credentials, Identity } from '#http';
+import type { Authenticator, Credentials, HttpDependencies, Identity } from '#http';
 import type { RpcCaller } from '#rpc';
 
 /** Tokens of catalog requests whose identity an agent caches; the oldest are evicted first. */
@@ -18,7 +18,7 @@ const anonymous: Identity = { accessorId: '' };
 const unidentified: Identity = { accessorId: '', name: 'unidentified token' };
 
 /** The services that `CatalogAuthenticator` uses. */
-interface CatalogAuthenticatorDependencies {
+interface CatalogAuthenticatorDependencies extends Pick<HttpDependencies, 'nativeMeshTask'> {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   /** Identifies tokens of the region, which the catalog accepts or denies without knowing their accessor. */
@@ -45,6 +45,8 @@ export class CatalogAuthenticator implements Authenticator {
   async authenticate(credentials: Credentials, route: Route): Promise<Identity> {
     const token = credentials.token || this.#deps.defaultToken();
     if (token === '') return anonymous;
+    const task = this.#deps.nativeMeshTask?.(token);
+    if (task) return { accessorId: task.allocId, name: task.name };
     const key = createHash('sha256').update(token).digest('base64');
     const cached = this.#cache.get(key);
     if (!cached || this.#deps.clock.monotonicMs() - cached.atMs >= refreshMs) {

@@ -148,6 +148,7 @@ export async function buildAgent(
   const reload = createReloader(base, { ...parts, ...audit });
   const http = await ports.start(base, {
     ...(catalog ? { catalog } : {}),
+    nativeMeshTask: client?.nativeMeshTask.bind(client),
     rpc,
     agent: agentInfo({
       ...base,

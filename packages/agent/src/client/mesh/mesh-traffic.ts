@@ -33,17 +33,23 @@ export class NodeMeshTraffic {
   ): void {
     const counts = new Map<MeshTraffic, number>();
     for (const each of report.filter((traffic) => of.local.has(localIdentityOf(traffic)))) {
-      const counters = this.#totals.add(each);
+      const counters = this.count(each);
       counts.set(counters, (counts.get(counters) ?? 0) + (Math.trunc(each.Open) || 0));
-      const labels = labelsOf(counters);
-      const { Connections, Denied, Failed, BytesSent, BytesReceived } = each;
-      if (Connections > 0) this.#metrics.incr('nomad.client.mesh.connections', Connections, labels);
-      if (Denied > 0) this.#metrics.incr('nomad.client.mesh.denied', Denied, labels);
-      if (Failed > 0) this.#metrics.incr('nomad.client.mesh.failed', Failed, labels);
-      if (BytesSent > 0) this.#metrics.incr('nomad.client.mesh.sent_bytes', BytesSent, labels);
-      if (BytesReceived > 0) this.#metrics.incr('nomad.client.mesh.received_bytes', BytesReceived, labels);
     }
     this.#open.set(of.pid, { atMs: of.nowMs, counts });
+  }
+
+  /** Adds connections of a local service to the totals and metrics, and returns its totals. */
+  count(traffic: MeshTraffic): MeshTraffic {
+    const counters = this.#totals.add(traffic);
+    const labels = labelsOf(counters);
+    const { Connections, Denied, Failed, BytesSent, BytesReceived } = traffic;
+    if (Connections > 0) this.#metrics.incr('nomad.client.mesh.connections', Connections, labels);
+    if (Denied > 0) this.#metrics.incr('nomad.client.mesh.denied', Denied, labels);
+    if (Failed > 0) this.#metrics.incr('nomad.client.mesh.failed', Failed, labels);
+    if (BytesSent > 0) this.#metrics.incr('nomad.client.mesh.sent_bytes', BytesSent, labels);
+    if (BytesReceived > 0) this.#metrics.incr('nomad.client.mesh.received_bytes', BytesReceived, labels);
+    return counters;
   }
 
   /** Updates the gauges, and returns the totals of the services that are still on this node. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The client's side of the service mesh: follows the servers' rules and endpoints, keeps the certificates of local
-// services fresh, and feeds both to the proxy process. Without mesh allocations it makes no call and runs no process.
+// services fresh, and feeds both to the proxy process and to native tasks. Without mesh allocations it makes no call,
+// and without sidecars it runs no process.
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -28,9 +29,16 @@ import {
 } from '#mesh';
 import type { RpcCaller } from '#rpc';
 import { KeptProcess, readBootId } from '#supervisor';
-import { emptyMeshState, loadMeshState, type MeshNodeState, saveMeshState } from './mesh-store.ts';
+import {
+  emptyMeshState,
+  isMeshUnused,
+  loadMeshState,
+  localMeshInstances,
+  type MeshNodeState,
+  saveMeshState,
+} from './mesh-store.ts';
 import { NodeMeshTraffic } from './mesh-traffic.ts';
-import type { MeshServers } from './task-certificates.ts';
+import { NativeServices } from './native-services.ts';
 
 /** The user and group ID of the mesh proxy. It is outside the ranges that distributions and systemd assign. */
 const proxyUid = 65_530;
@@ -61,6 +69,7 @@ export interface NodeMeshDependencies {
  * as the sidecar of all allocations on the node.
  */
 export class NodeMesh {
+  readonly natives: NativeServices;
   readonly #region: string;
   readonly #path: string;
   readonly #deps: NodeMeshDependencies;
@@ -86,6 +95,12 @@ export class NodeMesh {
     this.#deps = dependencies;
     this.#work = new TaskSet(log);
     this.#traffic = new NodeMeshTraffic(dependencies);
+    this.natives = new NativeServices({
+      ...{ rpc: dependencies.rpc, clock, region, changed: this.#changed },
+      state: () => this.#state,
+      onTasksChanged: () => this.#onAllocsChanged(),
+      count: (traffic) => this.#traffic.count(traffic),
+    });
     const entry = fileURLToPath(installPaths.worker('mesh/proxy/mesh-worker'));
     this.#proxy = new KeptProcess(
       { name: 'mesh', directory: join(stateDir, 'mesh', 'proxy'), entry, uid: proxyUid },
@@ -96,12 +111,6 @@ export class NodeMesh {
           this.#traffic.add(report, { pid, nowMs: clock.monotonicMs(), local: this.#identities() }),
       },
     );
-  }
-
-  /** How tasks that do their own TLS reach the mesh CA. */
-  get servers(): MeshServers {
-    const { rpc, clock, node } = this.#deps;
-    return { rpc, clock, region: this.#region, datacenter: node().Datacenter };
   }
 
   /** Resumes from the stored state. Call it before allocations are restored. */
@@ -139,7 +148,7 @@ export class NodeMesh {
    */
   async untilReady(allocId: string, signal: AbortSignal, onWaiting: (reason: string) => void): Promise<void> {
     const isReady = ({ identity }: { readonly identity: string }): boolean =>
-      this.#state.credentials.has(identity) &&
+      (this.#state.credentials.get(identity)?.leaf.NotAfterMs ?? 0) > this.#deps.clock.nowMs() &&
       this.#state.view?.Sources?.[meshInstanceKey({ allocId, identity })] !== undefined;
     for (
       let told = '';
@@ -156,9 +165,11 @@ export class NodeMesh {
 
   /** Stops serving the allocations for which `isGone` is true. */
   remove(isGone: (allocId: string) => boolean): void {
-    const gone = [...this.#state.allocs.keys()].filter(isGone);
-    for (const allocId of gone) this.#state.allocs.delete(allocId);
-    if (gone.length === 0) return;
+    const { allocs, natives } = this.#state;
+    const gone = new Set(this.#allocIds().filter(isGone));
+    if (gone.size === 0) return;
+    for (const allocId of gone) allocs.delete(allocId);
+    for (const [key, { AllocID }] of natives) if (gone.has(AllocID)) natives.delete(key);
     const local = this.#identities();
     for (const identity of this.#state.credentials.keys())
       if (!local.has(identity)) this.#state.credentials.delete(identity);
@@ -166,9 +177,11 @@ export class NodeMesh {
   }
 
   #identities(): Set<string> {
-    return new Set(
-      [...this.#state.allocs.values()].flatMap(({ sidecars }) => sidecars.map(({ identity }) => identity)),
-    );
+    return new Set(localMeshInstances(this.#state).map(({ identity }) => identity));
+  }
+
+  #allocIds(): string[] {
+    return [...new Set(localMeshInstances(this.#state).map(({ allocId }) => allocId))];
   }
 
   #onAllocsChanged(): void {
@@ -216,13 +229,13 @@ export class NodeMesh {
     const { rpc, clock } = this.#deps;
     let [Digest, failures, askedFor] = ['', 0, this.#allocsChanged];
     for (;;) {
-      while (this.#state.allocs.size === 0) await this.#changed.next(stopping);
+      while (isMeshUnused(this.#state)) await this.#changed.next(stopping);
       if (askedFor !== this.#allocsChanged || failures > 0) Digest = '';
       askedFor = this.#allocsChanged;
       // Only a waiting query is given up, so that constant changes can't keep every response away.
       const signal = Digest === '' ? stopping : AbortSignal.any([stopping, askedFor.signal]);
       const own = {
-        AllocIDs: [...this.#state.allocs.keys()],
+        AllocIDs: this.#allocIds(),
         Digest,
         MinQueryIndex: Digest === '' ? 0 : 1,
         MaxQueryTime: viewWaitMs * 1e6,
@@ -272,11 +285,11 @@ export class NodeMesh {
   }
 
   async #sign(identity: string, signal: AbortSignal): Promise<void> {
-    // The newest allocation is the least likely to have ended.
-    const [AllocID] =
-      [...this.#state.allocs].findLast(([, { sidecars }]) =>
-        sidecars.some((each) => each.identity === identity),
-      ) ?? [];
+    const instances = localMeshInstances(this.#state).filter((each) => each.identity === identity);
+    // The servers certify only allocations that have not ended. The newest one with rules is the least likely to have.
+    const AllocID = (
+      instances.findLast((each) => this.#state.view?.Sources?.[meshInstanceKey(each)]) ?? instances.at(-1)
+    )?.allocId;
     if (AllocID === undefined) return;
     const credential = await obtainMeshCredential(async (RequestPEM) => {
       const args = make(Mesh_SignAlloc.request, {
@@ -301,12 +314,12 @@ export class NodeMesh {
   async #report(signal: AbortSignal): Promise<void> {
     const { rpc, clock } = this.#deps;
     for (let sent = { text: '', atMs: -viewWaitMs, allocs: 0 }; ; await clock.sleep(tickMs, signal)) {
-      while (this.#state.allocs.size === 0 && sent.allocs === 0) await this.#changed.next(signal);
-      const { allocs, credentials, viewMs } = this.#state;
+      while (isMeshUnused(this.#state) && sent.allocs === 0) await this.#changed.next(signal);
+      const { credentials, viewMs } = this.#state;
       const nowMs = clock.monotonicMs();
       const stateAgeMs = viewMs === 0 ? 0 : Math.max(0, clock.nowMs() - viewMs);
       const content = {
-        Allocations: allocs.size,
+        Allocations: this.#allocIds().length,
         RootIDs: [...credentials.values()].map(({ leaf }) => leaf.RootID),
         Problem:
           [...this.#failures].find(([what]) => what !== 'report to the servers')?.[1] ?? this.#proxy.problem,
@@ -331,7 +344,7 @@ export class NodeMesh {
   }
 
   async #save(signal: AbortSignal): Promise<void> {
-    for (let saved = this.#state.allocs.size === 0 ? this.#revision : 0; ; ) {
+    for (let saved = isMeshUnused(this.#state) ? this.#revision : 0; ; ) {
       while (saved === this.#revision) await this.#changed.next(signal);
       const revision = this.#revision;
       const isSaved = await this.#attempt('save the mesh state', () =>

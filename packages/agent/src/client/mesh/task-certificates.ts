@@ -1,32 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
-// Mesh certificates for tasks that do their own TLS: the template functions `caLeaf` and `caRoots`, and the SPIFFE Workload
-// API. Keys are made on this node.
+// Mesh certificates for the template functions `caLeaf` and `caRoots`. Keys are made on this node.
 
 import { Mesh_GetTrust, Mesh_InitializeCA, Mesh_SignService, make } from '@serai/api';
 import type { Clock } from '#base';
-import { consulLeafView, consulRootsView, MeshLeafCache, type WorkloadSvid } from '#mesh';
-import { hasReason, type RpcCaller } from '#rpc';
+import { consulLeafView, consulRootsView, MeshLeafCache } from '#mesh';
+import type { RpcCaller } from '#rpc';
 import type { SourceReading } from '#template';
-
-/** Time in milliseconds for which one query of the SPIFFE Workload API waits for a new certificate. */
-const svidWaitMs = 240_000;
-
-/**
- * The RPC client, clock, region and datacenter with which a client requests service mesh certificates from the servers
- * for its tasks.
- */
-export interface MeshServers {
-  readonly rpc: RpcCaller;
-  readonly clock: Clock;
-  readonly region: string;
-  readonly datacenter: string;
-}
 
 /**
  * The parameters of a blocking query to the service mesh CA for a template's `caLeaf` or `caRoots` function,
  * authenticated with the task's workload identity.
  */
-export interface MeshTemplateRead extends MeshServers {
+export interface MeshTemplateRead {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly region: string;
+  readonly datacenter: string;
   readonly namespace: string;
   readonly token: string;
   readonly index: number;
@@ -75,39 +64,6 @@ export async function readTemplateRoots(of: MeshTemplateRead): Promise<SourceRea
 export async function readTemplateLeaf(of: MeshTemplateRead, name: string): Promise<SourceReading> {
   const { identity, credential } = await nextLeaf(of, name);
   return { index: credential.leaf.IssuedMs, value: consulLeafView(identity, credential) };
-}
-
-/** Yields the SPIFFE certificate (SVID) of one of a task's own mesh services, and again after each renewal. */
-export async function* watchTaskSvid(
-  servers: MeshServers,
-  task: {
-    readonly namespace: string;
-    readonly service: string;
-    readonly token: (signal: AbortSignal, refresh: boolean) => Promise<string>;
-  },
-  signal: AbortSignal,
-): AsyncIterable<WorkloadSvid> {
-  const call = { signal, timeoutMs: 2 * svidWaitMs };
-  for (let index = 0; ; ) {
-    const read = async (refresh: boolean) =>
-      nextLeaf(
-        {
-          ...servers,
-          namespace: task.namespace,
-          token: await task.token(signal, refresh),
-          index,
-          waitMs: svidWaitMs,
-          call,
-        },
-        task.service,
-      );
-    const svid = await read(false).catch((error: unknown) => {
-      if (!hasReason(error, 'token-expired', 'consul-acl-not-found')) throw error;
-      return read(true);
-    });
-    if (svid.credential.leaf.IssuedMs !== index) yield svid;
-    index = svid.credential.leaf.IssuedMs;
-  }
 }
 
 function nextLeaf(of: MeshTemplateRead, Name: string) {

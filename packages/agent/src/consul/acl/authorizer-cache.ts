@@ -5,7 +5,7 @@
 import { CatalogACL_Rights } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
-import { CacheRefresher, isOutage } from '../catalog/cache-refresher.ts';
+import { CacheRefresher, isOutage } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileAuthorizer } from './compile-permissions.ts';
 import { anonymousId } from './require-permission.ts';

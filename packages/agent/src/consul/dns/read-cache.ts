@@ -4,7 +4,7 @@
 
 import type { Clock, Logger } from '#base';
 import { TaskSet } from '#base';
-import { CacheRefresher, isOutage } from '../catalog/cache-refresher.ts';
+import { CacheRefresher, isOutage } from '#rpc';
 import type { CatalogSource, InstanceQuery, QueryCall, ReadOptions, ReadResult } from '../catalog/source.ts';
 
 /** The number of reads, each within `idleMs` of the last, after which a result is kept current by a blocking query. */

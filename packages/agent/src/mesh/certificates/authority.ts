@@ -50,36 +50,44 @@ export interface MeshLeafRequest {
   readonly identity: MeshIdentity;
   readonly datacenter: string;
   readonly publicKey: KeyObject;
+  /** A second name in the same namespace, for a further certificate that can only accept connections. */
+  readonly alias?: string;
 }
 
 /** Signs a mesh service's certificate with the active root. Its chain verifies under every root that is still trusted. */
 export async function signMeshLeaf(
   { trust, key }: { readonly trust: MeshTrust; readonly key: KeyObject },
-  { identity, datacenter, publicKey }: MeshLeafRequest,
+  { identity, datacenter, publicKey, alias }: MeshLeafRequest,
   dependencies: Dependencies,
 ): Promise<MeshLeaf> {
   const roots = trust.Roots ?? [];
   const active = roots.find(({ ID }) => ID === trust.ActiveRootID);
   if (!active) throw new AppError('unavailable', 'the mesh CA has no active root');
   const IssuedMs = dependencies.clock.nowMs();
-  const URI = spiffeId(identity, trust.TrustDomain, datacenter);
-  const pem = await signCertificate(
-    {
-      subject: { commonName: identity.name.slice(0, 64) },
-      publicKey,
-      notBeforeMs: IssuedMs - backdateMs,
-      notAfterMs: IssuedMs + trust.LeafTTL / 1e6,
-      uris: [URI],
-    },
-    { certificatePem: active.CertificatePEM, key },
-    dependencies,
-  );
-  const { serialNumber, validToDate } = new X509Certificate(pem);
+  const uriOf = (name: string): string => spiffeId({ ...identity, name }, trust.TrustDomain, datacenter);
   const links = roots.slice(1).map(({ CrossSignedPEM }) => CrossSignedPEM);
+  const chainFor = async (name: string): Promise<string> => {
+    const pem = await signCertificate(
+      {
+        subject: { commonName: name.slice(0, 64) },
+        publicKey,
+        notBeforeMs: IssuedMs - backdateMs,
+        notAfterMs: IssuedMs + trust.LeafTTL / 1e6,
+        uris: [uriOf(name)],
+        serverOnly: name !== identity.name,
+      },
+      { certificatePem: active.CertificatePEM, key },
+      dependencies,
+    );
+    return [pem, ...links.toReversed()].join('');
+  };
+  const CertificatePEM = await chainFor(identity.name);
+  const { serialNumber, validToDate } = new X509Certificate(CertificatePEM);
   return {
-    CertificatePEM: [pem, ...links.reverse()].join(''),
+    CertificatePEM,
+    ...(alias !== undefined && { Alias: { Name: alias, CertificatePEM: await chainFor(alias) } }),
     Serial: serialNumber.toLowerCase().replace(/..(?!$)/g, '$&:'),
-    URI,
+    URI: uriOf(identity.name),
     RootID: active.ID,
     IssuedMs,
     NotAfterMs: validToDate.getTime(),

@@ -118,6 +118,10 @@ function checkService(place: Place): void {
     error(
       'a mesh service needs a lowercase name that does not end in "-sidecar-proxy"; of the variables, only NOMAD_JOB_ID, NOMAD_JOB_NAME, NOMAD_GROUP_NAME, NOMAD_NAMESPACE and NOMAD_META_* of the job or group may be part of it',
     );
+  if (service.Name.endsWith(`_ns_${job.Namespace}`))
+    error(
+      `a mesh service's name can't end in "_ns_${job.Namespace}": such names are aliases of other services`,
+    );
   attempt(`meta ${meshAllowKey}`, error, () => {
     if (allowedCallers(service, job.Namespace).length > maxAllowedCallers)
       throw new AppError('limit', `more than ${maxAllowedCallers} callers; use namespace/* or intentions`);

@@ -32,6 +32,14 @@ export type ProxyListener = {
   | { readonly kind: 'exposed'; readonly http2: boolean; readonly routes: readonly ExposedRoute[] }
 );
 
+/** A service's certificate and key in the mesh proxy's configuration, as PEM. */
+export interface ProxyCertificate {
+  readonly cert: string;
+  readonly key: string;
+  /** The certificate for callers that know the service by the catalog's name `<name>_ns_<namespace>`. */
+  readonly alias?: { readonly name: string; readonly cert: string };
+}
+
 /** Everything that a node's mesh proxy needs to work without its agent. The records are keyed by `namespace/name`. */
 export interface MeshProxyConfig {
   readonly trustDomain: string;
@@ -39,7 +47,7 @@ export interface MeshProxyConfig {
   /** When it changes, all connections are closed. */
   readonly generation: number;
   readonly listeners: readonly ProxyListener[];
-  readonly certificates: Readonly<Record<string, { readonly cert: string; readonly key: string }>>;
+  readonly certificates: Readonly<Record<string, ProxyCertificate>>;
   /** Keyed by `meshInstanceKey` instead. */
   readonly sources: Readonly<Record<string, MeshSources | null>>;
   readonly endpoints: Readonly<Record<string, readonly MeshEndpoint[] | null>>;
@@ -61,6 +69,10 @@ export function meshProxySetup(
   credentials: ReadonlyMap<string, MeshCredential>,
 ): KeptSetup<MeshProxyConfig> {
   const planned = [...allocs].map(([allocId, alloc]) => listenersOf(allocId, alloc));
+  // The keys of native services are of no use to the proxy.
+  const served = new Set(
+    [...allocs.values()].flatMap(({ sidecars }) => sidecars.map(({ identity }) => identity)),
+  );
   return {
     sockets: planned.flatMap(({ sockets }) => sockets),
     config: {
@@ -69,10 +81,20 @@ export function meshProxySetup(
       generation: view.Trust.Generation,
       listeners: planned.flatMap(({ listeners }) => listeners),
       certificates: Object.fromEntries(
-        [...credentials].map(([identity, { leaf, keyPem }]) => [
-          identity,
-          { cert: leaf.CertificatePEM, key: keyPem },
-        ]),
+        [...credentials]
+          .filter(([identity]) => served.has(identity))
+          .map(
+            ([
+              identity,
+              {
+                leaf: { CertificatePEM: cert, Alias },
+                keyPem: key,
+              },
+            ]) => [
+              identity,
+              { cert, key, ...(Alias && { alias: { name: Alias.Name, cert: Alias.CertificatePEM } }) },
+            ],
+          ),
       ),
       sources: view.Sources ?? {},
       endpoints: view.Endpoints ?? {},

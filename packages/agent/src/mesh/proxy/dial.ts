@@ -50,7 +50,7 @@ export function meshTlsOptions(
   };
 }
 
-/** Creates the TLS context with which a service calls others in the mesh. */
+/** Creates the TLS context of a service in the mesh. */
 export function meshSecureContext(
   rootsPem: string,
   own: { readonly cert: string; readonly key: string },

@@ -3,12 +3,19 @@
 // the application.
 
 import { createServer as createTcpServer, type Socket } from 'node:net';
-import { createServer, type TLSSocket } from 'node:tls';
+import { createServer, type SecureContext, type TLSSocket } from 'node:tls';
 import { AppError } from '#base';
 import { meshInstanceKey, meshKey } from '../identity.ts';
 import { allowsSource } from '../intentions.ts';
 import type { ProxyListener } from './config.ts';
-import { confirmServerName, meshConfirmations, meshKeepAliveMs, meshPeerOf, meshTlsOptions } from './dial.ts';
+import {
+  confirmServerName,
+  meshConfirmations,
+  meshKeepAliveMs,
+  meshPeerOf,
+  meshSecureContext,
+  meshTlsOptions,
+} from './dial.ts';
 import { connectLocal, type ListenerContext, type ListenerServer } from './listener-context.ts';
 
 /** Timeout in milliseconds for a caller's TLS handshake with the mesh proxy. Then the connection is closed. */
@@ -26,8 +33,22 @@ const peerAddress = (socket: Socket): string => `${socket.remoteAddress}:${socke
 /** Creates the server that accepts mTLS connections for a mesh service. */
 export function inboundServer(context: ListenerContext, listener: Inbound): ListenerServer {
   const { connections, clock } = context;
-  // `meshPeerOf` rejects an unverified peer, so that the reason can be recorded.
-  const tls = createServer({ requestCert: true, rejectUnauthorized: false, allowHalfOpen: true });
+  let aliasContext: SecureContext | undefined;
+  /** Traefik expects the name that the catalog lists, and sends `<namespace>-<datacenter>-<that name>`. */
+  const contextFor = (serverName: string): SecureContext | undefined => {
+    const { rootsPem, certificates } = context.config();
+    const own = certificates[listener.identity];
+    if (!own?.alias || !serverName.endsWith(`-${own.alias.name}`)) return undefined;
+    aliasContext ??= meshSecureContext(rootsPem, { cert: own.alias.cert, key: own.key });
+    return aliasContext;
+  };
+  const tls = createServer({
+    requestCert: true,
+    // `meshPeerOf` rejects an unverified peer, so that the reason can be recorded.
+    rejectUnauthorized: false,
+    allowHalfOpen: true,
+    SNICallback: (serverName, use) => use(null, contextFor(serverName)),
+  });
   const pending = new Map<string, { readonly socket: Socket; readonly done: () => void }>();
   let applied = '';
   const server = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (socket) => {
@@ -62,6 +83,7 @@ export function inboundServer(context: ListenerContext, listener: Inbound): List
     const own = certificates[listener.identity];
     if (!own || applied === rootsPem + own.cert) return;
     tls.setSecureContext(meshTlsOptions(rootsPem, own));
+    aliasContext = undefined;
     applied = rootsPem + own.cert;
   };
   return { server, update };

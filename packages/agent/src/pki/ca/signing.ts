@@ -38,6 +38,8 @@ interface CertificateTemplate {
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
   readonly uris?: readonly string[];
+  /** Makes it invalid as a client certificate. */
+  readonly serverOnly?: boolean;
 }
 
 /** A CA certificate with its private key. */
@@ -132,6 +134,7 @@ function extensions(
   const usage = ca
     ? flags.keyCertSign | flags.cRLSign | flags.digitalSignature
     : flags.digitalSignature | flags.keyEncipherment;
+  const purposes = template.serverOnly ? [oids.serverAuth] : [oids.serverAuth, oids.clientAuth];
   const names = [
     ...(template.dnsNames ?? []).map((value) => ({ type: 'dns' as const, value })),
     ...(template.ipAddresses ?? []).map((value) => ({ type: 'ip' as const, value: ipAddress(value) })),
@@ -140,7 +143,7 @@ function extensions(
   return [
     new library.BasicConstraintsExtension(ca !== undefined, ca?.pathLength, true),
     new library.KeyUsagesExtension(usage, true),
-    ...(ca ? [] : [new library.ExtendedKeyUsageExtension([oids.serverAuth, oids.clientAuth])]),
+    ...(ca ? [] : [new library.ExtendedKeyUsageExtension(purposes)]),
     new library.SubjectKeyIdentifierExtension(keyIds.subject),
     new library.AuthorityKeyIdentifierExtension(keyIds.issuer),
     ...(names.length > 0 ? [new library.SubjectAlternativeNameExtension(names)] : []),

@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import {
   createMeshRoot,
   defaultMeshLeafMs,
-  type MeshIdentity,
+  type MeshLeafRequest,
   maxMeshLeafMs,
   minMeshLeafMs,
   signMeshLeaf,
@@ -180,7 +180,7 @@ function keyOf({ keyring }: Context, row: MeshAuthorityRow): KeyObject {
 /** Signs a mesh certificate for an identity that the caller has already authorized. Runs on the leader. */
 export async function issueMeshLeaf(
   context: Context,
-  request: { readonly identity: MeshIdentity; readonly datacenter: string; readonly requestPem: string },
+  request: Omit<MeshLeafRequest, 'publicKey'> & { readonly requestPem: string },
 ): Promise<MeshLeaf> {
   const publicKey = await requestedKey(request.requestPem);
   await ensureMeshAuthority(context);

@@ -18,6 +18,7 @@ import {
 } from '#mesh';
 import { isClientTerminal } from '#model';
 import type { StateReader, WatchSet } from '#state';
+import { qualifiedServiceName } from '../consul/service-owners.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { digestOf, digestQuery } from '../core/query.ts';
 import { issueMeshLeaf, meshTrust } from './authority.ts';
@@ -32,20 +33,17 @@ export function meshNodeEndpoints(context: MeshContext): readonly Endpoint[] {
     endpoint(Mesh_SignAlloc, async ({ NodeID, AllocID, Name, RequestPEM: requestPem }) => {
       const state = context.store.snapshot();
       const [alloc, node] = [state.alloc(AllocID), state.node(NodeID)];
-      const isOwn =
-        alloc?.NodeID === NodeID &&
-        !isClientTerminal(alloc) &&
-        meshVersionsOfAlloc(alloc).some(({ service }) => service.Name === Name);
-      if (!alloc || !node || !isOwn)
+      const own = meshVersionsOfAlloc(alloc).find(({ service }) => service.Name === Name);
+      if (alloc?.NodeID !== NodeID || isClientTerminal(alloc) || !node || !own)
         throw new AppError(
           'denied',
           `Permission denied: this node runs no allocation "${AllocID}" with the mesh service "${Name}"`,
         );
       const identity = parseMeshIdentity(`${alloc.Namespace}/${Name}`, '');
-      return {
-        Leaf: await issueMeshLeaf(context, { identity, datacenter: node.Datacenter, requestPem }),
-        Index: state.index,
-      };
+      const request = { identity, datacenter: node.Datacenter, requestPem };
+      // A node uses one certificate for all its instances of a service, so any of them may need the alias.
+      const alias = qualifiedServiceName(identity.name, identity.namespace);
+      return { Leaf: await issueMeshLeaf(context, { ...request, alias }), Index: state.index };
     }),
     endpoint(Mesh_GetNodeView, (args, rpc) =>
       digestQuery(context, { args, rpc }, (state, watch) => {
@@ -77,7 +75,8 @@ function nodeView(
     const { Namespace: namespace } = alloc;
     for (const version of meshVersionsOfAlloc(alloc)) {
       const { service } = version;
-      if (!service.Connect?.SidecarService) continue;
+      // A node answers a native task only while it has its rules, and an allocation that has ended has no identity.
+      if (!service.Connect?.SidecarService && (!service.Connect?.Native || isClientTerminal(alloc))) continue;
       const identity = { namespace, name: service.Name };
       const table =
         tables.get(service) ??

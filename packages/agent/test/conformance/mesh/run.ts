@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
-import { copyFileSync, globSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -15,6 +15,7 @@ import {
   holds,
   meshNetwork,
   meshTenant,
+  onNode,
   shellTask,
   taskLines,
 } from '../../e2e/machines/stage/mesh.ts';
@@ -23,11 +24,12 @@ import { root } from '../../e2e/stage/program.ts';
 const consul = process.env['CONSUL_PROGRAM'] ?? join(root, '.cache/peers/consul/bin/consul');
 const traefik = process.env['TRAEFIK_PROGRAM'];
 
-const api = apiGroup({
-  reply: 'from-api',
-  inService:
-    'tags = ["traefik.enable=true", "traefik.consulcatalog.connect=true", "traefik.http.routers.api.rule=PathPrefix(`/`)"]',
-});
+const routed = (name: string, rule: string): string =>
+  apiGroup({
+    reply: `from-${name}`,
+    inService: `tags = ["traefik.enable=true", "traefik.consulcatalog.connect=true", "traefik.http.routers.${name}.rule=${rule}"]`,
+  });
+const api = routed('api', 'PathPrefix(`/`)');
 const web = `group "web" {
   network { mode = "bridge" }
   ${callerService('web', { 8080: 'outside' })}
@@ -73,7 +75,8 @@ async function spiffeGroup(directory: string): Promise<string> {
 }
 
 test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 900_000 }, async (t) => {
-  const server = await (await meshNetwork(t))('server', '10.77.0.1');
+  const boot = await meshNetwork(t);
+  const server = await boot('server', '10.77.0.1');
   const [enter = '', ...words] = server.machine.enter();
   const inside = async (command: readonly string[], token = ''): Promise<string> =>
     (
@@ -114,7 +117,8 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
     );
   await server.ok(['up', ...server.place()]);
   const tenant = await meshTenant(server, 'default');
-  await tenant.run([api, web, await spiffeGroup(join(server.home, 'spiffe')), ...(traefik ? [proxy] : [])]);
+  const spiffe = await spiffeGroup(join(server.home, 'spiffe'));
+  await tenant.run([api, web, spiffe, ...(traefik ? [proxy] : [])]);
 
   await t.test("Consul's proxy calls a job's sidecar, as Consul's CLI allows", async () => {
     const token = await consulToken('caller');
@@ -183,6 +187,38 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
     },
   );
 
+  const viaAlias = `${viaTraefik}/?namespace=blue`;
+  await t.test(
+    'the same Traefik calls a service of that name in another namespace',
+    { skip: !traefik && 'set TRAEFIK_PROGRAM' },
+    async () => {
+      const policy = join(server.home, 'traefik.hcl');
+      writeFileSync(policy, 'namespace "*" { capabilities = ["read-job"] }');
+      await server.ok([
+        'acl',
+        'policy',
+        'apply',
+        '-namespace=default',
+        '-job=app',
+        '-group=traefik',
+        'edge',
+        policy,
+      ]);
+      const blue = await meshTenant(server, 'blue');
+      await blue.run([routed('blue', 'Query(`namespace`, `blue`)')]);
+      await holds('the call is denied', async () => {
+        assert.equal(await get(viaAlias), 'lost');
+        assert.match(
+          (await blue.serai('mesh', 'explain', 'default/traefik', 'api')).stdout,
+          / [1-9]\d* denied/,
+        );
+      });
+      await blue.ok('mesh', 'allow', 'default/traefik', 'api');
+      await holds('the call succeeds', async () => (await get(viaAlias)) === 'from-blue');
+      assert.equal(await get(viaTraefik), 'from-api');
+    },
+  );
+
   const svid = (chain: number): string => `svid /ns/default/dc/dc1/svc/worker chain ${chain} error <nil>`;
   await t.test('go-spiffe gets and verifies an SVID from the Workload API', async () => {
     await holds('it has an SVID', () =>
@@ -198,5 +234,23 @@ test('real peers in the service mesh', { skip: skipWithoutMachines(), timeout: 9
       for (const url of ['http://127.0.0.1:9191', ...(traefik ? [viaTraefik] : [])])
         assert.equal(await get(url), 'from-api', url);
     assert.deepEqual(new Set(taskLines(server, 'web').slice(from)), new Set(['from-outside']));
+    if (traefik) assert.equal(await get(viaAlias), 'from-blue');
+  });
+
+  await t.test('go-spiffe gets its SVID from a restarted client agent without a server', async () => {
+    const client = await boot('client', '10.77.0.11');
+    const joinToken = /serai-1-client-\S+/.exec(
+      await server.ok(['join-token', 'create', '-role=client']),
+    )?.[0];
+    await client.ok(['join', ...client.place(), `${joinToken}@${server.address}`]);
+    await (await meshTenant(server, 'green')).run([spiffe.replace('\n', `\n${onNode('client')}\n`)]);
+    const svids = (): number =>
+      taskLines(client, 'spiffe').filter((line) => line === svid(2).replace('default', 'green')).length;
+    await holds('it has an SVID', () => svids() === 1);
+    server.killAgent();
+    client.killAgent();
+    // It would wait for a server.
+    void client.serai(['up', `-data-dir=${client.data}`]).catch(() => {});
+    await holds('it has the SVID again', () => svids() === 2);
   });
 });

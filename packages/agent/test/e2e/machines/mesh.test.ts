@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -17,6 +17,8 @@ import {
   meshNetwork,
   meshProxiesOf,
   meshTenant,
+  nativeGroup,
+  nativeRequest,
   onNode,
   shellTask,
   taskLines,
@@ -90,11 +92,13 @@ const redJob = (version: string): string[] => [
   api(version, 2),
   ticker,
   transparent('red-virtual'),
+  nativeGroup('red-native', 'client'),
   web({ 8080: 'api', 8081: 'ticker' }, [poll('red', '${NOMAD_UPSTREAM_ADDR_api}', 0.2), stream]),
 ];
 const blueJob = [
   transparent('blue-virtual', 'upstreams {\n destination_name = "api"\n destination_namespace = "red"\n}'),
   api('v1', 1),
+  nativeGroup('blue-native', 'client'),
   web({ 8080: 'api', 8081: 'red/api' }, [
     poll('blue', '127.0.0.1:8080', 2),
     poll('spy', '127.0.0.1:8081', 2),
@@ -108,6 +112,27 @@ async function prints(machine: Newcomer, task: string, line: string, count = 1):
     const lines = taskLines(machine, task).slice(from);
     assert.ok(lines.filter((each) => each === line).length >= count, lines.slice(-5).join());
   });
+}
+
+/** Returns whether a namespace's native service would accept each caller, and its certificate. */
+async function askNative(node: Newcomer, namespace: string) {
+  const ask = async (path: string, body?: object) => {
+    const { status, text } = await nativeRequest(node, `${namespace}-native`, {
+      path,
+      ...(body && { body }),
+    });
+    assert.equal(status, 200, text);
+    return JSON.parse(text);
+  };
+  const [{ TrustDomain }, leaf] = await Promise.all([ask('ca/roots'), ask('ca/leaf/native')]);
+  assert.equal(leaf.ServiceURI, `spiffe://${TrustDomain}/ns/${namespace}/dc/dc1/svc/native`);
+  const callers = [`${TrustDomain}/ns/red`, `${TrustDomain}/ns/blue`, `other.consul/ns/${namespace}`];
+  const decisions = await Promise.all(
+    callers.map((caller) =>
+      ask('authorize', { Target: 'native', ClientCertURI: `spiffe://${caller}/dc/dc1/svc/web` }),
+    ),
+  );
+  return { accepts: decisions.map(({ Authorized }) => Authorized), serial: leaf.SerialNumber };
 }
 
 const skip = skipWithoutMachines() || whyNoCapture() || false;
@@ -262,6 +287,47 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
   await t.test('a deny intention overrides the job and closes the open connection', async () => {
     await Promise.all([prints(client, 'stream', 'closed'), red.ok('mesh', 'deny', 'web', 'ticker')]);
   });
+
+  await t.test(
+    'native services work without the servers, also after restarts of the agent and the task',
+    async () => {
+      const both = () => Promise.all([askNative(client, 'red'), askNative(client, 'blue')]);
+      await blue.ok('mesh', 'allow', 'red/web', 'native');
+      await holds('the intention has arrived', async () => (await askNative(client, 'blue')).accepts[0]);
+      const before = await both();
+      assert.deepEqual(
+        before.map(({ accepts }) => accepts),
+        [
+          [true, false, false],
+          [true, true, false],
+        ],
+      );
+      await holds('the denial is explained', async () =>
+        / [1-9]\d* denied/.test((await red.serai('mesh', 'explain', 'blue/web', 'native')).stdout),
+      );
+      const stolen = () =>
+        Promise.all([
+          nativeRequest(client, 'blue-native', { path: 'ca/leaf/native?ns=red' }),
+          nativeRequest(client, 'blue-native', { path: 'ca/leaf/roaming?ns=red' }),
+          nativeRequest(client, 'blue-native', { path: 'ca/leaf/web' }),
+          nativeRequest(client, 'red-native', { path: 'ca/leaf/native', token: '' }),
+        ]).then((all) => all.map(({ status }) => status));
+      assert.deepEqual(await stolen(), [403, 403, 403, 403]);
+      server.killAgent();
+      assert.deepEqual(await both(), before);
+      const starts = taskLines(client, 'red-native').length;
+      for (const local of globSync(join(client.data, 'alloc/*/red-native/local')))
+        writeFileSync(join(local, 'exit'), '');
+      await holds('the task has restarted', () => taskLines(client, 'red-native').length > starts);
+      client.killAgent();
+      // It returns once the node is ready, which takes a server.
+      const up = client.serai(['up', `-data-dir=${client.data}`]);
+      await holds('the new agent answers', async () => assert.deepEqual(await both(), before));
+      assert.deepEqual(await stolen(), [500, 500, 500, 403]);
+      await server.ok(['up', ...server.place()]);
+      assert.equal((await up).code, 0);
+    },
+  );
 
   await t.test('a crashed proxy restarts without its agent, and a rebooted node resumes', async () => {
     client.killAgent();

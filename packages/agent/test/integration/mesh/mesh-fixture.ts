@@ -46,6 +46,7 @@ export async function testMeshCa(previous?: TestMeshCa): Promise<TestMeshCa> {
       const request = {
         identity: splitMeshKey(identity),
         datacenter: 'dc1',
+        alias: identity.replace(/(.*)\/(.*)/, '$2_ns_$1'),
         publicKey: await requestedKey(pem),
       };
       return await signMeshLeaf(

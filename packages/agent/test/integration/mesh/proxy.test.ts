@@ -108,6 +108,31 @@ test('the mesh proxy', { timeout: 300_000 }, async (t) => {
     },
   );
 
+  await t.test(
+    "presents its alias only when asked for it, and accepts no alias as a caller's name",
+    async () => {
+      const { leaf, keyPem: key } = await ca.issue('a/web');
+      const as = (servername: string, cert = leaf.CertificatePEM, port = good) =>
+        connectTls({ host: '127.0.0.1', port, servername, rejectUnauthorized: false, cert, key });
+      for (const [servername, name] of [
+        ['a-dc1-db_ns_a', 'db_ns_a'],
+        ['a-dc1-db', 'db'],
+        ['b-dc1-db_ns_b', 'db'],
+      ] as const) {
+        const socket = as(servername);
+        await echoes(socket);
+        assert.equal(
+          socket.getPeerCertificate().subjectaltname,
+          `URI:spiffe://test.consul/ns/a/dc/dc1/svc/${name}`,
+        );
+        socket.destroy();
+      }
+      // b/db allows every valid identity.
+      await closed(as('b-dc1-db_ns_b', leaf.Alias?.CertificatePEM, impostor).end('ping'));
+      await until(() => /INVALID_PURPOSE/.test(callee.traffic.of('inbound', '', 'b/db').LastError));
+    },
+  );
+
   await t.test('a caller that one version denies reaches the instances of another', async () => {
     const both = [callees[0] ?? {}, { identity: 'a/db', inbound: { listen: at(broken), local: at(app) } }];
     await callee.apply(ca, both, {

@@ -3,16 +3,19 @@
 
 import { join } from 'node:path';
 import type { SafeOwner } from '#base';
-import { workloadApi } from '#mesh';
+import { meshKey, meshServicesOf, workloadApi } from '#mesh';
+import { isOutage } from '#rpc';
+import { defaultIdentityName } from '#secrets';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import { consulSocketName, type TaskApi } from '../../identity/task-api.ts';
+import type { NativeTaskRecord } from '../../mesh/mesh-store.ts';
 import type { NodeMesh } from '../../mesh/node-mesh.ts';
-import { watchTaskSvid } from '../../mesh/task-certificates.ts';
 import { visiblePaths } from '../../task/visible-paths.ts';
-import { identityToken } from '../../templates/identity-token.ts';
 import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 const spiffeSocketName = 'spiffe.sock';
+/** Time in milliseconds for which a native task waits for its node to have its certificates. Then it starts anyway. */
+const readyWaitMs = 10_000;
 
 /**
  * The Task API, workload identity signer and service mesh with which a client gives a Connect native task access to
@@ -30,35 +33,71 @@ function nativeService({ group, task }: TaskContext): string | undefined {
   return [...ofGroup, ...(task.Services ?? [])].find(({ Connect }) => Connect?.Native)?.Name;
 }
 
-/** Opens the sockets of a task that has a native service, and returns the source of its workload identity. */
+/** Returns a task's record for the node's mesh, without a token. */
+function recordOf({ alloc, group, task }: TaskContext): NativeTaskRecord {
+  const { ID: AllocID, Namespace, JobID, TaskGroup } = alloc;
+  return {
+    ...{ AllocID, Task: task.Name, Namespace, Token: '', TokenExpiresMs: 0 },
+    Name: [Namespace, JobID, TaskGroup, task.Name].join('/'),
+    Identities: meshServicesOf(group)
+      .filter(({ Connect }) => Connect?.Native)
+      .map(({ Name }) => meshKey({ namespace: Namespace, name: Name })),
+  };
+}
+
+/** Has the node serve a task, and returns its token: a new one or, while the servers are away, its last one. */
+async function enroll(
+  context: TaskContext,
+  { natives }: NodeMesh,
+  identities: IdentitySigner,
+): Promise<string> {
+  const { alloc, task, signal } = context;
+  const record = recordOf(context);
+  try {
+    const [signed] = await identities.sign(
+      { alloc, taskName: task.Name, names: [defaultIdentityName] },
+      signal,
+    );
+    const Token = signed?.token ?? '';
+    natives.add({ ...record, Token, TokenExpiresMs: signed?.expiresMs ?? 0 });
+    await natives.untilReady(record, readyWaitMs, signal);
+    return Token;
+  } catch (error) {
+    const last = natives.find(record);
+    if (isOutage(error) && last && natives.hasValidToken(last)) return last.Token;
+    throw error;
+  }
+}
+
 async function openSockets(
-  { taskApi, identities, mesh }: ConnectNativeDependencies,
   context: TaskContext,
   owner: SafeOwner | null,
-) {
-  const service = nativeService(context);
-  if (!taskApi || !mesh || service === undefined) return undefined;
-  const { alloc, task } = context;
-  const token = identityToken(identities, { alloc, taskName: task.Name });
-  const serve = workloadApi((signal) =>
-    watchTaskSvid(mesh.servers, { namespace: alloc.Namespace, service, token }, signal),
-  );
+  {
+    taskApi,
+    mesh,
+    service,
+  }: { readonly taskApi: TaskApi; readonly mesh: NodeMesh; readonly service: string },
+): Promise<void> {
+  const task = { AllocID: context.alloc.ID, Task: context.task.Name };
+  const identity = meshKey({ namespace: context.alloc.Namespace, name: service });
+  const serve = workloadApi((signal) => mesh.natives.watchSvid(task, identity, signal));
   await taskApi.open(context, owner, consulSocketName);
   await taskApi.open(context, owner, spiffeSocketName, serve);
-  return token;
 }
 
 /** Creates the task hook that serves secrets/consul.sock and secrets/spiffe.sock, and tells the task where they are. */
-export const connectNativeHook = (deps: ConnectNativeDependencies): TaskHook => ({
+export const connectNativeHook = ({ taskApi, identities, mesh }: ConnectNativeDependencies): TaskHook => ({
   name: 'connect_native',
   prestart: async (context, { user }) => {
-    const token = await openSockets(deps, context, user);
-    if (!token) return {};
-    const { task, paths, driver, signal } = context;
+    const service = nativeService(context);
+    if (!taskApi || !mesh || service === undefined) return {};
+    const token = await enroll(context, mesh, identities);
+    await openSockets(context, user, { taskApi, mesh, service });
+    const { task, paths, driver } = context;
     const { secretsDir } = visiblePaths(paths, driver.capabilities.fsIsolation);
     const env = {
       CONSUL_HTTP_ADDR: `unix://${join(secretsDir, consulSocketName)}`,
-      CONSUL_HTTP_TOKEN: await token(signal, false),
+      CONSUL_HTTP_TOKEN: token,
       SPIFFE_ENDPOINT_SOCKET: `unix://${join(secretsDir, spiffeSocketName)}`,
     };
     return {
@@ -67,9 +106,13 @@ export const connectNativeHook = (deps: ConnectNativeDependencies): TaskHook => 
   },
   // The sockets closed when the previous agent exited.
   whileRunning: async (context, { recovered, setup }) => {
-    if (recovered) await openSockets(deps, context, setup.user);
+    const service = nativeService(context);
+    if (!recovered || !taskApi || !mesh || service === undefined) return;
+    const record = recordOf(context);
+    if (!mesh.natives.find(record)) mesh.natives.add(record);
+    await openSockets(context, setup.user, { taskApi, mesh, service });
   },
   stop: async (context) => {
-    for (const name of [consulSocketName, spiffeSocketName]) deps.taskApi?.close(context, name);
+    for (const name of [consulSocketName, spiffeSocketName]) taskApi?.close(context, name);
   },
 });

@@ -3,7 +3,7 @@
 // namespace has its own limits and cache, so that one tenant's queries can't crowd out another's.
 
 import { AppError, type Clock, type Random, RateLimiter } from '#base';
-import { CacheRefresher, isOutage } from '../../catalog/cache-refresher.ts';
+import { CacheRefresher, isOutage } from '#rpc';
 import { lookupOf } from '../lookup.ts';
 import { type RecursorOptions, Recursors } from '../recursors.ts';
 import { decodeMessage, headerBytes } from '../wire/decode.ts';

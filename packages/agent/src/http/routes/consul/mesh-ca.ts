@@ -11,24 +11,66 @@ import {
   Mesh_InitializeCA,
   Mesh_SignService,
   Mesh_UpdateCA,
+  type MeshTrust,
   map,
   parseDuration,
   str,
   struct,
 } from '@serai/api';
 import { AppError } from '#base';
-import { consulLeafView, consulRootsView, MeshLeafCache } from '#mesh';
+import {
+  consulLeafView,
+  consulRootsView,
+  type MeshCredential,
+  MeshLeafCache,
+  meshKey,
+  type NativeMeshQuery,
+  type NativeMeshTask,
+  splitMeshKey,
+} from '#mesh';
 import type { Call, Entry } from '../../request/call.ts';
 import type { Outcome } from '../../response/outcome.ts';
 import { jsonBody } from './body.ts';
 import { get, post, put, requiredParam } from './entry.ts';
-import { agentOf, done, json, read, readArgs, readResponse, writeArgs } from './rpc-call.ts';
+import { agentOf, done, json, read, readArgs, readResponse, regionOf, writeArgs } from './rpc-call.ts';
 import { requestedNamespace } from './scope.ts';
 
 /** Maximum wait in milliseconds of a blocking query for a mesh certificate. */
 const maxLeafWaitMs = 300_000;
 
 const leafCaches = new WeakMap<object, MeshLeafCache>();
+
+/** Returns the calling task if it is a native service on this node, which answers it without the servers. */
+function nativeTask(call: Call): NativeMeshTask | undefined {
+  const isLocal = regionOf(call) === agentOf(call).local.options.region;
+  return isLocal ? call.services.nativeMeshTask?.(call.token) : undefined;
+}
+
+/** Returns the identity that a service's name stands for in a request of a native task. */
+const identityFor = (call: Call, task: NativeMeshTask, name: string): string =>
+  meshKey(splitMeshKey(name, requestedNamespace(call) || task.namespace));
+
+function blockingQuery(call: Call): NativeMeshQuery {
+  const { MinQueryIndex: index, MaxQueryTime } = readArgs(call);
+  return { index, waitMs: Math.min(MaxQueryTime / 1e6 || maxLeafWaitMs, maxLeafWaitMs), signal: call.signal };
+}
+
+const atIndex = (value: unknown, Index: number): Outcome =>
+  readResponse(value, { reply: { Index, KnownLeader: true, LastContact: 0 }, headers: {} });
+
+const rootsView = (trust: MeshTrust) => ({
+  ActiveRootID: trust.ActiveRootID,
+  TrustDomain: trust.TrustDomain,
+  Roots: consulRootsView(trust),
+});
+
+const leafResponse = (identity: string, credential: MeshCredential): Outcome =>
+  atIndex(consulLeafView(identity, credential), credential.leaf.IssuedMs);
+
+async function agentRoots(call: Call): Promise<Outcome> {
+  const known = await nativeTask(call)?.roots(blockingQuery(call));
+  return known ? atIndex(rootsView(known.trust), known.index) : await roots(call);
+}
 
 async function roots(call: Call): Promise<Outcome> {
   const ask = () => read(call, Mesh_GetTrust, { Service: '' }, { cacheable: true });
@@ -37,12 +79,14 @@ async function roots(call: Call): Promise<Outcome> {
     await call.services.rpc.call(Mesh_InitializeCA, writeArgs(call), call);
     found = await read(call, Mesh_GetTrust, { Service: '', MinQueryIndex: 0 });
   }
-  const { ActiveRootID, TrustDomain } = found.reply.Trust;
-  return readResponse({ ActiveRootID, TrustDomain, Roots: consulRootsView(found.reply.Trust) }, found);
+  return readResponse(rootsView(found.reply.Trust), found);
 }
 
 async function leaf(call: Call): Promise<Outcome> {
   const Service = requiredParam(call, 'Missing service name');
+  const task = nativeTask(call);
+  const known = await task?.leaf(identityFor(call, task, Service), blockingQuery(call));
+  if (task && known) return leafResponse(identityFor(call, task, Service), known);
   const { rpc, clock } = call.services;
   const agent = agentOf(call);
   const cache = leafCaches.get(agent) ?? new MeshLeafCache(clock);
@@ -63,10 +107,9 @@ async function leaf(call: Call): Promise<Outcome> {
           )
         ).Leaf,
     },
-    { index: args.MinQueryIndex, waitMs: Math.min(args.MaxQueryTime / 1e6 || maxLeafWaitMs, maxLeafWaitMs) },
+    blockingQuery(call),
   );
-  const reply = { Index: credential.leaf.IssuedMs, KnownLeader: true, LastContact: 0 };
-  return readResponse(consulLeafView(identity, credential), { reply, headers: {} });
+  return leafResponse(identity, credential);
 }
 
 const authorizeBody = struct('ConnectAuthorizeRequest', {
@@ -80,6 +123,9 @@ async function authorize(call: Call): Promise<Outcome> {
   if (Destination === '') throw new AppError('invalid', 'Bad request: Target service must be specified');
   if (!ClientURI.startsWith('spiffe://'))
     throw new AppError('invalid', 'Bad request: ClientCertURI not a valid Connect identifier');
+  const task = nativeTask(call);
+  const decision = task?.authorize(identityFor(call, task, Destination), ClientURI);
+  if (decision) return json(decision);
   const { reply } = await read(call, Mesh_Check, {
     Source: '',
     Destination,
@@ -124,7 +170,7 @@ async function configure(call: Call): Promise<Outcome> {
 /** The routes of Consul's API for the mesh CA, leaf certificates and the authorization of connections. */
 export const meshCaEntries: readonly Entry[] = [
   ...get('/v1/connect/ca/roots', roots),
-  ...get('/v1/agent/connect/ca/roots', roots),
+  ...get('/v1/agent/connect/ca/roots', agentRoots),
   ...get('/v1/agent/connect/ca/leaf/:name', leaf),
   // Called for each connection, and it changes nothing.
   ...post('/v1/agent/connect/authorize', authorize, { rate: 'read' }),

@@ -2,6 +2,7 @@
 // Machines, tenants and job text for tests of the service mesh.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import {
   globSync,
   mkdtempSync,
@@ -14,6 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { promisify } from 'node:util';
 import { endProcessesOf } from '../../stage/processes.ts';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import { Machine, Switch } from './machine.ts';
@@ -143,4 +145,34 @@ export function meshProxiesOf({ machine }: Newcomer): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && isProxy(name))
     .map(Number);
+}
+
+/** Returns the group `native`, whose task prints its token at each start, and exits when `local/exit` appears. */
+export const nativeGroup = (task: string, node: string): string => `
+  group "native" {
+    ${onNode(node)}
+    restart { delay = "1s" }
+    service {
+      name = "native"
+      meta { mesh_allow = "web" }
+      connect { native = true }
+    }
+    ${shellTask(task, 'echo $CONSUL_HTTP_TOKEN; until busybox rm /local/exit 2>/dev/null; do sleep 1; done')}
+  }`;
+
+/** Sends a request to the Consul API socket of a native task, by default with the token that the task printed last. */
+export async function nativeRequest(
+  node: Newcomer,
+  task: string,
+  { path, body, token }: { readonly path: string; readonly body?: object; readonly token?: string },
+): Promise<{ status: number; text: string }> {
+  const [program = '', ...enter] = node.machine.enter();
+  const script = 'cd "$0"/alloc/*/"$1"/secrets && shift && exec curl -s --unix-socket consul.sock "$@"';
+  const { stdout } = await promisify(execFile)(program, [
+    ...[...enter, '/bin/sh', '-c', script, node.data, task, '-w', '%{http_code}'],
+    ...['-H', `X-Consul-Token: ${token ?? taskLines(node, task).at(-1)}`],
+    ...(body ? ['-d', JSON.stringify(body)] : []),
+    `http://localhost/v1/agent/connect/${path}`,
+  ]);
+  return { status: Number(stdout.slice(-3)), text: stdout.slice(0, -3) };
 }

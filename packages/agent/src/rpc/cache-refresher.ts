@@ -7,7 +7,7 @@ import { AppError, type Clock } from '#base';
 /** Milliseconds after a failed refresh during which callers get the cached result without waiting. */
 const outageMemoryMs = 2_000;
 
-/** Whether a Consul catalog request from an agent failed because no server responded. */
+/** Whether an agent's RPC failed because no server responded. */
 export function isOutage(error: unknown): boolean {
   const { code } = AppError.from(error);
   return code === 'unavailable' || code === 'timeout';
@@ -21,7 +21,7 @@ interface RefreshState {
 }
 
 /**
- * Refreshes an agent's cached Consul catalog results from the servers, and continues in the background when they do not
+ * Refreshes an agent's cached RPC results from the servers, and continues in the background when they do not
  * respond in time, so that callers don't wait out an outage.
  */
 export class CacheRefresher {

@@ -12,16 +12,31 @@ import { systemClock } from '#base';
 import { freePorts, until } from '#testing';
 import { at, endpointAt, TestMeshProxy, testMeshCa } from '../integration/mesh/mesh-fixture.ts';
 
-const requests = 5_000;
-const connections = 200;
-const bulkBytes = 512 << 20;
+/** Each phase ends after its count or after this many milliseconds, so that a busy machine can't prolong the run. */
+const phaseMs = 5_000;
+const [requests, connections, bulkChunks] = [10_000, 200, 2_048];
+const targets = { addedMs: 0.2, gbitPerCore: 3, idleMb: 70, perServiceMb: 0.2 };
+/** From the sources, the proxy would also hold Node's type stripper. */
+const worker = new URL('../../../../dist/mesh-worker.mjs', import.meta.url);
+
+/** Repeats a step for one phase, and returns how often it ran. */
+async function repeat(count: number, step: () => Promise<unknown>): Promise<number> {
+  const endMs = systemClock.monotonicMs() + phaseMs;
+  let done = 0;
+  for (; done < count && systemClock.monotonicMs() < endMs; done++) await step();
+  return done;
+}
+
+function printTarget(what: string, value: number, bound: 'at most' | 'at least', target: number): void {
+  const isMet = bound === 'at most' ? value <= target : value >= target;
+  console.log(`${what}: ${value.toPrecision(2)} (target: ${bound} ${target}, ${isMet ? 'met' : 'MISSED'})`);
+}
 
 const [app = 0, inbound = 0, upstream = 0, theirInbound = 0, theirUpstream = 0] = await freePorts(5);
 const [reply, chunk] = [Buffer.alloc(1_024), Buffer.alloc(1 << 20)];
 
 async function sendBulk(socket: Socket): Promise<void> {
-  for (let sent = 0; sent < bulkBytes; sent += chunk.length)
-    if (!socket.write(chunk)) await once(socket, 'drain');
+  await repeat(bulkChunks, async () => socket.write(chunk) || (await once(socket, 'drain')));
   socket.end();
 }
 
@@ -44,46 +59,53 @@ const cpuMs = (pids: readonly number[]): number =>
     .flatMap((pid) => globSync(`/proc/${pid}/task/*/schedstat`))
     .reduce((sum, path) => sum + Number.parseInt(readFileSync(path, 'utf8'), 10) / 1e6, 0);
 
-async function measure(name: string, port: number, pids: readonly number[]): Promise<void> {
-  const cpuOf = async (work: () => Promise<unknown>): Promise<number> => {
+async function measure(name: string, port: number, pids: readonly number[]) {
+  /** Returns the CPU milliseconds for each of the units that `work` counts. */
+  const cpuPer = async (work: () => Promise<number>): Promise<number> => {
     const beforeMs = cpuMs(pids);
-    await work();
-    return cpuMs(pids) - beforeMs;
+    const units = await work();
+    return (cpuMs(pids) - beforeMs) / units;
   };
   const socket = dial(port);
-  for (let i = 0; i < requests; i++) await ask(socket);
+  await repeat(requests, () => ask(socket));
   const latencies: number[] = [];
-  const requestMs = await cpuOf(async () => {
-    for (let i = 0; i < requests; i++) {
+  const requestMs = await cpuPer(() =>
+    repeat(requests, async () => {
       const startMs = systemClock.monotonicMs();
       await ask(socket);
       latencies.push(systemClock.monotonicMs() - startMs);
-    }
-  });
-  const connectionMs = await cpuOf(async () => {
-    for (let i = 0; i < connections; i++) {
+    }),
+  );
+  const medianMs = latencies.sort((a, b) => a - b)[latencies.length >> 1] ?? 0;
+  const latency = `${name}: ${medianMs.toFixed(3)} ms per request (median)`;
+  if (pids.length === 0) {
+    socket.destroy();
+    console.log(latency);
+    return { medianMs, gbitPerCore: 0 };
+  }
+  const connectionMs = await cpuPer(() =>
+    repeat(connections, async () => {
       const one = dial(port);
       await ask(one);
       await once(one.end(), 'close');
-    }
-  });
-  socket.write('bulk');
-  const bulkMs = await cpuOf(() => once(socket.resume(), 'close'));
-  const median = latencies.sort((a, b) => a - b)[requests / 2] ?? 0;
-  const costs = [
-    `${((1_000 * requestMs) / requests).toFixed(0)} µs CPU per request`,
-    `${(connectionMs / connections).toFixed(1)} ms CPU per connection`,
-    `${((2 * 8 * bulkBytes) / 1e6 / bulkMs).toFixed(1)} Gbit/s per core and proxy`,
-  ];
-  console.log(
-    [`${name}: ${median.toFixed(3)} ms per request (median)`, ...(pids.length > 0 ? costs : [])].join(', '),
+    }),
   );
+  const gbitMs = await cpuPer(async () => {
+    const before = socket.bytesRead;
+    socket.write('bulk');
+    await once(socket.resume(), 'close');
+    return (8 * (socket.bytesRead - before)) / 1e9;
+  });
+  const gbitPerCore = (1_000 * pids.length) / gbitMs;
+  console.log(
+    `${latency}, ${(1_000 * requestMs).toFixed(0)} µs CPU per request, ${connectionMs.toFixed(1)} ms CPU per connection, ${gbitPerCore.toFixed(1)} Gbit/s per core and proxy`,
+  );
+  return { medianMs, gbitPerCore };
 }
 
-/** Prints the resident memory of an idle proxy with one service, and what each further service adds. */
-async function measureMemory(): Promise<void> {
-  // From the sources, it would also hold Node's type stripper.
-  const proxy = new TestMeshProxy(new URL('../../../../dist/mesh-worker.mjs', import.meta.url));
+/** Returns the resident memory of an idle proxy with one service, and what each further service adds. */
+async function measureMemory(): Promise<{ idleMb: number; perServiceMb: number }> {
+  const proxy = new TestMeshProxy(worker);
   const [port = 0] = await freePorts(1);
   const residentMb = async (count: number): Promise<number> => {
     const sidecars = Array.from({ length: count }, (_, i) => ({
@@ -97,22 +119,20 @@ async function measureMemory(): Promise<void> {
   };
   const [one, all] = [await residentMb(1), await residentMb(101)];
   await proxy.close();
-  console.log(
-    `memory: ${one.toFixed(0)} MB with one service, ${((all - one) / 100).toFixed(2)} MB for each further one`,
-  );
+  return { idleMb: one, perServiceMb: (all - one) / 100 };
 }
 
 const ca = await testMeshCa();
-const [caller, callee] = [new TestMeshProxy(), new TestMeshProxy()];
+const [caller, callee] = [new TestMeshProxy(worker), new TestMeshProxy(worker)];
 await callee.apply(ca, [{ identity: 'a/db', inbound: { listen: at(inbound), local: at(app) } }], {
   Sources: { 'a/db': { '*': true } },
 });
 await caller.apply(ca, [{ identity: 'a/web', upstreams: [{ destination: 'a/db', listen: at(upstream) }] }], {
   Endpoints: { 'a/db': [endpointAt(inbound)] },
 });
-await measureMemory();
-await measure('direct', app, []);
-await measure('Serai', upstream, [caller.process.pid ?? 0, callee.process.pid ?? 0]);
+const memory = await measureMemory();
+const direct = await measure('direct', app, []);
+const serai = await measure('Serai', upstream, [caller.process.pid ?? 0, callee.process.pid ?? 0]);
 await Promise.all([caller.close(), callee.close()]);
 
 if (spawnSync('haproxy', ['-v']).status === 0) {
@@ -147,3 +167,8 @@ if (spawnSync('haproxy', ['-v']).status === 0) {
   for (const child of pair) child.kill();
 } else console.log('HAProxy: not installed');
 server.close();
+
+printTarget('ms added per request', serai.medianMs - direct.medianMs, 'at most', targets.addedMs);
+printTarget('Gbit/s per core', serai.gbitPerCore, 'at least', targets.gbitPerCore);
+printTarget('MB idle per node', memory.idleMb, 'at most', targets.idleMb);
+printTarget('MB per service', memory.perServiceMb, 'at most', targets.perServiceMb);

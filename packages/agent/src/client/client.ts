@@ -357,7 +357,7 @@ export class Client {
           templates,
           sources: {
             vault: vault.source,
-            ...clusterSources(this.#options, this.#deps, { identities, node }),
+            ...clusterSources(this.#options, this.#deps, { identities, node, mesh: this.#mesh }),
           },
           evaluator: this.#deps.templateEvaluator ?? noEvaluator,
           stopping: this.#work.signal,

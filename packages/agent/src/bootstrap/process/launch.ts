@@ -83,7 +83,12 @@ async function sizeOf(path: string | undefined): Promise<number> {
 async function lastLoggedProblem(path: string | undefined, from: number): Promise<string> {
   if (path === undefined) return '';
   const log = await readFile(path).catch(() => Buffer.alloc(0));
-  const lines = log.subarray(from).toString('utf8').split('\n');
+  // The mesh logs denied connections and the like, but never keeps an agent from being ready.
+  const lines = log
+    .subarray(from)
+    .toString('utf8')
+    .split('\n')
+    .filter((line) => !line.includes(' client.mesh: '));
   const latest = (level: string): string | undefined =>
     lines.findLast((line) => line.includes(` [${level}] `));
   const last = latest('ERROR') ?? latest('WARN') ?? '';

@@ -58,11 +58,14 @@ export const emptyMeshState = (): MeshNodeState => ({
   viewMs: 0,
 });
 
-/** Returns the instances of mesh services on a node, with sidecars or native. Identities are `namespace/name`. */
-export function localMeshInstances({
-  allocs,
-  natives,
-}: MeshNodeState): { allocId: string; identity: string }[] {
+/** One allocation's instance of a mesh service, whose identity is `namespace/name`. */
+export interface MeshInstance {
+  readonly allocId: string;
+  readonly identity: string;
+}
+
+/** Returns the instances of mesh services on a node, with sidecars or native. */
+export function localMeshInstances({ allocs, natives }: MeshNodeState): MeshInstance[] {
   return [
     ...[...allocs].flatMap(([allocId, { sidecars }]) =>
       sidecars.map(({ identity }) => ({ allocId, identity })),

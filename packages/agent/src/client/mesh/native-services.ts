@@ -6,6 +6,7 @@ import { Mesh_GetTrust, MeshTraffic, make } from '@serai/api';
 import { AppError, type Clock, type Notifier } from '#base';
 import {
   allowsSource,
+  type MeshCredential,
   type MeshSources,
   meshInstanceKey,
   meshKey,
@@ -15,14 +16,14 @@ import {
   type WorkloadSvid,
 } from '#mesh';
 import { CacheRefresher, type RpcCaller } from '#rpc';
-import { type MeshNodeState, type NativeTaskRecord, nativeTaskKey } from './mesh-store.ts';
+import { type MeshInstance, type MeshNodeState, type NativeTaskRecord, nativeTaskKey } from './mesh-store.ts';
 
 /** Time in milliseconds for which a native task's request for its key waits for the servers to confirm its token. */
 const tokenCheckWaitMs = 1_000;
 /** Timeout in milliseconds for the servers to confirm a native task's token in the background. */
 const tokenCheckTimeoutMs = 10_000;
-/** Time in milliseconds for which the SPIFFE Workload API waits for a usable certificate. Then the call fails. */
-const svidWaitMs = 10_000;
+/** Time in milliseconds for which a task's request waits for its node to have a valid mesh certificate. */
+const certificateWaitMs = 10_000;
 /** Interval in milliseconds at which a call to the SPIFFE Workload API checks that its certificate has not expired. */
 const svidCheckMs = 60_000;
 
@@ -71,7 +72,8 @@ export class NativeServices {
 
   /** Waits until all of a task's services have certificates and rules, but no longer than `waitMs`. */
   async untilReady(record: NativeTaskRecord, waitMs: number, signal: AbortSignal): Promise<void> {
-    const isReady = (): boolean => (record.Identities ?? []).every((each) => this.#served(record, each));
+    const isReady = (): boolean =>
+      (record.Identities ?? []).every((identity) => this.#served({ allocId: record.AllocID, identity }));
     await this.#until(isReady, { waitMs, signal });
   }
 
@@ -91,35 +93,44 @@ export class NativeServices {
     };
   }
 
+  /**
+   * Returns the certificate of one of an allocation's mesh services as a blocking query, whose index is the time of issue.
+   * Returns undefined if the node has no valid one for that allocation.
+   */
+  async certificate(instance: MeshInstance, query: NativeMeshQuery): Promise<MeshCredential | undefined> {
+    const current = () => this.#served(instance)?.credential;
+    if (!current()) return undefined;
+    await this.#until(() => current()?.leaf.IssuedMs !== query.index, query);
+    // After a forced rotation, the new certificate follows the new root.
+    await this.#until(() => current() !== undefined, { waitMs: certificateWaitMs, signal: query.signal });
+    return current();
+  }
+
   /** Yields the SPIFFE certificate (SVID) of a task's service, and again whenever it or the trusted roots change. */
-  async *watchSvid(
-    task: Pick<NativeTaskRecord, 'AllocID' | 'Task'>,
-    identity: string,
-    signal: AbortSignal,
-  ): AsyncIterable<WorkloadSvid> {
-    const current = () => this.#served(task, identity);
+  async *watchSvid(instance: MeshInstance, signal: AbortSignal): AsyncIterable<WorkloadSvid> {
+    const current = () => this.#served(instance);
     const versionOf = (svid: WorkloadSvid | undefined): string =>
       svid ? [svid.credential.leaf.Serial, ...(svid.trust.Roots ?? []).map(({ ID }) => ID)].join() : '';
     for (let sent = ''; ; ) {
-      await this.#until(() => current() !== undefined, { waitMs: svidWaitMs, signal });
+      await this.#until(() => current() !== undefined, { waitMs: certificateWaitMs, signal });
       const svid = current();
-      if (!svid) throw new AppError('unavailable', `this node has no valid certificate for ${identity}`);
+      if (!svid)
+        throw new AppError('unavailable', `this node has no valid certificate for ${instance.identity}`);
       if (versionOf(svid) !== sent) yield svid;
       sent = versionOf(svid);
       await this.#until(() => versionOf(current()) !== sent, { waitMs: svidCheckMs, signal });
     }
   }
 
-  /** Returns a service's certificate and rules, if the servers sent rules for the task's allocation and the certificate is valid. */
-  #served(
-    task: Pick<NativeTaskRecord, 'AllocID' | 'Task'>,
-    identity: string,
-  ): (WorkloadSvid & { readonly sources: MeshSources }) | undefined {
+  /**
+   * Returns an instance's certificate and rules, if the certificate is valid. The servers send rules only for an
+   * allocation's own services, so no other allocation's certificate can be returned.
+   */
+  #served(instance: MeshInstance): (WorkloadSvid & { readonly sources: MeshSources }) | undefined {
     const { view, credentials } = this.#deps.state();
-    const sources = view?.Sources?.[meshInstanceKey({ allocId: task.AllocID, identity })];
-    const credential = credentials.get(identity);
-    if (!view || !sources || !credential || !this.find(task)?.Identities?.includes(identity))
-      return undefined;
+    const sources = view?.Sources?.[meshInstanceKey(instance)];
+    const credential = credentials.get(instance.identity);
+    if (!view || !sources || !credential) return undefined;
     const { RootID, NotAfterMs } = credential.leaf;
     const isValid =
       NotAfterMs > this.#deps.clock.nowMs() && view.Trust.Roots?.some(({ ID }) => ID === RootID);
@@ -141,13 +152,9 @@ export class NativeServices {
     identity: string,
     query: NativeMeshQuery,
   ): ReturnType<NativeMeshTask['leaf']> {
-    const current = () => this.#served(record, identity)?.credential;
-    if (!current()) return undefined;
-    await this.#until(() => current()?.leaf.IssuedMs !== query.index, query);
-    // After a forced rotation, the new certificate follows the new root.
-    await this.#until(() => current() !== undefined, { waitMs: svidWaitMs, signal: query.signal });
-    await this.#tokenChecks.refresh(record, () => this.#checkToken(record, identity));
-    return current();
+    const credential = await this.certificate({ allocId: record.AllocID, identity }, query);
+    if (credential) await this.#tokenChecks.refresh(record, () => this.#checkToken(record, identity));
+    return credential;
   }
 
   /** While the servers respond, a token that they no longer accept, as after its signing key was removed, gets no key. */
@@ -168,7 +175,7 @@ export class NativeServices {
     identity: string,
     clientUri: string,
   ): ReturnType<NativeMeshTask['authorize']> {
-    const served = this.#served(record, identity);
+    const served = this.#served({ allocId: record.AllocID, identity });
     if (!served) return undefined;
     const source = parseSpiffeId(clientUri, served.trust.TrustDomain);
     const Authorized = source !== undefined && allowsSource(served.sources, source);

@@ -3,6 +3,7 @@
 import type { Node } from '@serai/api';
 import type { RpcCaller } from '#rpc';
 import type { IdentitySigner } from '../identity/identity-signer.ts';
+import type { NodeMesh } from '../mesh/node-mesh.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { catalogSource } from './catalog/catalog-source.ts';
 import { identityToken } from './identity-token.ts';
@@ -16,12 +17,12 @@ import type { SourceFactory, TaskSources } from './task-sources.ts';
 export function clusterSources(
   options: ClientOptions,
   dependencies: ClientDependencies,
-  of: { readonly identities: IdentitySigner; readonly node: () => Node },
+  of: { readonly identities: IdentitySigner; readonly node: () => Node; readonly mesh: NodeMesh },
 ): TaskSources {
   const { blockQueryWaitMs } = options.templates;
   return {
     nomad: nomadSource({ rpc: dependencies.rpc, identities: of.identities, blockQueryWaitMs }),
-    ...catalogSource(options, dependencies, { identities: of.identities, node: () => of.node().Name }),
+    ...catalogSource(options, dependencies, { ...of, node: () => of.node().Name }),
   };
 }
 

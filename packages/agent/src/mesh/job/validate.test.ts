@@ -54,6 +54,7 @@ test('what would have no effect is rejected or warned about', () => {
       /exclude_outbound_cidrs has no/,
     ],
     [{ Name: 'api-${node.unique.name}' }, 'errors', /lowercase name/],
+    [{ Name: 'db_ns_a' }, 'errors', /aliases of other services/],
     [{ Meta: { mesh_allow: 'web, */db' } }, 'errors', /"\*\/db" is not a mesh service/],
     [{ PortLabel: 'http' }, 'errors', /"http" is not a number or a label/],
     [upstream({ LocalBindPort: 9001 }), 'errors', /both use port 9001/],
@@ -151,4 +152,14 @@ test("a path that exposes Envoy's metrics is dropped with a warning", () => {
   const { errors, warnings } = checkMeshJob(jobWith(proxy({ Expose: { Paths } }), { Networks }));
   assert.deepEqual(errors, []);
   assert.match(warnings.join(), /"\/metrics" is ignored.*no Envoy/);
+});
+
+test("an exposed check on a mapped port warns that the port becomes the proxy's", () => {
+  const Checks = [{ Name: 'up', Type: 'http', Path: '/', Expose: true, PortLabel: 'admin' }];
+  const warnings = (To: number) =>
+    checkMeshJob(
+      jobWith({ Checks }, { Networks: [{ Mode: 'bridge', DynamicPorts: [{ Label: 'admin', To }] }] }),
+    ).warnings;
+  assert.match(warnings(9005).join(), /listens on port 9005 and the application can't/);
+  assert.deepEqual(warnings(-1), []);
 });

@@ -75,7 +75,7 @@ export function checkMeshJob(job: Job): Findings {
       if (service.Connect?.SidecarService) checkPorts(place, taken);
     }
   }
-  return found;
+  return { errors: [...new Set(found.errors)], warnings: [...new Set(found.warnings)] };
 }
 
 /** Returns a warning for each upstream that loses its `NOMAD_UPSTREAM_*` variables to one with another destination. */
@@ -250,6 +250,13 @@ function checkPorts({ group, service, error, warn }: Place, taken: Map<string, s
     claim(listenerPort, `the exposed ${http2 ? 'HTTP/2' : 'HTTP'} listener of ${quote(service.Name)}`, {
       mustBeLabel: true,
     });
+  }
+  for (const { Name, Expose, PortLabel } of service.Checks ?? []) {
+    const inside = ports.find(({ Label }) => Label === PortLabel)?.To ?? 0;
+    if (Expose && inside > 0)
+      warn(
+        `check ${quote(Name)} is exposed, so the mesh proxy listens on port ${inside} and the application can't. The proxy forwards the check to the service's port; to check port ${inside} itself, remove expose`,
+      );
   }
   if (group.Services?.some((other) => other !== service && other.Connect && other.Name === service.Name))
     error('another mesh service in the group has the same name');

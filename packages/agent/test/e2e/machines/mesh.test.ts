@@ -305,27 +305,34 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
       await holds('the denial is explained', async () =>
         / [1-9]\d* denied/.test((await red.serai('mesh', 'explain', 'blue/web', 'native')).stdout),
       );
-      const stolen = () =>
-        Promise.all([
-          nativeRequest(client, 'blue-native', { path: 'ca/leaf/native?ns=red' }),
-          nativeRequest(client, 'blue-native', { path: 'ca/leaf/roaming?ns=red' }),
-          nativeRequest(client, 'blue-native', { path: 'ca/leaf/web' }),
-          nativeRequest(client, 'red-native', { path: 'ca/leaf/native', token: '' }),
-        ]).then((all) => all.map(({ status }) => status));
-      assert.deepEqual(await stolen(), [403, 403, 403, 403]);
+      const otherLeaves = (seconds: number) =>
+        Promise.all(
+          ['native?ns=red', 'roaming?ns=red', 'web'].map(
+            async (name) =>
+              (await nativeRequest(client, 'blue-native', { path: `ca/leaf/${name}`, seconds })).status,
+          ),
+        );
+      assert.deepEqual(await otherLeaves(60), [403, 403, 403]);
       server.killAgent();
       assert.deepEqual(await both(), before);
+      client.killAgent();
+      // It would wait for a server.
+      const up = client.serai(['up', `-data-dir=${client.data}`]);
+      await holds('the new agent answers', async () => assert.deepEqual(await both(), before));
+      assert.deepEqual(await otherLeaves(2), [0, 0, 0], 'only the servers decide on other identities');
+      assert.equal(
+        (await nativeRequest(client, 'red-native', { path: 'ca/leaf/native', token: '' })).status,
+        403,
+      );
       const starts = taskLines(client, 'red-native').length;
       for (const local of globSync(join(client.data, 'alloc/*/red-native/local')))
         writeFileSync(join(local, 'exit'), '');
       await holds('the task has restarted', () => taskLines(client, 'red-native').length > starts);
-      client.killAgent();
-      // It returns once the node is ready, which takes a server.
-      const up = client.serai(['up', `-data-dir=${client.data}`]);
-      await holds('the new agent answers', async () => assert.deepEqual(await both(), before));
-      assert.deepEqual(await stolen(), [500, 500, 500, 403]);
+      assert.deepEqual(await both(), before);
       await server.ok(['up', ...server.place()]);
       assert.equal((await up).code, 0);
+      const [rendered = ''] = globSync(join(client.data, 'alloc/*/blue-native/local/serial'));
+      assert.equal(readFileSync(rendered, 'utf8'), before[1].serial, 'a template keeps its certificate');
     },
   );
 

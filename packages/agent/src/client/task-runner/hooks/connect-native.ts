@@ -2,7 +2,7 @@
 // Task hook that gives the task of a Connect native service Consul's API and the SPIFFE Workload API, in any network mode.
 
 import { join } from 'node:path';
-import type { SafeOwner } from '#base';
+import type { Clock, SafeOwner } from '#base';
 import { meshKey, meshServicesOf, workloadApi } from '#mesh';
 import { isOutage } from '#rpc';
 import { defaultIdentityName } from '#secrets';
@@ -16,6 +16,8 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 const spiffeSocketName = 'spiffe.sock';
 /** Time in milliseconds for which a native task waits for its node to have its certificates. Then it starts anyway. */
 const readyWaitMs = 10_000;
+/** Time in milliseconds for which a restarting native task waits for a new token. Then it keeps its last one. */
+const newTokenWaitMs = 3_000;
 
 /**
  * The Task API, workload identity signer and service mesh with which a client gives a Connect native task access to
@@ -25,6 +27,7 @@ export interface ConnectNativeDependencies {
   readonly taskApi: TaskApi | undefined;
   readonly identities: IdentitySigner;
   readonly mesh?: NodeMesh;
+  readonly clock: Clock;
 }
 
 /** Returns the name of the task's first native service. */
@@ -48,24 +51,30 @@ function recordOf({ alloc, group, task }: TaskContext): NativeTaskRecord {
 /** Has the node serve a task, and returns its token: a new one or, while the servers are away, its last one. */
 async function enroll(
   context: TaskContext,
-  { natives }: NodeMesh,
-  identities: IdentitySigner,
+  {
+    mesh: { natives },
+    identities,
+    clock,
+  }: { readonly mesh: NodeMesh; readonly identities: IdentitySigner; readonly clock: Clock },
 ): Promise<string> {
   const { alloc, task, signal } = context;
   const record = recordOf(context);
+  const last = natives.find(record);
+  const lastToken = last && natives.hasValidToken(last) ? last.Token : undefined;
+  const late = new AbortController();
+  const timer = lastToken === undefined ? undefined : clock.after(newTokenWaitMs, () => late.abort());
+  const request = { alloc, taskName: task.Name, names: [defaultIdentityName] };
   try {
-    const [signed] = await identities.sign(
-      { alloc, taskName: task.Name, names: [defaultIdentityName] },
-      signal,
-    );
+    const [signed] = await identities.sign(request, AbortSignal.any([signal, late.signal]));
     const Token = signed?.token ?? '';
     natives.add({ ...record, Token, TokenExpiresMs: signed?.expiresMs ?? 0 });
     await natives.untilReady(record, readyWaitMs, signal);
     return Token;
   } catch (error) {
-    const last = natives.find(record);
-    if (isOutage(error) && last && natives.hasValidToken(last)) return last.Token;
-    throw error;
+    if (lastToken === undefined || signal.aborted || !(late.signal.aborted || isOutage(error))) throw error;
+    return lastToken;
+  } finally {
+    timer?.cancel();
   }
 }
 
@@ -78,20 +87,26 @@ async function openSockets(
     service,
   }: { readonly taskApi: TaskApi; readonly mesh: NodeMesh; readonly service: string },
 ): Promise<void> {
-  const task = { AllocID: context.alloc.ID, Task: context.task.Name };
   const identity = meshKey({ namespace: context.alloc.Namespace, name: service });
-  const serve = workloadApi((signal) => mesh.natives.watchSvid(task, identity, signal));
+  const serve = workloadApi((signal) =>
+    mesh.natives.watchSvid({ allocId: context.alloc.ID, identity }, signal),
+  );
   await taskApi.open(context, owner, consulSocketName);
   await taskApi.open(context, owner, spiffeSocketName, serve);
 }
 
 /** Creates the task hook that serves secrets/consul.sock and secrets/spiffe.sock, and tells the task where they are. */
-export const connectNativeHook = ({ taskApi, identities, mesh }: ConnectNativeDependencies): TaskHook => ({
+export const connectNativeHook = ({
+  taskApi,
+  identities,
+  mesh,
+  clock,
+}: ConnectNativeDependencies): TaskHook => ({
   name: 'connect_native',
   prestart: async (context, { user }) => {
     const service = nativeService(context);
     if (!taskApi || !mesh || service === undefined) return {};
-    const token = await enroll(context, mesh, identities);
+    const token = await enroll(context, { mesh, identities, clock });
     await openSockets(context, user, { taskApi, mesh, service });
     const { task, paths, driver } = context;
     const { secretsDir } = visiblePaths(paths, driver.capabilities.fsIsolation);

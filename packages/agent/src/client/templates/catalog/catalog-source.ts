@@ -16,9 +16,11 @@ import {
   Region_List,
 } from '@serai/api';
 import { AppError, type Clock } from '#base';
+import { consulLeafView, type MeshCredential, meshKey, type NativeMeshQuery, splitMeshKey } from '#mesh';
 import { hasReason, type RpcCaller } from '#rpc';
 import type { Dependency, SourceReading, TemplateSource } from '#template';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
+import type { NodeMesh } from '../../mesh/node-mesh.ts';
 import { readTemplateLeaf, readTemplateRoots } from '../../mesh/task-certificates.ts';
 import type { ClientDependencies, ClientOptions } from '../../options.ts';
 import { type IdentityToken, identityToken } from '../identity-token.ts';
@@ -65,6 +67,11 @@ export interface CatalogSourceDependencies {
   readonly identity: IdentityToken;
   /** Returns the agent's default catalog token, or '' if it has none. */
   readonly token: () => string;
+  /** Reads the certificate that the node keeps for one of the allocation's mesh services, if it has one. */
+  readonly nodeCertificate?: (
+    identity: string,
+    query: NativeMeshQuery,
+  ) => Promise<MeshCredential | undefined>;
 }
 
 /**
@@ -74,7 +81,11 @@ export interface CatalogSourceDependencies {
 export function catalogSource(
   { region, datacenter, templates }: Pick<ClientOptions, 'region' | 'datacenter' | 'templates'>,
   { clock, rpc, consul, catalogToken }: Pick<ClientDependencies, 'clock' | 'rpc' | 'consul' | 'catalogToken'>,
-  { identities, node }: { readonly identities: IdentitySigner; readonly node: () => string },
+  {
+    identities,
+    node,
+    mesh,
+  }: { readonly identities: IdentitySigner; readonly node: () => string; readonly mesh: NodeMesh },
 ): TaskSources {
   const { blockQueryWaitMs } = templates;
   if (consul)
@@ -90,7 +101,14 @@ export function catalogSource(
     consul: ({ alloc, task }) =>
       new CatalogSource(
         { namespace: alloc.Namespace, region, datacenter, node, blockQueryWaitMs },
-        { clock, rpc, token, identity: identityToken(identities, { alloc, taskName: task.Name }) },
+        {
+          clock,
+          rpc,
+          token,
+          identity: identityToken(identities, { alloc, taskName: task.Name }),
+          nodeCertificate: (identity, query) =>
+            mesh.natives.certificate({ allocId: alloc.ID, identity }, query),
+        },
       ),
   };
 }
@@ -135,6 +153,13 @@ export class CatalogSource implements TemplateSource {
 
   async #read(of: Dependency, index: number, signal: AbortSignal): Promise<SourceReading> {
     if (!('query' in of)) throw new AppError('invalid', `the catalog source does not support "${of.kind}"`);
+    if (of.kind === 'consul.ca-leaf') {
+      // The node's certificate outlives the agent, whose restart would otherwise render a new key and restart the task.
+      const { namespace, blockQueryWaitMs: waitMs } = this.#options;
+      const identity = meshKey(splitMeshKey(of.query, namespace));
+      const known = await this.#deps.nodeCertificate?.(identity, { index, waitMs, signal });
+      if (known) return { index: known.leaf.IssuedMs, value: consulLeafView(identity, known) };
+    }
     try {
       return await this.#withIdentity(signal, (identity) =>
         this.#result(of.kind, of.query, { index, identity, signal }),

@@ -68,8 +68,9 @@ export async function meshTenant(server: Newcomer, name: string) {
 }
 
 /** Returns a task that runs a shell script with BusyBox's commands. */
-export const shellTask = (name: string, script: string): string => `
+export const shellTask = (name: string, script: string, inTask = ''): string => `
   task "${name}" {
+    ${inTask}
     driver = "exec"
     config {
       command = "/bin/busybox"
@@ -147,7 +148,13 @@ export function meshProxiesOf({ machine }: Newcomer): number[] {
     .map(Number);
 }
 
-/** Returns the group `native`, whose task prints its token at each start, and exits when `local/exit` appears. */
+const leafTemplate = `template {
+  destination = "local/serial"
+  data = "{{ with caLeaf \\"native\\" }}{{ .SerialNumber }}{{ end }}"
+  change_mode = "noop"
+}`;
+
+/** Returns the group `native`, whose task prints its token at each start, renders its certificate, and exits when `local/exit` appears. */
 export const nativeGroup = (task: string, node: string): string => `
   group "native" {
     ${onNode(node)}
@@ -157,19 +164,24 @@ export const nativeGroup = (task: string, node: string): string => `
       meta { mesh_allow = "web" }
       connect { native = true }
     }
-    ${shellTask(task, 'echo $CONSUL_HTTP_TOKEN; until busybox rm /local/exit 2>/dev/null; do sleep 1; done')}
+    ${shellTask(task, 'echo $CONSUL_HTTP_TOKEN; until busybox rm /local/exit 2>/dev/null; do sleep 1; done', leafTemplate)}
   }`;
 
-/** Sends a request to the Consul API socket of a native task, by default with the token that the task printed last. */
+/** Sends a request to the Consul API socket of a native task, by default with the token that the task printed last. The status is 0 without a response. */
 export async function nativeRequest(
   node: Newcomer,
   task: string,
-  { path, body, token }: { readonly path: string; readonly body?: object; readonly token?: string },
+  {
+    path,
+    body,
+    token,
+    seconds = 60,
+  }: { readonly seconds?: number; readonly path: string; readonly body?: object; readonly token?: string },
 ): Promise<{ status: number; text: string }> {
   const [program = '', ...enter] = node.machine.enter();
-  const script = 'cd "$0"/alloc/*/"$1"/secrets && shift && exec curl -s --unix-socket consul.sock "$@"';
+  const script = 'cd "$0"/alloc/*/"$1"/secrets && shift && curl -s --unix-socket consul.sock "$@"; true';
   const { stdout } = await promisify(execFile)(program, [
-    ...[...enter, '/bin/sh', '-c', script, node.data, task, '-w', '%{http_code}'],
+    ...[...enter, '/bin/sh', '-c', script, node.data, task, '-w', '%{http_code}', '-m', String(seconds)],
     ...['-H', `X-Consul-Token: ${token ?? taskLines(node, task).at(-1)}`],
     ...(body ? ['-d', JSON.stringify(body)] : []),
     `http://localhost/v1/agent/connect/${path}`,

@@ -124,44 +124,58 @@ test('published services on two machines get certificates and lose no request', 
     await assert.rejects(blue.run(blueJob('ui.example.com')), /is the address of the web UI/);
   });
 
-  await t.test('no request fails through an update, a renewal, and killed agents', async () => {
-    const results = startLoad(visitor, { host: shop, root: pebble.root, nodes });
-    const moreResults = (count: number): Promise<true> => {
-      const from = results().length;
-      return holds('requests finish', () => results().length >= from + count);
-    };
-    const status = async (): Promise<IngressStatus> =>
-      JSON.parse(await server.ok(['ingress', 'status', '-namespace=red', '-json']));
-    const serialNow = async (): Promise<string | undefined> =>
-      (await status()).Certificates?.find(({ Name }) => Name === shop)?.Serial;
-    const before = await serialNow();
-    await moreResults(2);
-    await Promise.all([red.run(redJob('v2')), server.ok(['ingress', 'certificate', 'renew', shop])]);
-    await holds(
-      'the update has reached both instances',
-      () =>
-        results()
-          .slice(-10)
-          .filter((line) => line === 'red-v2').length === 10,
-    );
-    await holds('the deployment succeeds', async () =>
-      /successful/.test(await red.ok('job', 'deployments', '-latest', 'app')),
-    );
-    await holds('the certificate is renewed', async () => (await serialNow()) !== before);
-    const serial = await serialNow();
-    await serves(shop, pebble.root, new RegExp(`Serial Number:${serial}`, 'i'), '-w', '%{certs}');
-    for (const node of nodes) node.killAgent();
-    await moreResults(4);
-    await server.ok(['up', ...server.place()]);
-    await client.ok(['up', `-data-dir=${client.data}`]);
-    await holds('both nodes report again', async () => (await status()).Serving === 2);
-    await moreResults(6);
-    assert.deepEqual(new Set(results()), new Set(['red-v1', 'red-v2']));
-    assert.match(
-      await server.ok(['operator', 'metrics', '-format=prometheus']),
-      /nomad_client_ingress_requests\S*namespace="red"/,
-    );
-  });
+  await t.test(
+    'no request fails through an update, a renewal, a wrong check, and killed agents',
+    async () => {
+      const results = startLoad(visitor, { host: shop, root: pebble.root, nodes });
+      const moreResults = (count: number): Promise<true> => {
+        const from = results().length;
+        return holds('requests finish', () => results().length >= from + count);
+      };
+      const status = async (): Promise<IngressStatus> =>
+        JSON.parse(await server.ok(['ingress', 'status', '-namespace=red', '-json']));
+      const serialNow = async (): Promise<string | undefined> =>
+        (await status()).Certificates?.find(({ Name }) => Name === shop)?.Serial;
+      const before = await serialNow();
+      await moreResults(2);
+      await Promise.all([red.run(redJob('v2')), server.ok(['ingress', 'certificate', 'renew', shop])]);
+      await holds(
+        'the update has reached both instances',
+        () =>
+          results()
+            .slice(-10)
+            .filter((line) => line === 'red-v2').length === 10,
+      );
+      await holds('the deployment succeeds', async () =>
+        /successful/.test(await red.ok('job', 'deployments', '-latest', 'app')),
+      );
+      await holds('the certificate is renewed', async () => (await serialNow()) !== before);
+      const serial = await serialNow();
+      await serves(shop, pebble.root, new RegExp(`Serial Number:${serial}`, 'i'), '-w', '%{certs}');
+      const renamed = redJob('v2').map((group) => group.replace('name = "web"', 'name = "store"'));
+      await red.run(renamed.map((group) => group.replace('"tcp"', '"http"\npath = "/missing"')));
+      await holds(
+        'both instances have the new name and a wrong check',
+        async () => JSON.parse(await red.ok('service', 'info', '-json', 'store')).length === 2,
+      );
+      await moreResults(4);
+      await red.run(redJob('v2'));
+      await holds('the correction is deployed', async () =>
+        /successful/.test(await red.ok('job', 'deployments', '-latest', 'app')),
+      );
+      for (const node of nodes) node.killAgent();
+      await moreResults(4);
+      await server.ok(['up', ...server.place()]);
+      await client.ok(['up', `-data-dir=${client.data}`]);
+      await holds('both nodes report again', async () => (await status()).Serving === 2);
+      await moreResults(6);
+      assert.deepEqual(new Set(results()), new Set(['red-v1', 'red-v2']));
+      assert.match(
+        await server.ok(['operator', 'metrics', '-format=prometheus']),
+        /nomad_client_ingress_requests\S*namespace="red"/,
+      );
+    },
+  );
 
   await t.test('a failed order is explained, and the valid certificate is still served', async () => {
     const record = JSON.stringify({ host: `${shop}.`, addresses: [visitor.address] });

@@ -37,7 +37,9 @@ import {
   routesOf,
 } from '../integration/ingress/proxy-fixture.ts';
 
-const [warmUpSeconds, rounds, roundSeconds] = [6, 3, 1.5];
+const [rounds, roundSeconds] = [2, 1.5];
+/** The JIT compiler needs about this many requests. A busy machine may not manage them in time, and its figure is too low. */
+const warmUp = { requests: 30_000, seconds: 12, stepSeconds: 3 };
 const directory = mkdtempSync(join(tmpdir(), 'serai-bench-'));
 const [backendPort = 0, seraiPort = 0, caddyPort = 0] = await freePorts(3);
 const body = Buffer.alloc(1_024, 'x');
@@ -80,11 +82,15 @@ interface Proxy {
   readonly pid: number;
 }
 
-/** The proxies take turns, so that other load on the machine affects both. The first round warms them up. */
+/** The proxies take turns, so that other load on the machine affects both. */
 async function compare(proxies: readonly Proxy[]): Promise<void> {
   for (const [protocol, flags] of Object.entries({ 'HTTP/1.1': ['--h1'], 'HTTP/2': [] })) {
     const totals = proxies.map((proxy) => ({ ...proxy, us: 0, requests: 0 }));
-    for (const [i, { port }] of proxies.entries()) await load(port, i === 0 ? warmUpSeconds : 1, flags);
+    const [own, ...others] = proxies.map(({ port }) => port);
+    let warmed = 0;
+    for (let spent = 0; warmed < warmUp.requests && spent < warmUp.seconds; spent += warmUp.stepSeconds)
+      warmed += await load(must(own, 'port'), warmUp.stepSeconds, flags);
+    for (const port of others) await load(port, 1, flags);
     for (let round = 0; round < rounds; round++)
       for (const total of totals) {
         const before = cpuUs(total.pid);
@@ -95,6 +101,7 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
     const percentOfCaddy = Math.round((100 * caddyUs) / seraiUs);
     print({
       protocol,
+      warmUpRequests: warmed,
       requests: totals[0]?.requests,
       seraiUs,
       caddyUs,

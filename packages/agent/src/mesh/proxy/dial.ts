@@ -6,6 +6,7 @@ import { constants } from 'node:crypto';
 import {
   connect,
   createSecureContext,
+  DEFAULT_CIPHERS,
   type SecureContext,
   type SecureContextOptions,
   type TLSSocket,
@@ -46,6 +47,8 @@ export function meshTlsOptions(
     cert: own.cert,
     key: own.key,
     minVersion: 'TLSv1.2',
+    // Node prefers AES-256, which costs more CPU and is no stronger than the certificates' P-256 keys.
+    ciphers: `TLS_AES_128_GCM_SHA256:${DEFAULT_CIPHERS}`,
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }

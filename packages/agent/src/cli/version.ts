@@ -4,7 +4,7 @@
 import { installPaths, readBuildInfo } from '#base';
 
 /** The Nomad version whose API, protocols and files Serai implements. Agents announce it to each other. */
-export const nomadVersion = '1.6.5';
+export const nomadVersion = '1.11.3';
 /** The Consul version whose API, configuration and commands Serai's built-in service catalog implements. */
 export const consulVersion = '1.16.0';
 

@@ -14,6 +14,11 @@ export function isSystemLike(type: string): boolean {
   return type === 'system' || type === 'sysbatch';
 }
 
+/** Whether jobs of this type are rolled out by deployments, and therefore have an `update` block. */
+export function isDeployedType(type: string): boolean {
+  return type === 'service' || type === 'system';
+}
+
 /** Whether a job is periodic. Its launched children are not. */
 export function isPeriodic(job: Pick<Job, 'Periodic'>): boolean {
   return job.Periodic !== null;

@@ -70,12 +70,17 @@ export function lifecyclePhase(lifecycle: Task['Lifecycle'] | undefined): Phase 
   return lifecycle.Hook === 'poststop' ? 'poststop' : 'main';
 }
 
+/** The value of `memory_max` that removes a task's hard memory limit. */
+export const noMemoryLimit = -1;
+/** What a task without a hard memory limit counts as, in MiB: more than any quota's `memory_max` allows. */
+const unlimitedMemoryMb = 2 ** 32;
+
 function taskResources(task: AllocatedTaskResources): ComparableResources {
   return {
     cpuShares: task.Cpu.CpuShares,
     cores: task.Cpu.ReservedCores ?? [],
     memoryMb: task.Memory.MemoryMB,
-    memoryMaxMb: Math.max(task.Memory.MemoryMaxMB, task.Memory.MemoryMB),
+    memoryMaxMb: task.Memory.MemoryMaxMB === noMemoryLimit ? unlimitedMemoryMb : Math.max(task.Memory.MemoryMaxMB, task.Memory.MemoryMB),
     diskMb: 0,
   };
 }

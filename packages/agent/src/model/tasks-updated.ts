@@ -35,7 +35,6 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   if (!equalObjects(a.Volumes ?? {}, b.Volumes ?? {})) return 'volumes';
   if ((a.Consul?.Namespace ?? '') !== (b.Consul?.Namespace ?? '')) return 'consul namespace';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
-  if (!equalObjects(a.MaxRunDuration, b.MaxRunDuration)) return 'max run duration';
   // In place, all instances would leave the catalog at once until the new checks pass, which may be never.
   if (groupSurge(b) > 0 && !equalObjects(healthOf(a), healthOf(b))) return 'service names or checks';
   return undefined;

@@ -77,6 +77,7 @@ export const JobRegisterBody = struct('', {
   JobModifyIndex: uint,
   PolicyOverride: bool,
   PreserveCounts: bool,
+  PreserveResources: bool,
   EvalPriority: int,
   Region: str,
   Namespace: str,

@@ -8,7 +8,7 @@ import { Evaluation } from '../objects/evaluation.ts';
 import { Job, JobAction, JobListStub, JobSubmission, JobSummary, JobVersionTag } from '../objects/job.ts';
 import { lists, reads, writes, writesFromServers } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
-import { bool, bytes, int, list, map, ptr, type Static, str, struct, uint } from '../schema.ts';
+import { bool, bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { DeploymentListResponse } from './deployment.ts';
 import {
   GenericResponse,
@@ -47,6 +47,7 @@ export const Job_Register = method('Job.Register', writes('submit-job'), {
     EnforceIndex: bool,
     JobModifyIndex: uint,
     PreserveCounts: bool,
+    PreserveResources: opt(bool),
     PolicyOverride: bool,
     EvalPriority: int,
     ...writeRequest,

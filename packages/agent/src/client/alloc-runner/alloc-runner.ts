@@ -25,6 +25,7 @@ import { deploymentStatusAfterUpdate, withHealth } from './deployment-status.ts'
 import { prerun, runHooks } from './hook-runs.ts';
 import { RecordWriter } from './record-writer.ts';
 import { RollingRestart } from './rolling-restart.ts';
+import { RunLimit } from './run-limit.ts';
 
 /**
  * Maximum time in milliseconds that an updated allocation keeps running while its replacement on the same node pulls
@@ -47,6 +48,7 @@ export class AllocRunner {
   #unreported: { readonly urgent: boolean } | undefined;
   readonly #services: AllocServices;
   readonly #rolling: RollingRestart;
+  readonly #runLimit: RunLimit;
   /** Settles when the replacement's images are on this node. */
   #replacementReady: Promise<void> | undefined;
   readonly #restored: boolean;
@@ -94,6 +96,10 @@ export class AllocRunner {
     const group = findTaskGroup(options.alloc.Job, options.alloc.TaskGroup);
     this.#tasks = new AllocTasks((group?.Tasks ?? []).map(({ Name }) => this.#makeTask(Name)));
     this.#services = this.#makeServices();
+    this.#runLimit = new RunLimit(clock, options.record?.beganMs, (event) => {
+      this.#tasks.killAll(event);
+      if (!this.isOver) this.stop();
+    });
     this.#rolling = new RollingRestart(options.record?.restart, {
       ...dependencies,
       work: this.#work,
@@ -150,12 +156,14 @@ export class AllocRunner {
       tasks,
       deploymentStatus: this.#deploymentStatus,
       setup: this.#setup,
+      beganMs: this.#runLimit.beganMs,
       ...(restart && { restart }),
     };
   }
 
   start(): void {
-    this.#work.run('run', (signal) => this.#run(signal));
+    this.#work.run('run', (signal) => this.#run(signal).finally(() => this.#runLimit.cancel()));
+    if (!this.isOver) this.#runLimit.follow(this.#alloc);
   }
 
   /** Applies an update from the servers: a stop, or an in-place change. */
@@ -164,6 +172,7 @@ export class AllocRunner {
     this.#alloc = alloc;
     this.#deploymentStatus = deploymentStatusAfterUpdate(this.#deploymentStatus, { before, now: alloc });
     for (const task of this.#tasks.all) task.update(alloc);
+    if (!this.isOver && !this.#detached) this.#runLimit.follow(alloc);
     if (isServerTerminal(alloc)) this.#cancelHooks.abort();
     if (this.#stopping && alloc.DesiredTransition.NoShutdownDelay) this.#hurry.abort();
     this.#keeper.saveSoon();
@@ -207,6 +216,7 @@ export class AllocRunner {
   /** Shuts the runner down and leaves its tasks running. */
   async detach(): Promise<void> {
     this.#detached = true;
+    this.#runLimit.cancel();
     this.#watch.abort();
     for (const task of this.#tasks.all) task.detach();
     await this.#services.stop();
@@ -217,7 +227,7 @@ export class AllocRunner {
   async destroy(): Promise<void> {
     this.#cancelHooks.abort();
     this.#stopRequested = true;
-    for (const task of this.#tasks.all) task.kill(undefined, { skipShutdownDelay: true });
+    this.#tasks.killAll();
     this.#advance();
     await this.untilFinished();
     await this.#services.destroy();

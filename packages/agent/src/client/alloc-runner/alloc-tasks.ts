@@ -10,6 +10,7 @@ import type { TaskRunner } from '../task-runner/task-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 import { type AllocStep, isAllocFinished } from './alloc-plan.ts';
 import { type ClientStatus, clientStatusOf } from './client-status.ts';
+import { exceededRunLimit } from './run-limit.ts';
 
 /** The task runners of one allocation, with operations on all of them. */
 export class AllocTasks {
@@ -30,7 +31,9 @@ export class AllocTasks {
     return isAllocFinished(this.views);
   }
   get status(): ClientStatus {
-    return clientStatusOf(this.hooked);
+    const status = clientStatusOf(this.hooked);
+    const isLate = status.status === 'complete' && exceededRunLimit(this.all);
+    return isLate ? { ...status, description: 'allocation exceeded max_run_duration' } : status;
   }
   get states(): Record<string, TaskState> {
     return Object.fromEntries(this.all.map((task) => [task.name, task.state]));
@@ -66,6 +69,11 @@ export class AllocTasks {
   /** Adds an event to every task that is not dead. */
   addEvent(event: TaskEventDraft): void {
     for (const task of this.all) if (task.state.State !== 'dead') task.addEvent(event);
+  }
+
+  /** Kills every task, including poststop tasks that have not started. */
+  killAll(event?: TaskEventDraft): void {
+    for (const task of this.all) task.kill(event, { skipShutdownDelay: true });
   }
 
   carryOut(steps: readonly AllocStep[], options: { readonly skipShutdownDelay: boolean }): void {

@@ -2,6 +2,7 @@
 // An allocation is healthy once its long-running tasks have run, and its checks have passed, for min_healthy_time. Pure.
 
 import { type Allocation, formatDuration, type Job, type TaskGroup } from '@serai/api';
+import { isDeployedType } from '#model';
 import type { CheckHealth } from '../checks/check-runner.ts';
 import type { HookedTask } from './alloc-hook.ts';
 
@@ -18,7 +19,7 @@ export interface HealthPolicy {
 /** Returns the rules for judging an allocation's health, or undefined if its health is not needed. */
 export function healthPolicyOf(alloc: Allocation, job: Job, group: TaskGroup): HealthPolicy | undefined {
   const known = alloc.DeploymentStatus?.Healthy;
-  if (job.Type !== 'service' || (known !== null && known !== undefined)) return undefined;
+  if (!isDeployedType(job.Type) || (known !== null && known !== undefined)) return undefined;
   const strategy = alloc.DeploymentID !== '' ? group.Update : group.Migrate;
   if (!strategy || strategy.HealthCheck === 'manual') return undefined;
   return {

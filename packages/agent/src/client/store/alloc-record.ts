@@ -65,6 +65,8 @@ export interface AllocRecord {
   readonly setup: AllocSetup;
   /** The latest rolling restart that this client began. */
   readonly restart?: AllocRestart;
+  /** When this client received the allocation, in Unix milliseconds. */
+  readonly beganMs?: number;
 }
 
 /** The header line has the format, version and SHA-256 of the body, which detects a torn or edited file. */
@@ -122,6 +124,7 @@ export function decodeStoredRecord(text: string): StoredRecord {
     deploymentStatus: status === null ? null : decode(AllocDeploymentStatus, status),
     // Version 0.1.0 stored no setup, which decodes as the empty one.
     setup: decode(StoredAllocSetup, raw['setup']),
+    ...(typeof raw['beganMs'] === 'number' ? { beganMs: raw['beganMs'] } : {}),
     ...(raw['restart'] ? { restart: decode(AllocRestart, raw['restart']) } : {}),
   };
   return { record, sequence: typeof raw['sequence'] === 'number' ? raw['sequence'] : undefined };

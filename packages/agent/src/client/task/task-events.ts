@@ -136,6 +136,7 @@ export const taskEvents = {
       FailedSibling: sibling,
       Details: { failed_sibling: sibling },
     }),
+  runLimitExceeded: (limit: string) => draft(runLimitEventType, `Allocation exceeded its max_run_duration of ${limit}`),
   leaderDead: () => draft('Leader Task Dead', 'Leader Task in Group dead'),
   mainDead: () => draft('Main Tasks Dead', 'Main tasks in the group died'),
   /** A message about templates, such as the data that they are waiting for. */
@@ -178,6 +179,9 @@ export const taskEvents = {
     ),
   deploymentUnhealthy: (reason: string) => draft('Alloc Unhealthy', reason, { Message: reason }),
 } as const;
+
+/** The type of the task event that reports an exceeded `max_run_duration`. */
+export const runLimitEventType = 'Max Run Duration Exceeded';
 
 /** The reasons shown in "Restarting" and "Not Restarting" task events. */
 export const restartReasons = {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Implements `change_mode = "script"`, which runs a command in the task when a template changes.
 
+import type { Task } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { scriptResult } from '../checks/script-session.ts';
 import { taskEvents } from '../task/task-events.ts';
@@ -8,6 +9,13 @@ import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import type { ChangeScript } from './change-plan.ts';
 
 const nsPerMs = 1_000_000;
+
+/** Returns a task's change scripts with `run_on_first_render`, which also run each time its process starts. */
+export function firstRenderScripts({ Templates }: Task): ChangeScript[] {
+  return (Templates ?? []).flatMap(({ ChangeMode, ChangeScript: script }) =>
+    ChangeMode === 'script' && script?.RunOnFirstRender ? [script] : [],
+  );
+}
 
 /** Runs a task's change scripts in sequence. Their output is discarded, since it may contain secrets. */
 export async function runChangeScripts(

@@ -13,7 +13,7 @@ import { isMountedAlone } from '../task/mounted-file.ts';
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskContext, TaskRun } from '../task-runner/task-hook.ts';
 import { planChange } from './change-plan.ts';
-import { runChangeScripts } from './change-scripts.ts';
+import { firstRenderScripts, runChangeScripts } from './change-scripts.ts';
 import { DependencyWatcher } from './dependency-watcher.ts';
 import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
 import { type FileTarget, TaskFiles } from './files/task-files.ts';
@@ -206,7 +206,7 @@ export class TaskTemplates {
     if (run.recovered) {
       await this.#catchUp(context);
       await this.#applyChanged(context, run);
-    }
+    } else await runChangeScripts(firstRenderScripts(context.task), context, run, this.#deps.clock);
     for (;;) await this.#round(context, run);
   }
 

@@ -2,6 +2,7 @@
 // Converts a task's allocated resources to cgroup limits. Pure.
 
 import type { AllocatedTaskResources } from '@serai/api';
+import { noMemoryLimit } from '#model';
 import type { ContainerLimits } from './oci-config.ts';
 
 const megabyte = 1024 * 1024;
@@ -17,14 +18,14 @@ export function containerLimitsOf(
 ): ContainerLimits {
   const { Cpu: cpu, Memory: memory } = resources;
   const megabytes = memory?.MemoryMB ?? 0;
-  const mostMegabytes = Math.max(megabytes, memory?.MemoryMaxMB ?? 0);
+  const mostMegabytes = memory?.MemoryMaxMB === noMemoryLimit ? 0 : Math.max(megabytes, memory?.MemoryMaxMB ?? 0);
   const shares = cpu?.CpuShares ?? 0;
   return {
     // As in Nomad, one MHz is one share.
     cpuShares: shares > 0 ? Math.min(maxShares, Math.max(minShares, shares)) : 0,
     cores: cpu?.ReservedCores ?? [],
     memoryBytes: mostMegabytes * megabyte,
-    memoryReservationBytes: mostMegabytes > megabytes ? megabytes * megabyte : 0,
+    memoryReservationBytes: mostMegabytes !== megabytes ? megabytes * megabyte : 0,
     processes,
     noSwap,
   };

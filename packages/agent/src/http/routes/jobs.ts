@@ -327,6 +327,7 @@ async function register(call: RegisterCall, pathId: string | undefined): Promise
       Submission: Submission ? decode(JobSubmission, Submission) : null,
       EnforceIndex: body.EnforceIndex ?? false,
       JobModifyIndex: body.JobModifyIndex ?? 0,
+      ...(body.PreserveResources ? { PreserveResources: true } : {}),
       PreserveCounts: body.PreserveCounts ?? false,
       PolicyOverride: body.PolicyOverride ?? false,
       EvalPriority: body.EvalPriority ?? 0,

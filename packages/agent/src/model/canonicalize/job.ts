@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Canonicalizes a job into its stored form, with every field present and every default filled in. Idempotent.
 
+import { isDeployedType } from '../job-status.ts';
 import {
   DecodeError,
   decode,
@@ -113,7 +114,7 @@ function canonicalizeJobUpdate(
   jobType: string,
   update: Input<UpdateStrategy> | null | undefined,
 ): Input<UpdateStrategy> {
-  if (!hasUpdateBlock(update) && jobType !== 'service') return {};
+  if (!hasUpdateBlock(update) && !isDeployedType(jobType)) return {};
   return {
     Stagger: update?.Stagger || defaultUpdate.Stagger,
     MaxParallel: update?.MaxParallel ?? defaultUpdate.MaxParallel,

@@ -11,7 +11,7 @@ import {
   second,
   type UpdateStrategy,
 } from '@serai/api';
-import { isSystemLike } from '../job-status.ts';
+import { isDeployedType, isSystemLike } from '../job-status.ts';
 import { isZeroBlock, overlay } from './defaults.ts';
 
 /** The default update strategy of a service job. */
@@ -100,7 +100,7 @@ export function groupUpdate(
   ofGroup: Input<UpdateStrategy> | null | undefined,
 ): Input<UpdateStrategy> | null {
   const inherited = hasUpdateBlock(ofJob) ? ofJob : null;
-  if (!inherited && !ofGroup && jobType !== 'service') return null;
+  if (!inherited && !ofGroup && !isDeployedType(jobType)) return null;
   return overlay<UpdateStrategy>(overlay<UpdateStrategy>(defaultUpdate, inherited), ofGroup);
 }
 

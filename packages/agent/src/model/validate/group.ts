@@ -3,7 +3,7 @@
 
 import type { Job, ScalingPolicy, TaskGroup } from '@serai/api';
 import { isGatewayGroup } from '../canonicalize/group.ts';
-import { isSystemLike } from '../job-status.ts';
+import { isDeployedType, isSystemLike } from '../job-status.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { validateGroupNetworks } from './network.ts';
 import { hasNulCharacter } from './path.ts';
@@ -42,6 +42,10 @@ export function validateGroup(errors: ErrorList, group: TaskGroup, job: Job): vo
   );
   errors.addIf((group.ShutdownDelay ?? 0) < 0, 'ShutdownDelay must be a positive value');
   errors.addIf((group.MaxRunDuration ?? 0) < 0, 'max_run_duration must be a positive value');
+  errors.addIf(
+    (group.MaxRunDuration ?? 0) > 0 && isDeployedType(job.Type),
+    `Job type ${quote(job.Type)} does not allow max_run_duration: it applies to batch and sysbatch jobs`,
+  );
   validateDisconnect(errors, group);
   validateConstraints(errors, group.Constraints, 'group');
   if (isSystemLike(job.Type)) {
@@ -69,8 +73,11 @@ function validateGroupPolicies(errors: ErrorList, group: TaskGroup, job: Job): v
     else validateReschedule(errors, group.ReschedulePolicy);
   }
   if (group.Update) {
-    const allowed = job.Type === 'service' || job.Type === 'system';
-    if (allowed) errors.nest('Update block validation failed', (inner) => validateUpdateOf(inner, group));
+    errors.addIf(
+      job.Type === 'system' && group.Update.Canary > 100,
+      `canary is a percentage of the nodes in a system job and must be at most 100; got ${group.Update.Canary}`,
+    );
+    if (isDeployedType(job.Type)) errors.nest('Update block validation failed', (inner) => validateUpdateOf(inner, group));
     else errors.add(`Job type ${quote(job.Type)} does not allow update block`);
   }
   if (group.Migrate) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Paces a system job's rolling update: a number of allocations at a time, with a delay between steps. The pace does not
+// Paces a system job's update without a deployment, on older clients: a number of allocations at a time, with a delay between steps. The pace does not
 // depend on what triggered the evaluation, such as a new node or a partly rejected plan.
 
 import type { Allocation, Job } from '@serai/api';

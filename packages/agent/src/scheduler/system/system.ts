@@ -22,7 +22,10 @@ import { DesiredCounts, stopReason } from '../reconcile/result.ts';
 import { taintedNodes } from '../reconcile/taint.ts';
 import { mergeMetrics, NodePlacer } from './node-placer.ts';
 import { rollingStep } from './rolling.ts';
+import { SystemDeployment } from './system-deployment.ts';
 import { diffSystem, type SystemDiff, type SystemPlacement } from './system-diff.ts';
+
+type Outdated = SystemDiff['update'][number];
 
 /** Makes one scheduling attempt for a system or sysbatch job. */
 export function attemptSystem(input: AttemptInput): AttemptRun {
@@ -63,8 +66,14 @@ class SystemAttempt {
     const diff = this.#diff();
     for (const group of this.#job?.TaskGroups ?? []) this.#queued.set(group.Name, 0);
     this.#stopAll(diff);
-    const staggerNs = this.#updateAll(diff);
-    yield* this.#placeAll(diff.place);
+    const outdated = this.#dropRefused(diff);
+    const deployment = this.#deploymentFor(diff, outdated);
+    const { place, staggerNs } = this.#replace(this.#updateInPlace(outdated, deployment), diff.place, deployment);
+    yield* this.#placeAll(place, deployment);
+    deployment.finish(evaluation.Priority);
+    const { progress } = deployment;
+    for (const update of progress.updates) this.#builder.updateDeployment(update);
+    this.#builder.deployment = progress.result() ?? null;
     this.#reportFiltered(diff);
     if (evaluation.AnnotatePlan) {
       const desired: Record<string, DesiredUpdates> = {};
@@ -80,7 +89,7 @@ class SystemAttempt {
       classes: this.#placer.eligibility.classes(),
       escaped: this.#placer.eligibility.escaped,
       quotaReached: this.#placer.quota?.reachedName ?? '',
-      deploymentId: undefined,
+      deploymentId: progress.current?.ID,
       blockedNodes: [...this.#blockedNodes],
       staggerNs,
     };
@@ -102,10 +111,7 @@ class SystemAttempt {
       },
     });
     for (const alloc of diff.ignore) this.#countsOf(alloc.TaskGroup).ignore++;
-    const { evaluation } = this.#input;
-    if (evaluation.Status !== evalStatus.blocked || evaluation.NodeID === '') return diff;
-    // it waited for one node: other full nodes have evaluations of their own
-    return { ...diff, place: diff.place.filter((item) => item.nodeId === evaluation.NodeID) };
+    return diff;
   }
 
   #countsOf(group: string): DesiredCounts {
@@ -137,42 +143,80 @@ class SystemAttempt {
     }
   }
 
-  /** Nanoseconds until the next step when not all may be replaced now. */
-  #updateAll(diff: SystemDiff): number | undefined {
+  /** Stops the outdated allocations whose nodes the new version excludes, and returns the others. */
+  #dropRefused(diff: SystemDiff): Outdated[] {
     const job = this.#job;
-    if (!job) return undefined;
-    const replace: { alloc: Allocation; group: TaskGroup }[] = [];
-    for (const item of diff.update) {
-      const { alloc, group } = item;
-      if (this.#isRefused(alloc, job, group)) {
-        this.#stop(alloc, stopReason.notNeeded);
-        this.#countsOf(group.Name).stop++;
-      } else if (!alloc.Job || tasksUpdated(job, alloc.Job, group.Name)) replace.push(item);
-      else {
-        const { evaluation } = this.#input;
-        const options = { job, evalId: evaluation.ID, deploymentId: undefined, nowNs: this.#nowNs };
-        this.#builder.allocate(updatedInPlace(alloc, options));
-        this.#countsOf(group.Name).inplace++;
-      }
+    return diff.update.filter(({ alloc, group }) => {
+      if (job && !this.#isRefused(alloc.NodeID, job, group)) return true;
+      this.#stop(alloc, stopReason.notNeeded);
+      this.#countsOf(group.Name).stop++;
+      return false;
+    });
+  }
+
+  #deploymentFor(diff: SystemDiff, outdated: readonly Outdated[]): SystemDeployment {
+    const { state, evaluation, deps } = this.#input;
+    const job = this.#job;
+    return new SystemDeployment({
+      job,
+      latest: state.latestDeployment(evaluation.Namespace, evaluation.JobID),
+      allocs: this.#allocs.filter((alloc) => !this.#placer.proposal.isStopped(alloc)),
+      outdated: outdated.map(({ alloc }) => alloc),
+      vacancies: diff.place.filter(({ nodeId, group }) => job && group.Update && !this.#isRefused(nodeId, job, group)),
+      node: (id) => state.node(id),
+      newId: () => deps.random.uuid(),
+    });
+  }
+
+  /** Updates allocations in place where possible, and returns those that must be replaced. */
+  #updateInPlace(outdated: readonly Outdated[], deployment: SystemDeployment): Outdated[] {
+    const job = this.#job;
+    return outdated.filter(({ alloc, group }) => {
+      if (!job || !alloc.Job || tasksUpdated(job, alloc.Job, group.Name)) return true;
+      const options = { job, evalId: this.#input.evaluation.ID, deploymentId: undefined, nowNs: this.#nowNs };
+      this.#builder.allocate(deployment.join(updatedInPlace(alloc, options)));
+      this.#countsOf(group.Name).inplace++;
+      return false;
+    });
+  }
+
+  /**
+   * Stops the allocations that may be replaced now. Returns all placements, and the nanoseconds until the next step of
+   * an update that has no deployment.
+   */
+  #replace(
+    replace: readonly Outdated[],
+    vacancies: readonly SystemPlacement[],
+    deployment: SystemDeployment,
+  ): { place: SystemPlacement[]; staggerNs: number | undefined } {
+    const byGroup = Map.groupBy(replace, ({ group }) => group);
+    const place = deployment.admit(vacancies, new Map([...byGroup].map(([{ Name }, all]) => [Name, all.length])));
+    const staggered = replace.filter(({ group }) => !deployment.covers(group));
+    const rolling = this.#job && staggered.length > 0 ? rollingStep(this.#job, this.#allocs, this.#nowNs) : undefined;
+    const now = new Set(staggered.slice(0, rolling?.parallel));
+    const staggerNs = now.size < staggered.length ? rolling?.waitNs : undefined;
+    for (const [group, all] of byGroup) {
+      if (!deployment.covers(group)) continue;
+      // Broken allocations go first, so that a fix reaches them before it costs a working one.
+      const sorted = all.toSorted((a, b) => Number(isUnhealthy(b)) - Number(isUnhealthy(a)));
+      for (const item of sorted.slice(0, deployment.replacementLimit(group, all.length))) now.add(item);
     }
-    const rolling = replace.length > 0 ? rollingStep(job, this.#allocs, this.#nowNs) : undefined;
-    const now = rolling ? replace.slice(0, rolling.parallel) : replace;
     for (const { alloc, group } of now) {
       this.#stop(alloc, stopReason.updating);
       this.#countsOf(group.Name).destructive++;
-      diff.place.push({ name: alloc.Name, group, nodeId: alloc.NodeID, previous: alloc, isUpdate: true });
+      place.push({ name: alloc.Name, group, nodeId: alloc.NodeID, previous: alloc, isUpdate: true });
     }
-    for (const { group } of replace.slice(now.length)) this.#countsOf(group.Name).ignore++;
-    return rolling && now.length < replace.length ? rolling.waitNs : undefined;
+    for (const item of replace) if (!now.has(item)) this.#countsOf(item.group.Name).ignore++;
+    return { place, staggerNs };
   }
 
-  /** Its node is not for the new version. */
-  #isRefused(alloc: Allocation, job: Job, group: TaskGroup): boolean {
-    const node = this.#input.state.node(alloc.NodeID);
+  /** Whether a node fails the constraints of this version. */
+  #isRefused(nodeId: string, job: Job, group: TaskGroup): boolean {
+    const node = this.#input.state.node(nodeId);
     return !node || this.#placer.refuse(node, job, group) !== undefined;
   }
 
-  *#placeAll(placements: readonly SystemPlacement[]): Generator<YieldPoint, void, unknown> {
+  *#placeAll(placements: readonly SystemPlacement[], deployment: SystemDeployment): Generator<YieldPoint, void, unknown> {
     const { state, deps, evaluation } = this.#input;
     const job = this.#job;
     if (!job || placements.length === 0) return;
@@ -184,21 +228,26 @@ class SystemAttempt {
       algorithm: settingsFor(state, job).algorithm,
       jobAllocs: this.#allocs,
     });
+    // A blocked evaluation waited for one node. Other full nodes have evaluations of their own.
+    const onlyOn = evaluation.Status === evalStatus.blocked ? evaluation.NodeID : '';
     let sinceYield = 0;
     for (const placement of placements) {
       const node = state.node(placement.nodeId);
-      if (node) this.#place(placer, placement, node);
+      const isDue = placement.isUpdate || onlyOn === '' || onlyOn === placement.nodeId;
+      const alloc = node && isDue ? this.#place(placer, placement, node) : undefined;
+      if (alloc) this.#builder.allocate(deployment.join(alloc, placement));
+      else deployment.unplaced(placement);
       if (++sinceYield % placementsPerYield === 0) yield yieldPoint;
     }
   }
 
-  #place(placer: NodePlacer, placement: SystemPlacement, node: Node): void {
+  #place(placer: NodePlacer, placement: SystemPlacement, node: Node): Allocation | undefined {
     const { group } = placement;
     const outcome = placer.place({ ...placement, node });
     if (outcome.kind === 'filtered') {
       const metric = mergeMetrics(this.#filtered.get(group.Name), placer.metric(node, outcome));
       this.#filtered.set(group.Name, metric);
-      return;
+      return undefined;
     }
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
     if (!placement.isUpdate) this.#countsOf(group.Name).place++;
@@ -208,12 +257,12 @@ class SystemAttempt {
       for (const evicted of outcome.evicted)
         this.#builder.preempt(preemptedAllocation(evicted, { byId, nowNs: this.#nowNs }));
       this.#countsOf(group.Name).preemptions += outcome.evicted.length;
-      this.#builder.allocate(outcome.alloc);
-      return;
+      return outcome.alloc;
     }
     this.#blockedNodes.add(node.ID);
     if (this.#failures.has(group)) this.#failures.coalesce(group);
     else this.#failures.add(group, placer.metric(node, outcome));
+    return undefined;
   }
 
   /** A group that no node will ever take is a failure; a node that is simply not meant is none. */
@@ -227,6 +276,10 @@ class SystemAttempt {
       if (!this.#failures.has(group)) this.#failures.add(group, metric);
     }
   }
+}
+
+function isUnhealthy({ alloc }: Outdated): boolean {
+  return alloc.DeploymentStatus?.Healthy === false;
 }
 
 /** In the job's pool and datacenters, ready or not. */

@@ -49,7 +49,9 @@ async function register(
   if (!args.Job) throw new AppError('invalid', 'missing job for registration');
   checkRegistrationAllowed(context.store.snapshot());
   checkEvalPriority(args.EvalPriority);
-  const { job, warnings } = await admitSpecification(context, args.Job, {
+  // Before admission, so that policies and limits judge the resources that the job will have.
+  const running = args.PreserveResources ? context.store.snapshot().job(namespaceOf(args), args.Job.ID) : undefined;
+  const { job, warnings } = await admitSpecification(context, withResourcesOf(running, args.Job), {
     namespace: namespaceOf(args),
     submitter,
   });
@@ -152,6 +154,18 @@ function withCountsOf(existing: Job | undefined, job: Job): Job {
     ...group,
     Count: counts.get(group.Name) ?? group.Count,
   }));
+  return { ...job, TaskGroups: groups };
+}
+
+/** Keeps the resources of tasks that exist in both (`job run -preserve-resources`). */
+function withResourcesOf(existing: Job | undefined, job: Job): Job {
+  if (!existing) return job;
+  const before = new Map((existing.TaskGroups ?? []).map((group) => [group.Name, group.Tasks ?? []]));
+  const groups = (job.TaskGroups ?? []).map((group) => {
+    const kept = new Map(before.get(group.Name)?.map((task) => [task.Name, task.Resources]));
+    const Tasks = group.Tasks?.map((task) => ({ ...task, Resources: kept.get(task.Name) ?? task.Resources }));
+    return { ...group, Tasks: Tasks ?? null };
+  });
   return { ...job, TaskGroups: groups };
 }
 

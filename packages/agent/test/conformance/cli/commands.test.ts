@@ -117,6 +117,9 @@ test('exit codes beside 0 and 1 stand in the help text', async () => {
 /** Commands and flags that Nomad 1.6 does not have, each for a reason. */
 const ours: Readonly<Record<string, string>> = {
   'job dispatch -priority': 'Nomad 1.10',
+  'job run -preserve-resources': 'Nomad 1.11',
+  'job plan -json-output': 'Nomad 2.0',
+  'job plan -t': 'Nomad 2.0',
   'job history -diff-version': 'Nomad 1.9',
   'job history -diff-tag': 'Nomad 1.9',
   'job inspect -hcl': 'Nomad 1.8',

@@ -39,7 +39,7 @@ export interface GoSuite {
 const gossipKey = 'servers that were given no gossip key do not find together';
 
 export const nomadSuite: GoSuite = {
-  module: 'github.com/hashicorp/nomad/api@v0.0.0-20230913164725-73e372ad9403',
+  module: 'github.com/hashicorp/nomad/api@v0.0.0-20260324203407-b27b0c2e019a',
   program: 'nomad',
   leastTests: 230,
   differ: {

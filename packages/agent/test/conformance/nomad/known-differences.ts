@@ -102,7 +102,7 @@ const validation = known(
   '`job validate`',
   {
     where:
-      /network \{ mode = "other"|port = "none"|volume "v" \{ type = "other"|identity \{ name = "a" \}|memory_max = -1|SIGNONE/,
+      /network \{ mode = "other"|port = "none"|volume "v" \{ type = "other"|identity \{ name = "a" \}|SIGNONE/,
     serai: /^rejected$/,
   },
   { where: /unlimited = true; attempts = 2|disk = 10|data = "a"; source = "b"/, serai: /^warning$/ },

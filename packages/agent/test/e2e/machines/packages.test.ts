@@ -108,7 +108,7 @@ test('the Debian package: installed, a job, an upgrade that leaves its task alon
   clean.ok(
     'rm -rf /run/systemd /etc/serai /var/lib/serai; apt-get install -y --no-install-recommends ./serai_*.deb',
   );
-  assert.match(clean.ok('serai version'), /^Serai v[\d.]+\nSpeaks Nomad v1\.6\.5\n[\s\S]*Debian package/);
+  assert.match(clean.ok('serai version'), /^Serai v[\d.]+\nSpeaks Nomad v1\.11\.3\n[\s\S]*Debian package/);
   assert.equal(
     clean.ok('stat -c "%a %U:%G %n" /etc/serai /etc/serai/agent.hcl /var/lib/serai'),
     '750 root:serai /etc/serai\n640 root:serai /etc/serai/agent.hcl\n711 root:root /var/lib/serai\n',

@@ -105,6 +105,17 @@ test('preserve-counts keeps the running count of a group', async (t) => {
   assert.equal(cluster.live('web').length, 4);
 });
 
+test('preserve-resources keeps the resources of existing tasks, and takes those of new ones', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const sized = (MemoryMB: number, ...names: string[]): Job => {
+    const Tasks = names.map((Name) => mockTask({ Name, Resources: make(Resources, { CPU: 10, MemoryMB }) }));
+    return mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Tasks })] });
+  };
+  await cluster.run(sized(300, 'old'));
+  const job = await cluster.run(sized(77, 'old', 'new'), { PreserveResources: true });
+  assert.deepEqual(job.TaskGroups?.[0]?.Tasks?.map((task) => task.Resources?.MemoryMB), [300, 77]);
+});
+
 test('a change that tasks do not notice is made in place', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type JobPlanResult, routes, type Static } from '@serai/api';
+import { JobPlanResult, routes, type Static } from '@serai/api';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
@@ -11,7 +11,8 @@ import {
   explainFailures,
   withoutRepeatedAdvice,
 } from '../../monitor/missing-drivers.ts';
-import { formatTime, shortId } from '../../output/format.ts';
+import { printData, templateFlag } from '../../output/data.ts';
+import { formatJson, formatTime, shortId } from '../../output/format.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { formatList, paint, type Ui } from '../../output/ui.ts';
 import { withVaultToken } from '../../vault-token.ts';
@@ -36,6 +37,8 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
     ...jobFileFlags,
     ...verboseFlag,
     diff: { kind: 'bool', default: true, help: 'Show the diff against the running version.' },
+    'json-output': { kind: 'bool', help: 'Print the plan as JSON.' },
+    ...templateFlag,
     'policy-override': { kind: 'bool', help: 'Override soft-mandatory Sentinel policies.' },
     'vault-token': { kind: 'text', help: 'Vault token of the submitter.' },
     'vault-namespace': { kind: 'text', help: 'Vault namespace of the job.' },
@@ -60,13 +63,18 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
           }),
         ),
       );
+      const code = changes(response) ? exit.changes : exit.same;
+      // Here, -json describes the job file.
+      if (flags.has('t')) await printData(context, flags, { value: response, schema: JobPlanResult });
+      else if (flags.bool('json-output')) context.ui.output(formatJson(response));
+      if (flags.has('t') || flags.bool('json-output')) return code;
       const { FailedTGAllocs: failed } = response;
       const failures = await explainFailures(
         { api, signal: context.signal },
         { failed, job: async () => job },
       );
       show(context, response, { verbose: flags.bool('verbose'), path, failures });
-      return changes(response) ? exit.changes : exit.same;
+      return code;
     } catch (error) {
       const { message, hint } = describeFailure(error);
       context.ui.error(message);

@@ -5,7 +5,7 @@ import { rollingRestartAttribute } from '#model';
 import type { Fingerprinter } from '../fingerprinter.ts';
 
 /** The Nomad version that this client is compatible with. Jobs constrain on it as `attr.nomad.version`. */
-export const nomadCompatVersion = '1.6.5';
+export const nomadCompatVersion = '1.11.3';
 
 /** Fingerprints the client's versions, advertised address and service discovery support. */
 export const versionFingerprinter: Fingerprinter = {

@@ -496,6 +496,17 @@ test('a script of the job runs in the task; its failure counts as the job says',
   assert.equal(told.at(-1), 'fail: Template failed: script "/bin/reload" ended with exit code 3');
 });
 
+test('run_on_first_render runs the script when the task starts', async (t) => {
+  const ChangeScript = { Command: '/bin/load', Args: null, Timeout: 5 * second, FailOnError: false, RunOnFirstRender: true };
+  const { told, prestart, run, until } = await scene(t, {
+    templates: [{ EmbeddedTmpl: 'fixed', DestPath: 'local/a', ChangeMode: 'script', ChangeScript }],
+  });
+  await prestart();
+  run();
+  await until(() => told.length > 0);
+  assert.deepEqual(told, ['/bin/load']);
+});
+
 test('a script runs in a task that the next agent has found again', async (t) => {
   const ChangeScript = { Command: '/bin/reload', Args: null, Timeout: 5 * second, FailOnError: false };
   const { vault, told, prestart, recover, until } = await scene(t, {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the body of `POST /containers/create` for a task. Pure.
 
+import { noMemoryLimit } from '#model';
 import type { DockerDevice, DockerTaskConfig } from '#model';
 import type { TaskStart } from '../../contract.ts';
 import { containerCapabilities } from '../config/capabilities.ts';
@@ -130,7 +131,8 @@ function ulimitOf(name: string, value: string): object {
 function resourcesOf({ config, task, coreMhz }: CreateInput): Readonly<Record<string, unknown>> {
   const { Cpu, Memory } = task.resources;
   const hard = Math.max(config.memory_hard_limit, Memory.MemoryMaxMB);
-  const limit = (hard > 0 ? hard : Memory.MemoryMB) * megabyte;
+  const isUnlimited = hard === 0 && Memory.MemoryMaxMB === noMemoryLimit;
+  const limit = isUnlimited ? 0 : (hard > 0 ? hard : Memory.MemoryMB) * megabyte;
   const cores = Cpu.ReservedCores ?? [];
   const period = config.cpu_cfs_period;
   return {
@@ -143,7 +145,7 @@ function resourcesOf({ config, task, coreMhz }: CreateInput): Readonly<Record<st
     Memory: limit,
     // Equal to the memory limit, which disables swap.
     MemorySwap: limit,
-    MemoryReservation: hard > 0 ? Math.min(hard, Memory.MemoryMB) * megabyte : 0,
+    MemoryReservation: hard > 0 || isUnlimited ? Math.min(hard || Memory.MemoryMB, Memory.MemoryMB) * megabyte : 0,
   };
 }
 

@@ -2,6 +2,7 @@
 // Validates a task's resources and log settings.
 
 import type { EphemeralDisk, LogConfig, RequestedDevice, Resources } from '@serai/api';
+import { noMemoryLimit } from '../../resources.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 import { validateAffinities, validateConstraints } from '../placement.ts';
 
@@ -30,7 +31,7 @@ export function validateTaskResources(errors: ErrorList, resources: Resources): 
     `minimum MemoryMB value is ${minMemoryMb}; got ${resources.MemoryMB}`,
   );
   errors.addIf(
-    resources.MemoryMaxMB !== 0 && resources.MemoryMaxMB < resources.MemoryMB,
+    resources.MemoryMaxMB !== 0 && resources.MemoryMaxMB !== noMemoryLimit && resources.MemoryMaxMB < resources.MemoryMB,
     `MemoryMaxMB value (${resources.MemoryMaxMB}) should be larger than MemoryMB value (${resources.MemoryMB})`,
   );
   for (const field of ['CPU', 'Cores', 'MemoryMB', 'MemoryMaxMB'] as const)

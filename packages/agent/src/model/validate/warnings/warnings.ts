@@ -127,7 +127,7 @@ function unusedParts(task: Task): string[] {
 
 function oversubscriptionWarnings(group: TaskGroup): string[] {
   return (group.Tasks ?? [])
-    .filter((task) => (task.Resources?.MemoryMaxMB ?? 0) > 0)
+    .filter((task) => (task.Resources?.MemoryMaxMB ?? 0) !== 0)
     .map(
       (task) =>
         `Memory oversubscription is not enabled; Task "${group.Name}.${task.Name}" memory_max value will be ignored. Update the Scheduler Configuration to allow oversubscription.`,

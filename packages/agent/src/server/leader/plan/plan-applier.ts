@@ -164,12 +164,15 @@ function isOpen(state: StateReader, deploymentId: string): boolean {
   return deployment !== undefined && !isTerminalDeployment(deployment);
 }
 
-/** Merges a planned deployment with the stored one. A plan may add groups, but must not overwrite newer counts. */
+/** Merges a planned deployment with the stored one. A plan may add groups and change their size, but must not overwrite newer counts. */
 function withNewestCounts(state: StateReader, planned: Deployment): Deployment | null {
   const stored = state.deployment(planned.ID);
   if (!stored) return planned;
   if (isTerminalDeployment(stored)) return null;
-  return { ...stored, TaskGroups: { ...planned.TaskGroups, ...stored.TaskGroups } };
+  const groups = new Map(Object.entries(stored.TaskGroups ?? {}));
+  for (const [name, state] of Object.entries(planned.TaskGroups ?? {}))
+    groups.set(name, { ...(groups.get(name) ?? state), DesiredTotal: state.DesiredTotal });
+  return { ...stored, TaskGroups: Object.fromEntries(groups) };
 }
 
 function nothing(rejectedNodes: readonly string[]): AppliedPlan {

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import { didYouMean } from '#hcl';
-import { type ResourceType, vocabularies } from './capabilities.ts';
+import { operatorCapabilities, type ResourceType, vocabularies } from './capabilities.ts';
 import type { Action, Coarse } from './contract.ts';
 
 /** Formats an ACL action as the permission that it requires, such as `submit-job on namespace "prod"`. */
@@ -102,7 +102,7 @@ function checkWord(word: string, on: ResourceType, text: string): void {
   const { capabilities, policies } = vocabularies[on];
   const known =
     capabilities.length > 0 ? capabilities : Object.keys(policies).filter((each) => each !== 'deny');
-  if (known.includes(word)) return;
+  if (known.includes(word) || (on === 'operator' && operatorCapabilities.includes(word))) return;
   const hint = didYouMean(word, known) || ` Valid capabilities: ${known.join(', ')}.`;
   throw new AppError(
     'invalid',

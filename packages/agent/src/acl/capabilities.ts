@@ -2,6 +2,7 @@
 // The vocabulary of ACL policies: the valid capabilities of each block, and what the coarse-grained `policy` values
 // expand to.
 
+import type { OperatorCapability } from '@serai/api';
 import type {
   Coarse,
   HostVolumeCapability,
@@ -68,6 +69,9 @@ const neverImplied = [
   'sentinel-override',
 ] as const satisfies readonly NamespaceCapability[];
 
+/** Capabilities for single operations, each of which a broader one such as `submit-job` also allows. */
+const fineGrained = ['register-job', 'revert-job', 'deregister-job', 'purge-job', 'evaluate-job', 'plan-job', 'tag-job-version', 'stable-job', 'fail-deployment', 'pause-deployment', 'promote-deployment', 'unblock-deployment', 'cancel-deployment', 'set-alloc-health-deployment', 'gc-allocation', 'pause-allocation', 'force-periodic-job', 'delete-service-registration'] as const satisfies readonly NamespaceCapability[];
+
 const variableWords = ['list', 'read', 'write', 'destroy'] as const satisfies readonly VariableCapability[];
 const nodePoolWords = ['delete', 'read', 'write'] as const satisfies readonly NodePoolCapability[];
 const hostVolumeWords = [
@@ -84,7 +88,7 @@ const readOrWrite: Vocabulary = {
 export const vocabularies: Readonly<Record<ResourceType, Vocabulary>> = {
   namespace: {
     policies: { deny: [deny], read: namespaceRead, write: namespaceWrite, scale: namespaceScale },
-    capabilities: [...namespaceWrite, ...neverImplied],
+    capabilities: [...namespaceWrite, ...neverImplied, ...fineGrained],
   },
   variable: { policies: {}, capabilities: variableWords },
   'node-pool': {
@@ -107,31 +111,7 @@ export const vocabularies: Readonly<Record<ResourceType, Vocabulary>> = {
   },
 };
 
-/** Fine-grained capabilities of Nomad 1.11, by the broader capability that includes them here. */
-const partsOf: Readonly<Record<string, readonly string[]>> = {
-  'submit-job': [
-    'register-job',
-    'revert-job',
-    'deregister-job',
-    'purge-job',
-    'evaluate-job',
-    'plan-job',
-    'tag-job-version',
-    'stable-job',
-    'fail-deployment',
-    'pause-deployment',
-    'promote-deployment',
-    'unblock-deployment',
-    'cancel-deployment',
-    'set-alloc-health-deployment',
-    'gc-allocation',
-    'delete-service-registration',
-  ],
-  'alloc-lifecycle': ['pause-allocation'],
-  'dispatch-job': ['force-periodic-job'],
-};
-
-/** Returns the broader ACL capability that includes a fine-grained capability added in a later Nomad version. */
-export function parentCapability(word: string): string | undefined {
-  return Object.keys(partsOf).find((whole) => partsOf[whole]?.includes(word));
-}
+/** The capabilities of an ACL policy's `operator` block. Each opens a call that otherwise needs a management token. */
+export const operatorCapabilities: readonly string[] = [
+  'snapshot-save', 'keyring-read', 'keyring-rotate', 'keyring-delete', 'license-read',
+] satisfies OperatorCapability[];

@@ -6,6 +6,7 @@ import type {
   HostVolumeCapability,
   NamespaceCapability,
   NodePoolCapability,
+  OperatorCapability,
   VariableCapability,
 } from '@serai/api';
 
@@ -28,7 +29,7 @@ export type Action =
     }
   | { readonly on: 'node-pool'; readonly name: string; readonly capability: NodePoolCapability }
   | { readonly on: 'host-volume'; readonly name: string; readonly capability: HostVolumeCapability }
-  | { readonly on: Coarse; readonly access: 'list' | 'read' | 'write' }
+  | { readonly on: Coarse; readonly access: 'list' | 'read' | 'write' | OperatorCapability }
   /** Requires a management token. */
   | { readonly on: 'management' };
 

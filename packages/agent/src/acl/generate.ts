@@ -9,7 +9,8 @@ import { formatCoarseBlock, formatNamedBlock, namespaceText } from './policy-tex
 /** An ACL action that a caller requested and was allowed, from which a least-privilege policy can be generated. */
 export type UsedPermission = Action;
 
-const levels = ['list', 'read', 'write'] as const;
+/** The `policy` values of a block without a label, strongest first. */
+const levels = ['write', 'read', 'list'] as const;
 const newWords = (): Set<string> => new Set();
 
 class Used {
@@ -19,7 +20,7 @@ class Used {
   >();
   readonly nodePools = new Map<string, Set<string>>();
   readonly hostVolumes = new Map<string, Set<string>>();
-  readonly coarse = new Map<Coarse, (typeof levels)[number]>();
+  readonly coarse = new Map<Coarse, Set<string>>();
   /** Actions on all namespaces or variables. Any matching grant satisfies them, so they are handled last. */
   readonly aboutAll: Action[] = [];
   management = false;
@@ -47,9 +48,8 @@ class Used {
         this.management = true;
         return;
       default: {
-        const before = this.coarse.get(action.on);
-        if (before === undefined || levels.indexOf(action.access) > levels.indexOf(before))
-          this.coarse.set(action.on, action.access);
+        const word = action.access === 'list' && action.on !== 'plugin' ? 'read' : action.access;
+        this.coarse.set(action.on, (this.coarse.get(action.on) ?? newWords()).add(word));
       }
     }
   }
@@ -126,8 +126,8 @@ export function generatePolicy(permissions: Iterable<UsedPermission>): string {
     ...sorted(used.hostVolumes).map(([name, words]) =>
       formatNamedBlock('host_volume', name, [...words].sort()),
     ),
-    ...sorted(used.coarse).map(([on, access]) =>
-      formatCoarseBlock(on, access === 'list' && on !== 'plugin' ? 'read' : access),
+    ...sorted(used.coarse).map(([on, words]) =>
+      formatCoarseBlock(on, ...levels.filter((level) => words.has(level)), ...[...words].sort()),
     ),
   ];
   if (used.management)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Formats ACL rules as HCL.
 
+import { operatorCapabilities } from './capabilities.ts';
+
 /** The contents of a `namespace` block in an ACL policy. */
 export interface NamespaceBlock {
   readonly name: string;
@@ -28,8 +30,14 @@ export function formatNamedBlock(type: string, name: string, capabilities: reado
 }
 
 /** Formats a policy block that has only a `policy` value, such as `node` or `agent`, as HCL. */
-export function formatCoarseBlock(type: string, policy: string): string {
-  return `${type} {\n  policy = ${JSON.stringify(policy)}\n}\n`;
+export function formatCoarseBlock(type: string, ...words: readonly string[]): string {
+  const capabilities = words.filter((word) => operatorCapabilities.includes(word));
+  const policy = words.find((word) => !capabilities.includes(word));
+  const lines = [
+    ...(policy === undefined ? [] : [`policy = ${JSON.stringify(policy)}`]),
+    ...(capabilities.length === 0 ? [] : [capabilitiesText(capabilities)]),
+  ];
+  return `${type} {\n  ${lines.join('\n  ')}\n}\n`;
 }
 
 function capabilitiesText(words: readonly string[]): string {

@@ -29,7 +29,27 @@ export type NamespaceCapability =
   | 'read-scaling-policy'
   | 'read-job-scaling'
   | 'scale-job'
-  | 'submit-recommendation';
+  | 'submit-recommendation'
+  | 'register-job'
+  | 'revert-job'
+  | 'deregister-job'
+  | 'purge-job'
+  | 'evaluate-job'
+  | 'plan-job'
+  | 'tag-job-version'
+  | 'stable-job'
+  | 'fail-deployment'
+  | 'pause-deployment'
+  | 'promote-deployment'
+  | 'unblock-deployment'
+  | 'cancel-deployment'
+  | 'set-alloc-health-deployment'
+  | 'gc-allocation'
+  | 'pause-allocation'
+  | 'force-periodic-job'
+  | 'delete-service-registration';
+/** A capability that an ACL policy's `operator` block can grant. No `policy` value implies one. */
+export type OperatorCapability = 'snapshot-save' | 'keyring-read' | 'keyring-rotate' | 'keyring-delete' | 'license-read';
 /** A capability that an ACL policy can grant on variables. */
 export type VariableCapability = 'list' | 'read' | 'write' | 'destroy';
 /** A capability that an ACL policy can grant on a node pool. */
@@ -54,6 +74,7 @@ export type Permission =
   | 'any'
   | NamespaceCapability
   | `${Coarse}:${'list' | 'read' | 'write'}`
+  | `operator:${OperatorCapability}`
   | `node_pool:${NodePoolCapability}`
   | `variables:${VariableCapability}`
   /** Each object type requires the same permission as listing it. */

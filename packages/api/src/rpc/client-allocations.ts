@@ -5,6 +5,7 @@
 import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
 import { onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, list, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';
@@ -63,7 +64,7 @@ export const ClientAllocations_Checks = method(
 /** Server RPC that has a node garbage-collect one finished allocation. */
 export const ClientAllocations_GarbageCollect = method(
   'ClientAllocations.GarbageCollect',
-  toNode(writes('submit-job', 'object')),
+  toNode(writes(anyOf('submit-job', 'gc-allocation'), 'object')),
   collect,
 );
 /** Server RPC that has a node garbage-collect all its finished allocations. */

@@ -7,7 +7,7 @@ import { JobDiff, JobPlanResult } from '../objects/diff.ts';
 import { Evaluation } from '../objects/evaluation.ts';
 import { Job, JobAction, JobListStub, JobSubmission, JobSummary, JobVersionTag } from '../objects/job.ts';
 import { lists, reads, writes, writesFromServers } from '../permissions/access.ts';
-import { allOf } from '../permissions/requirement.ts';
+import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
 import { DeploymentListResponse } from './deployment.ts';
 import {
@@ -40,7 +40,7 @@ export interface JobSpecificRequest extends Static<typeof JobSpecificRequest> {}
  * Registers a job or a new version of it. With EnforceIndex, the stored job must have JobModifyIndex, where 0 means
  * that it must not exist.
  */
-export const Job_Register = method('Job.Register', writes('submit-job'), {
+export const Job_Register = method('Job.Register', writes(anyOf('submit-job', 'register-job')), {
   request: struct('JobRegisterRequest', {
     Submission: ptr(JobSubmission),
     Job: ptr(Job),
@@ -75,7 +75,7 @@ export const Job_Validate = method('Job.Validate', reads('read-job'), {
   }),
 });
 /** RPC that rolls a job back to an earlier version. */
-export const Job_Revert = method('Job.Revert', writes('submit-job'), {
+export const Job_Revert = method('Job.Revert', writes(anyOf('submit-job', 'revert-job')), {
   request: struct('JobRevertRequest', {
     JobID: str,
     JobVersion: uint,
@@ -87,12 +87,12 @@ export const Job_Revert = method('Job.Revert', writes('submit-job'), {
   reply: JobRegisterResponse,
 });
 /** RPC that marks a job version stable or unstable. */
-export const Job_Stable = method('Job.Stable', writes('submit-job'), {
+export const Job_Stable = method('Job.Stable', writes(anyOf('submit-job', 'stable-job')), {
   request: struct('JobStabilityRequest', { JobID: str, JobVersion: uint, Stable: bool, ...writeRequest }),
   reply: GenericResponse,
 });
 /** RPC that forces a new scheduler evaluation of a job. */
-export const Job_Evaluate = method('Job.Evaluate', writes('submit-job'), {
+export const Job_Evaluate = method('Job.Evaluate', writes(anyOf('submit-job', 'evaluate-job')), {
   request: struct('JobEvaluateRequest', {
     JobID: str,
     EvalOptions: struct('EvalOptions', { ForceReschedule: bool }),
@@ -119,7 +119,7 @@ export const Job_Restart = method('Job.Restart', writes('alloc-lifecycle'), {
   reply: struct('JobRestartResponse', { RestartID: str, AllocIDs: list(str), ...writeMeta }),
 });
 /** RPC that stops a job and optionally purges it. */
-export const Job_Deregister = method('Job.Deregister', writes('submit-job'), {
+export const Job_Deregister = method('Job.Deregister', writes(anyOf('submit-job', 'deregister-job', 'purge-job')), {
   request: struct('JobDeregisterRequest', {
     JobID: str,
     Purge: bool,
@@ -210,7 +210,7 @@ export const Job_LatestDeployment = method('Job.LatestDeployment', reads('read-j
 /** RPC that runs the scheduler on a job as a dry run. */
 export const Job_Plan = method(
   'Job.Plan',
-  { ...writes('submit-job'), audit: 'read' },
+  { ...writes(anyOf('submit-job', 'plan-job')), audit: 'read' },
   {
     request: struct('JobPlanRequest', { Job: ptr(Job), Diff: bool, PolicyOverride: bool, ...writeRequest }),
     reply: struct('JobPlanResponse', { ...JobPlanResult.fields, ...writeMeta }),
@@ -242,7 +242,7 @@ export const Job_Dispatch = method('Job.Dispatch', writes('dispatch-job'), {
 });
 
 /** Tags a job version. A null Tag removes the named tag instead. */
-export const Job_TagVersion = method('Job.TagVersion', writes('submit-job'), {
+export const Job_TagVersion = method('Job.TagVersion', writes(anyOf('submit-job', 'tag-job-version')), {
   request: struct('JobApplyTagRequest', {
     JobID: str,
     Name: str,

@@ -5,6 +5,7 @@ import { AutopilotConfig, OperatorHealthReply } from '../objects/autopilot.ts';
 import { ImportReport } from '../objects/import.ts';
 import { SchedulerConfiguration } from '../objects/node.ts';
 import { manages, reads, readsShared, rescues, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
@@ -126,7 +127,7 @@ export const Operator_ServerHealth = method(
 /** Streams a snapshot of the state: one SnapshotSaveResponse, then the archive as raw bytes. */
 export const Operator_SnapshotSave = streamMethod(
   'Operator.SnapshotSave',
-  { ...reads('management'), namespace: 'none', rate: 'stream' },
+  { ...reads(anyOf('management', 'operator:snapshot-save')), namespace: 'none', rate: 'stream' },
   {
     request: GenericRequest,
     receive: SnapshotSaveResponse,

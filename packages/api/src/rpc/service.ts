@@ -12,6 +12,7 @@ import {
   writes,
   writesFromServers,
 } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, list, opt, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
@@ -37,7 +38,7 @@ export const ServiceRegistration_Upsert = method('ServiceRegistration.Upsert', c
 /** RPC that deletes one service registration of Nomad's native service discovery. */
 export const ServiceRegistration_DeleteByID = method(
   'ServiceRegistration.DeleteByID',
-  { ...writes('submit-job', 'object'), callers: ['client', 'user', 'server'] },
+  { ...writes(anyOf('submit-job', 'delete-service-registration'), 'object'), callers: ['client', 'user', 'server'] },
   {
     request: struct('ServiceRegistrationDeleteByIDRequest', { ID: str, ...writeRequest }),
     reply: written,

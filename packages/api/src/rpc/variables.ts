@@ -3,6 +3,7 @@
 
 import { RootKeyMeta, Variable, VariableMetadata } from '../objects/variable.ts';
 import { clientOnly, lists, manages, open, reads, readsShared, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { any, bool, duration, list, map, ptr, str, struct, time } from '../schema.ts';
 import {
   GenericRequest,
@@ -48,7 +49,7 @@ export const Variables_RenewLock = method('Variables.RenewLock', writes('variabl
 });
 
 /** Rotates the root key. PublishTime is when the new key becomes active, in Unix nanoseconds, or 0 for now. */
-export const Keyring_Rotate = method('Keyring.Rotate', manages, {
+export const Keyring_Rotate = method('Keyring.Rotate', { ...manages, capability: anyOf('management', 'operator:keyring-rotate') }, {
   request: struct('KeyringRotateRootKeyRequest', {
     Algorithm: str,
     Full: bool,
@@ -58,12 +59,12 @@ export const Keyring_Rotate = method('Keyring.Rotate', manages, {
   reply: struct('KeyringRotateRootKeyResponse', { Key: ptr(RootKeyMeta), ...writeMeta }),
 });
 /** RPC that lists the metadata of the root encryption keys. */
-export const Keyring_List = method('Keyring.List', readsShared('management', 'list'), {
+export const Keyring_List = method('Keyring.List', readsShared(anyOf('management', 'operator:keyring-read'), 'list'), {
   request: GenericRequest,
   reply: struct('KeyringListRootKeyMetaResponse', { Keys: list(RootKeyMeta), ...queryMeta }),
 });
 /** RPC that deletes a root encryption key. */
-export const Keyring_Delete = method('Keyring.Delete', manages, {
+export const Keyring_Delete = method('Keyring.Delete', { ...manages, capability: anyOf('management', 'operator:keyring-delete') }, {
   request: struct('KeyringDeleteRootKeyRequest', { KeyID: str, Force: bool, ...writeRequest }),
   reply: GenericResponse,
 });

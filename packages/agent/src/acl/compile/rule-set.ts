@@ -116,6 +116,6 @@ export class AclRuleSet {
 }
 
 /** Maps `list` to `read`, since only plugins have a separate list permission. */
-function wordOf(access: 'list' | 'read' | 'write'): string {
+function wordOf(access: string): string {
   return access === 'list' ? 'read' : access;
 }

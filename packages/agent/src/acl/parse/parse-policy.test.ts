@@ -82,8 +82,8 @@ const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
     /Invalid namespace capability.*Did you mean "submit-job"/,
   ],
   [
-    'namespace "a" {\n capabilities = ["purge-job"]\n}',
-    /"purge-job" cannot be granted separately: .* "submit-job"/,
+    'operator {\n capabilities = ["snapshot-restore"]\n}',
+    /Invalid operator capability/,
   ],
   ['namespace "a" {\n capabilities = "submit-job"\n}', /^p:2,17-29: Incorrect attribute value type/],
   [

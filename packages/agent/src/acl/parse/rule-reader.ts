@@ -2,7 +2,7 @@
 // Converts the HCL blocks of an ACL policy into rules.
 
 import { type Attribute, type Block, type Content, type Diagnostics, didYouMean, schemaOf } from '#hcl';
-import { deny, parentCapability, type ResourceType, vocabularies } from '../capabilities.ts';
+import { deny, operatorCapabilities, type ResourceType, vocabularies } from '../capabilities.ts';
 import type { PolicyRule } from '../policy.ts';
 
 const named: Readonly<Record<string, { on: ResourceType; what: string; pattern: RegExp }>> = {
@@ -70,9 +70,9 @@ export class RuleReader {
 
   #readCoarse(block: Block): void {
     const on = block.type as ResourceType;
-    const content = block.body.content(coarseSchema);
-    const grants = this.#policyWord(content, on);
-    if (!content.attribute('policy')) {
+    const content = block.body.content(on === 'operator' ? namedSchema : coarseSchema);
+    const grants = [...this.#policyWord(content, on), ...this.#capabilities(content, on)];
+    if (!content.attribute('policy') && grants.length === 0) {
       this.#diagnostics.error(
         'Missing required argument',
         `The block ${block.type} needs a policy: ${quotedList(Object.keys(vocabularies[on].policies))}.`,
@@ -218,15 +218,9 @@ export class RuleReader {
 }
 
 function checkCapability(word: string, on: ResourceType, attribute: Attribute): void {
-  const known = [...vocabularies[on].capabilities, deny];
+  const known = [...(on === 'operator' ? operatorCapabilities : vocabularies[on].capabilities), deny];
   if (known.includes(word)) return;
   const title = `Invalid ${on.replace('-', ' ')} capability`;
-  const whole = on === 'namespace' ? parentCapability(word) : undefined;
-  if (whole !== undefined) {
-    const detail = `${JSON.stringify(word)} cannot be granted separately: it is part of ${JSON.stringify(whole)}.`;
-    attribute.error(title, detail);
-    return;
-  }
   attribute.error(
     title,
     `${JSON.stringify(word)} is not one of ${quotedList(known)}.${didYouMean(word, known)}`,

@@ -2,6 +2,7 @@
 // Job.*: registering, validating, stopping.
 
 import {
+  anyOf,
   type Evaluation,
   type Job,
   Job_BatchDeregister,
@@ -31,7 +32,10 @@ export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
       return register(context, args, submitterOf(guard, args.PolicyOverride));
     }),
     endpoint(Job_Validate, (args, { guard }) => validate(context, args, submitterOf(guard))),
-    endpoint(Job_Deregister, (args) => deregister(context, args)),
+    endpoint(Job_Deregister, (args, { guard }) => {
+      if (args.Purge) guard.require(anyOf('submit-job', 'purge-job'));
+      return deregister(context, args);
+    }),
     endpoint(Job_BatchDeregister, (args) => batchDeregister(context, args)),
   ];
 }

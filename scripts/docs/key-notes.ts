@@ -255,6 +255,9 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Allow and deny lists: `driver.allowlist`, `driver.denylist`, `fingerprint.allowlist`, `fingerprint.denylist`, `user.allowlist`, `user.denylist`, `user.checked_drivers`, `fingerprint.network.disallow_link_local`. `"disk_pressure.evict" = "false"` turns off eviction under disk pressure.',
   'client.network_interface':
     'Interface whose addresses are assigned to tasks. Default: the interface of the default route.',
+  'client.preferred_address_family': 'Family of the addresses that tasks get where an interface has both.',
+  'client.node_max_allocs': 'Maximum number of allocations on this node. 0: no limit.',
+  'client.default_ineligible': 'Register as ineligible for scheduling the first time.',
   'client.network_speed': 'Link speed in Mbit/s. 0: detect, falling back to 1000.',
   'client.cpu_total_compute': 'Total CPU of all cores in MHz. 0: detect.',
   'client.memory_total_mb': 'Total memory in MiB. 0: detect.',

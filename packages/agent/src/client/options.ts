@@ -84,6 +84,12 @@ export interface ClientOptions {
 
   /** Empty for the default route's interface. */
   readonly networkInterface: string;
+  /** `ipv4` or `ipv6`: the family whose addresses tasks get first. */
+  readonly preferredAddressFamily?: string;
+  /** The most allocations that the scheduler may place on this node. 0 means no limit. */
+  readonly nodeMaxAllocs?: number;
+  /** Whether the node is ineligible for scheduling when it first registers. */
+  readonly defaultIneligible?: boolean;
   /** Overrides the interface's speed, unless 0. */
   readonly networkSpeedMbits: number;
   readonly hostNetworks: Readonly<Record<string, HostNetworkOptions>>;

@@ -48,7 +48,7 @@ const poolSchedulerSpec: BlockSpec = blockSpec(NodePoolSchedulerConfiguration, {
 });
 const poolSpec: BlockSpec = blockSpec(NodePool, {
   labelField: 'Name',
-  attributes: { description: 'Description' },
+  attributes: { description: 'Description', node_identity_ttl: 'NodeIdentityTTL' },
   maps: { meta: 'Meta' },
   blocks: { scheduler_config: one('SchedulerConfiguration', () => poolSchedulerSpec) },
 });

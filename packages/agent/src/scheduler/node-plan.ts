@@ -77,6 +77,7 @@ function heldPortsFit(
 function addsAmountsOnly(state: NodeState, plan: NodeChanges, nodeId: string): boolean {
   if (!state.nodeAllocs || !state.alloc || plan.nodeUpdate.has(nodeId) || plan.nodePreemptions.has(nodeId))
     return false;
+  if (state.node(nodeId)?.NodeMaxAllocs) return false;
   for (const alloc of plan.nodeAllocation.get(nodeId) ?? [])
     if (state.alloc(alloc.ID) || !usesOnlyQuantities(alloc)) return false;
   return true;
@@ -114,6 +115,8 @@ function amountsFit(
   running: readonly Allocation[],
   added: readonly Allocation[],
 ): NodePlanVerdict | undefined {
+  const isFull = running.length + added.length > (node.NodeMaxAllocs || Number.POSITIVE_INFINITY);
+  if (isFull && added.some(({ CreateIndex }) => CreateIndex === 0)) return refused('max allocation exceeded');
   const available = nodeAvailableResources(node);
   const freeCores = new Set(available.cores);
   let cpu = 0;

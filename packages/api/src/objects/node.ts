@@ -187,6 +187,8 @@ export const Node = struct('Node', {
   HostVolumes: map(ClientHostVolumeConfig),
   HostNetworks: map(ClientHostNetworkConfig),
   LastDrain: ptr(DrainMetadata),
+  /** The most allocations that the node runs at once. Absent or 0 means no limit. */
+  NodeMaxAllocs: opt(int),
   LastMissedHeartbeatIndex: uint,
   LastAllocUpdateIndex: uint,
   CreateIndex: uint,
@@ -237,6 +239,8 @@ export const NodePool = struct('NodePool', {
   Name: str,
   Description: str,
   Meta: map(str),
+  /** Stored for Nomad's tools. Serai's nodes have certificates instead of node identities. */
+  NodeIdentityTTL: opt(duration),
   SchedulerConfiguration: ptr(NodePoolSchedulerConfiguration),
   Hash: bytes,
   CreateIndex: uint,

@@ -92,7 +92,7 @@ export const allocationRoutes = {
     by: Alloc_Stop,
     methods: write,
     path: '/v1/allocation/:id/stop',
-    query: { no_shutdown_delay: flag },
+    query: { no_shutdown_delay: flag, reschedule: flag },
     request: noBody,
     response: json(Alloc_Stop.reply),
     blocking: false,

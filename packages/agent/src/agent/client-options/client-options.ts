@@ -45,8 +45,7 @@ export function clientOptions(
     diskTotalMb: client.diskTotalMb,
     diskFreeMb: client.diskFreeMb,
     reservableCores: client.reservableCores === '' ? null : numbers(client.reservableCores),
-    networkInterface: client.networkInterface,
-    networkSpeedMbits: client.networkSpeed,
+    ...placementOptions(client),
     hostNetworks: Object.fromEntries(
       Object.entries(client.hostNetwork).map(([name, network]) => [
         name,
@@ -95,6 +94,11 @@ export function clientOptions(
     destroyAllocsOnStop: config.dev,
     ...publishing(telemetry),
   };
+}
+
+function placementOptions(client: CompiledConfig['client']) {
+  const { networkInterface, networkSpeed, preferredAddressFamily, nodeMaxAllocs, defaultIneligible } = client;
+  return { networkInterface, networkSpeedMbits: networkSpeed, preferredAddressFamily, nodeMaxAllocs, defaultIneligible };
 }
 
 function ingressOptions(block: CompiledConfig['ingress']): Pick<ClientOptions, 'ingress'> {

@@ -4,7 +4,7 @@
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, RestartReason } from '#agent';
 import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
-import { AgentStatusFile, type ConfigOrigin, withoutBootstrapWarning } from '#bootstrap';
+import { AgentStatusFile, type ConfigOrigin, takeSystemdNotifier, withoutBootstrapWarning } from '#bootstrap';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -88,6 +88,7 @@ async function oneAgent(
 ): Promise<AgentEnd> {
   const { Agent, agentOptions, checkStart } = await import('#agent');
   const { releaseMemoryWhenIdle } = await import('#runtime');
+  const reportReady = takeSystemdNotifier(globalThis.process.env);
   const options = agentOptions(config, agentBuildContext);
   const { errors, warnings } = await checkStart(options, systemClock);
   for (const warning of warnings) context.ui.warn(`==> WARNING: ${warning}`);
@@ -139,6 +140,7 @@ async function oneAgent(
   held = undefined;
   const process = watchProcess(agent);
   const resting = releaseMemoryWhenIdle({ clock: systemClock });
+  await reportReady().catch((error: unknown) => agent.log.warn('readiness not reported to systemd', { error }));
   await run.onStarted?.();
   const end = await Promise.race([
     untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),
@@ -147,14 +149,18 @@ async function oneAgent(
     agent.mustRestart,
     left.promise,
   ]);
-  if (end === 'alone') context.ui.error('==> No server to join was found, shutting down...');
-  else if (end === 'interrupted' || end === 'tasks') context.ui.output('==> Caught signal, shutting down...');
-  else if (end === 'left') context.ui.output('==> Leaving the cluster, shutting down...');
+  announceEnd(context, end);
   await status.remove();
   await agent.stop({ tasks: end === 'tasks', leaves: end === 'left', signal: process.lastSignal() });
   resting.cancel();
   process.forget();
   return end;
+}
+
+function announceEnd({ ui }: CommandContext, end: AgentEnd): void {
+  if (end === 'alone') ui.error('==> No server to join was found, shutting down...');
+  else if (end === 'interrupted' || end === 'tasks') ui.output('==> Caught signal, shutting down...');
+  else if (end === 'left') ui.output('==> Leaving the cluster, shutting down...');
 }
 
 interface WatchedProcess {

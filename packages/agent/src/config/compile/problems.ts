@@ -26,6 +26,17 @@ export class ConfigProblems {
     return this.#root.find(path) !== undefined;
   }
 
+  /** Returns the keys that are set and match a path, in which `<name>` stands for any label of a block. */
+  setKeys(path: string): string[] {
+    const [group = '', key] = path.split('.<name>.');
+    if (key === undefined) return this.isSet(path) ? [path] : [];
+    const parents = group.split('.');
+    const last = parents.pop() ?? '';
+    let node: ConfigNode | undefined = this.#root;
+    for (const parent of parents) node = node?.blocks.get(parent);
+    return [...(node?.named.get(last) ?? [])].flatMap(([name, block]) => (block.find(key) ? [`${group}.${name}.${key}`] : []));
+  }
+
   /** `client.host_volume.data.path`, too: a name may follow the key of named blocks. */
   #where(path: string): Range | undefined {
     const plain = this.#root.find(path);

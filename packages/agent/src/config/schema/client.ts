@@ -125,7 +125,7 @@ export const client = {
   gc_inode_usage_threshold: float(70),
   gc_max_allocs: integer(50),
   gc_volumes_on_node_gc: flag(false),
-  node_max_allocs: integer(0),
+  node_max_allocs: integer(0, { check: between(0) }),
   no_host_uuid: flag(true),
   disable_remote_exec: flag(false),
   template: block(template),

@@ -107,7 +107,14 @@ class DockerDriver implements TaskDriver {
   }
 
   parseConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
-    return parseDockerTaskConfig(config);
+    const task = parseDockerTaskConfig(config);
+    const plugin = this.#plugin;
+    return {
+      ...task,
+      image_pull_timeout: config['image_pull_timeout'] ? task.image_pull_timeout : plugin.image_pull_timeout,
+      container_exists_attempts: task.container_exists_attempts || plugin.container_exists_attempts,
+      oom_score_adj: Math.max(task.oom_score_adj, plugin.oom_score_adj),
+    };
   }
 
   prepareConfig(config: Readonly<Record<string, unknown>>): () => void {

@@ -20,6 +20,7 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
+import { checkDeniedIds } from '../supervised/denied-ids.ts';
 import { commandCandidates, makeExecutable } from '../supervised/command-path.ts';
 import {
   type ExecProcessSpec,
@@ -97,6 +98,7 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     const config = task.config as IsolationConfig;
     const args = await this.commandOf(config);
     const user = task.user ?? (await lookUpIdentity(sandboxUser));
+    checkDeniedIds(this.#plugin, user);
     const command = commandsOf(args[0], task.env);
     await makeExecutable(
       [command].flat().map((path) => hostPathOf(path, task.paths)),

@@ -12,6 +12,7 @@ import {
   parseDriverConfig,
 } from '#model';
 import type { PluginConfig } from '../driver-factory.ts';
+import { deniedIdFields } from '../supervised/denied-ids.ts';
 import { defaultCapabilities } from './capabilities.ts';
 
 /**
@@ -37,6 +38,7 @@ const pluginFields = (what: string) => ({
   no_pivot_root: boolField(),
   allow_caps: capabilitiesField(`"allow_caps" in ${what}`, defaultCapabilities),
   allow_host_namespaces: boolField(),
+  ...deniedIdFields,
   pids_limit: intField({ min: 0, max: maxPidsLimit, fallback: defaultPidsLimit }),
 });
 

@@ -3,13 +3,16 @@
 // anything that the agent's user can.
 
 import { matchesAnyGlob } from '#base';
-import { boolField, parseDriverConfig, parseTaskConfig, type RawExecConfig, rawExecTaskSchema } from '#model';
+import { boolField, parseDriverConfig, parseTaskConfig, type RawExecConfig, rawExecTaskSchema, stringListField } from '#model';
 import type { DriverCapabilities, TaskStart } from '../contract.ts';
-import type { DriverFactory } from '../driver-factory.ts';
-import { SupervisedDriver, type TaskProcess } from '../supervised/supervised-driver.ts';
+import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
+import { checkDeniedIds, type DeniedIds, deniedIdFields } from '../supervised/denied-ids.ts';
+import { SupervisedDriver, type SupervisedOptions, type TaskProcess } from '../supervised/supervised-driver.ts';
 
 const name = 'raw_exec';
-const pluginFields = { enabled: boolField(), no_cgroups: boolField() };
+const pluginFields = { enabled: boolField(), no_cgroups: boolField(), denied_envvars: stringListField(), ...deniedIdFields };
+
+type Restrictions = DeniedIds & { readonly denied_envvars: readonly string[] };
 
 /** The task driver that runs a command without isolation. */
 export class RawExecDriver extends SupervisedDriver {
@@ -22,15 +25,23 @@ export class RawExecDriver extends SupervisedDriver {
     networks: true,
   };
 
+  readonly #denied: Restrictions | undefined;
+
+  constructor(options: SupervisedOptions & { readonly denied?: Restrictions }, deps: DriverDependencies) {
+    super(options, deps);
+    this.#denied = options.denied;
+  }
+
   parseConfig(config: Readonly<Record<string, unknown>>): RawExecConfig {
     return parseTaskConfig(rawExecTaskSchema, config);
   }
 
   protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
+    if (this.#denied) checkDeniedIds(this.#denied, task.user ?? agentUser());
     const program = await super.processOf(task, cgroup);
     const { work_dir, denied_envvars } = task.config as RawExecConfig;
     const env = Object.entries(program.env ?? task.env).filter(
-      ([key]) => !matchesAnyGlob(denied_envvars, key),
+      ([key]) => !matchesAnyGlob(denied_envvars, key) && !matchesAnyGlob(this.#denied?.denied_envvars ?? [], key),
     );
     return { ...program, env: Object.fromEntries(env), workDir: work_dir || program.workDir };
   }
@@ -41,8 +52,13 @@ export class RawExecDriver extends SupervisedDriver {
   }
 }
 
+/** The IDs that a task without a `user` inherits. */
+function agentUser(): { uid: number; gid: number; groups: number[] } {
+  return { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, groups: process.getgroups?.() ?? [] };
+}
+
 /** Creates the raw_exec driver. */
 export const rawExecDriver: DriverFactory = (config, deps) => {
-  const { enabled, no_cgroups } = parseDriverConfig(`config of plugin ${name}`, pluginFields, config);
-  return new RawExecDriver({ enabled, noCgroups: no_cgroups }, deps);
+  const { enabled, no_cgroups, ...denied } = parseDriverConfig(`config of plugin ${name}`, pluginFields, config);
+  return new RawExecDriver({ enabled, noCgroups: no_cgroups, denied }, deps);
 };

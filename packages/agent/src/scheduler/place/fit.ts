@@ -53,6 +53,8 @@ export class GroupFit {
   /** The dimension that is exhausted on this row, in Nomad's words; undefined when the allocation fits. */
   exhausted(row: number): string | undefined {
     const { fleet } = this.#proposal;
+    const maxAllocs = fleet.rows[row]?.node.NodeMaxAllocs;
+    if (maxAllocs && this.#proposal.allocsOf(row).length >= maxAllocs) return 'max allocation exceeded';
     if (this.ask.hasPorts) {
       const reason = this.#portsExhausted(row);
       if (reason !== undefined) return reason;

@@ -37,15 +37,20 @@ export interface GoSuite {
 }
 
 const gossipKey = 'servers that were given no gossip key do not find together';
+const noNodeIdentity = 'nodes authenticate with certificates, and have no identity token';
 
 export const nomadSuite: GoSuite = {
+  // Two weeks after Nomad 1.11.3.
   module: 'github.com/hashicorp/nomad/api@v0.0.0-20260324203407-b27b0c2e019a',
   program: 'nomad',
-  leastTests: 230,
+  leastTests: 250,
   differ: {
     TestACLTokens_Info: 'the secret of a token is told once',
     TestAgent_Join: gossipKey,
     TestAgent_ForceLeave: gossipKey,
+    TestAgent_ForceLeavePrune: gossipKey,
+    TestNodeIdentity_Get: noNodeIdentity,
+    TestNodeIdentity_Renew: noNodeIdentity,
     TestRegionsList: gossipKey,
     TestFS_Logs: 'there is no mock_driver',
   },

@@ -116,6 +116,18 @@ test('preserve-resources keeps the resources of existing tasks, and takes those 
   assert.deepEqual(job.TaskGroups?.[0]?.Tasks?.map((task) => task.Resources?.MemoryMB), [300, 77]);
 });
 
+test('node_max_allocs limits a node, and the rest is placed when an allocation ends', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode({ NodeMaxAllocs: 2 });
+  await cluster.run(service(1, { ID: 'first' }));
+  await cluster.run(service(3));
+  assert.equal(cluster.live('web').length, 1);
+  assert.deepEqual(cluster.evals('web')[0]?.FailedTGAllocs?.['web']?.DimensionExhausted, { 'max allocation exceeded': 1 });
+  await cluster.stopJob('first');
+  await cluster.advance(minute);
+  assert.equal(cluster.live('web').length, 2);
+});
+
 test('a change that tasks do not notice is made in place', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();

@@ -16,7 +16,8 @@ export const networkFingerprinter: Fingerprinter = {
   name: 'network',
   periodMs: 0,
   async detect({ host, options }) {
-    const all = host.addresses();
+    const isPreferred = ({ family }: HostAddress): number => Number(family === options.preferredAddressFamily);
+    const all = host.addresses().toSorted((a, b) => isPreferred(b) - isPreferred(a));
     const device = await chooseInterface(host, options, all);
     if (device === undefined) return {};
     const allowLinkLocal = options.options['fingerprint.network.disallow_link_local'] !== 'true';
@@ -25,7 +26,7 @@ export const networkFingerprinter: Fingerprinter = {
       allowLinkLocal,
     );
     const speed = await speedOf(host, options, device);
-    const primary = own.find((entry) => entry.family === 'ipv4') ?? own[0];
+    const primary = own.find((entry) => entry.family === (options.preferredAddressFamily || 'ipv4')) ?? own[0];
     return {
       attributes: primary ? { 'unique.network.ip-address': primary.address } : {},
       networks: own.map((entry) => networkOf(entry, speed)),

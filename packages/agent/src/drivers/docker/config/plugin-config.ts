@@ -66,6 +66,10 @@ const fields = {
   pull_activity_timeout: durationField(2 * 60_000),
   infra_image: stringField(defaultInfraImage),
   infra_image_pull_timeout: durationField(5 * 60_000),
+  image_pull_timeout: durationField(5 * 60_000),
+  oom_score_adj: intField({ min: 0, max: 1000, fallback: 0 }),
+  container_exists_attempts: intField({ min: 0, max: 100, fallback: 0 }),
+  windows_allow_insecure_container_admin: boolField(),
   disable_log_collection: boolField(),
   pids_limit: intField({ min: -1, max: 4_194_304, fallback: defaultPidsLimit }),
 };

@@ -5,8 +5,10 @@ import { Job, type Task, TaskGroup } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { isGatewayGroup } from '../../canonicalize/group.ts';
 import { mapGroupsInSlices } from '../../canonicalize/group-slices.ts';
+import { defaultUpdate } from '../../canonicalize/policies.ts';
 import { quote } from '../error-list.ts';
 import { surgeWarnings } from '../surge.ts';
+import { ignoredFieldWarnings } from './ignored-fields.ts';
 import { shortDurations } from './short-durations.ts';
 
 /**
@@ -55,7 +57,7 @@ function consulWarnings(group: TaskGroup): string[] {
 
 function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningOptions): string[] {
   const warnings = catalog ? [] : consulWarnings(group);
-  warnings.push(...surgeWarnings(group, job));
+  warnings.push(...surgeWarnings(group, job), ...ignoredFieldWarnings(TaskGroup, group), ...staggerWarnings(group, job));
   const parallel = group.Update?.Surge ? 0 : (group.Update?.MaxParallel ?? 0);
   if (job.Type === 'service' && group.Update && parallel > group.Count && group.Count > 0) {
     warnings.push(
@@ -89,6 +91,12 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
       );
   }
   return warnings;
+}
+
+function staggerWarnings({ Update: update }: TaskGroup, job: Job): string[] {
+  if (job.Type !== 'system' || !update || update.MaxParallel === 0) return [];
+  if (update.Stagger === defaultUpdate.Stagger || update.Stagger <= update.MinHealthyTime) return [];
+  return ['stagger has no effect on a deployment, which waits for health instead. Set min_healthy_time'];
 }
 
 function hiddenMounts({ Name, VolumeMounts }: Task): string[] {

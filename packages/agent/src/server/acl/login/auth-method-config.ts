@@ -63,7 +63,6 @@ function oidcErrors(config: ACLAuthMethodConfig): string[] {
   const errors: string[] = [];
   if (config.OIDCDiscoveryURL === '') errors.push('missing OIDCDiscoveryURL');
   if (config.OIDCClientID === '') errors.push('missing OIDCClientID');
-  if (!isNonEmpty(config.AllowedRedirectURIs)) errors.push('missing AllowedRedirectURIs');
   for (const uri of config.AllowedRedirectURIs ?? []) {
     if (!URL.canParse(uri)) errors.push(`AllowedRedirectURIs: ${JSON.stringify(uri)} is not a valid URL`);
   }

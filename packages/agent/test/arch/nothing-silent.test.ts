@@ -60,7 +60,7 @@ const reportedFields: Readonly<Record<string, string>> = {
 const displayedFields = new Set(['Job.UI']);
 
 /** Code that parses, stores, compares or prints a field without acting on it. */
-const passive = /^(jobspec|cli|migrate|sentinel|model\/(validate|canonicalize|diff|tasks-updated))/;
+const passive = /^(jobspec|cli|migrate|sentinel|model\/(validate|canonicalize|diff|tasks-updated))\b/;
 
 function fieldsOf(schema: Schema, found = new Set<string>()): Set<string> {
   if (schema.of) return fieldsOf(schema.of(), found);

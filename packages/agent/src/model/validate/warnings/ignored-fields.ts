@@ -16,6 +16,7 @@ export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, conse
   ['Service.Cluster', ['service.cluster', noConsulTenancy]],
   ['Service.Identity', ['service.identity', "an external Consul gets the service with the agent's token"]],
   ['Service.Kind', ['service.kind', 'it is registered as an ordinary service']],
+  ['ConsulSidecarService.DisableDefaultTCPCheck', ['disable_default_tcp_check', 'the built-in mesh adds no such check']],
   ['ServiceCheck.Advertise', ['check.advertise', "the check uses the service's address"]],
 ]);
 

@@ -70,7 +70,26 @@ const neverImplied = [
 ] as const satisfies readonly NamespaceCapability[];
 
 /** Capabilities for single operations, each of which a broader one such as `submit-job` also allows. */
-const fineGrained = ['register-job', 'revert-job', 'deregister-job', 'purge-job', 'evaluate-job', 'plan-job', 'tag-job-version', 'stable-job', 'fail-deployment', 'pause-deployment', 'promote-deployment', 'unblock-deployment', 'cancel-deployment', 'set-alloc-health-deployment', 'gc-allocation', 'pause-allocation', 'force-periodic-job', 'delete-service-registration'] as const satisfies readonly NamespaceCapability[];
+const fineGrained = [
+  'register-job',
+  'revert-job',
+  'deregister-job',
+  'purge-job',
+  'evaluate-job',
+  'plan-job',
+  'tag-job-version',
+  'stable-job',
+  'fail-deployment',
+  'pause-deployment',
+  'promote-deployment',
+  'unblock-deployment',
+  'cancel-deployment',
+  'set-alloc-health-deployment',
+  'gc-allocation',
+  'pause-allocation',
+  'force-periodic-job',
+  'delete-service-registration',
+] as const satisfies readonly NamespaceCapability[];
 
 const variableWords = ['list', 'read', 'write', 'destroy'] as const satisfies readonly VariableCapability[];
 const nodePoolWords = ['delete', 'read', 'write'] as const satisfies readonly NodePoolCapability[];
@@ -113,5 +132,9 @@ export const vocabularies: Readonly<Record<ResourceType, Vocabulary>> = {
 
 /** The capabilities of an ACL policy's `operator` block. Each opens a call that otherwise needs a management token. */
 export const operatorCapabilities: readonly string[] = [
-  'snapshot-save', 'keyring-read', 'keyring-rotate', 'keyring-delete', 'license-read',
+  'snapshot-save',
+  'keyring-read',
+  'keyring-rotate',
+  'keyring-delete',
+  'license-read',
 ] satisfies OperatorCapability[];

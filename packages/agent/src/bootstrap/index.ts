@@ -44,5 +44,5 @@ export { processIdentity } from './process/process-identity.ts';
 export { rejoinWithToken } from './rejoin.ts';
 export { type BackgroundAgent, startAgent } from './start-agent.ts';
 export { checkNewConfig } from './stored-state.ts';
-export { systemdUnit } from './systemd-unit.ts';
 export { takeSystemdNotifier } from './systemd-notify.ts';
+export { systemdUnit } from './systemd-unit.ts';

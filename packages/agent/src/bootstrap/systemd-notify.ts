@@ -18,6 +18,9 @@ export function takeSystemdNotifier(env: NodeJS.ProcessEnv): () => Promise<void>
   delete env['NOTIFY_SOCKET'];
   return async () => {
     if (NOTIFY_SOCKET)
-      await promisify(execFile)('systemd-notify', ['--ready'], { env: { NOTIFY_SOCKET, PATH }, timeout: notifyTimeoutMs });
+      await promisify(execFile)('systemd-notify', ['--ready'], {
+        env: { NOTIFY_SOCKET, PATH },
+        timeout: notifyTimeoutMs,
+      });
   };
 }

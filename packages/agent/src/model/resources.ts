@@ -80,7 +80,10 @@ function taskResources(task: AllocatedTaskResources): ComparableResources {
     cpuShares: task.Cpu.CpuShares,
     cores: task.Cpu.ReservedCores ?? [],
     memoryMb: task.Memory.MemoryMB,
-    memoryMaxMb: task.Memory.MemoryMaxMB === noMemoryLimit ? unlimitedMemoryMb : Math.max(task.Memory.MemoryMaxMB, task.Memory.MemoryMB),
+    memoryMaxMb:
+      task.Memory.MemoryMaxMB === noMemoryLimit
+        ? unlimitedMemoryMb
+        : Math.max(task.Memory.MemoryMaxMB, task.Memory.MemoryMB),
     diskMb: 0,
   };
 }

@@ -12,13 +12,19 @@ import { sources } from './sources.ts';
 
 /** Keys that the agent's options do not read by name, and why they need no warning. */
 const harmlessKeys: readonly (readonly [RegExp, string])[] = [
-  [/^(disable_update_check|disable_anonymous_signature|reporting\.disable_product_usage_reporting)$/, 'nothing is ever sent'],
+  [
+    /^(disable_update_check|disable_anonymous_signature|reporting\.disable_product_usage_reporting)$/,
+    'nothing is ever sent',
+  ],
   [/^(consul|vault|keyring\.<name>)\.name$/, 'only a label'],
   [/^audit\.(sink\.<name>\.format|filter\.<name>\.type)$/, 'has one valid value'],
   [/^server\.(server_join\.)?retry_(max|interval)$/, 'passed on as part of the join settings'],
   [/^client\.template\.consul_retry\.|^catalog\.dns_config\.soa\./, 'passed on as a whole block'],
   [/^catalog\.dns_config\.cache_max_age$/, 'read only with use_cache'],
-  [/^client\.(encrypt|template\.function_blacklist)$|^server\.auto_encrypt\./, 'rewritten to another key, with a warning'],
+  [
+    /^client\.(encrypt|template\.function_blacklist)$|^server\.auto_encrypt\./,
+    'rewritten to another key, with a warning',
+  ],
 ];
 
 const samples: Readonly<Record<string, readonly unknown[]>> = {
@@ -30,9 +36,19 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
 };
 
 function diagnosticsOf(key: string, value: unknown): string {
-  const json = JSON.stringify(key.replace('<name>', 'x').split('.').reduceRight((inner, name) => ({ [name]: inner }), value));
-  const raw = loadConfig({ paths: ['a.json'] }, { kind: () => 'file', list: () => [], read: () => Buffer.from(json) });
-  const { warnings } = checkConfig(raw, { network: { hostName: 'host', addresses: [], defaultInterface: '' } });
+  const json = JSON.stringify(
+    key
+      .replace('<name>', 'x')
+      .split('.')
+      .reduceRight((inner, name) => ({ [name]: inner }), value),
+  );
+  const raw = loadConfig(
+    { paths: ['a.json'] },
+    { kind: () => 'file', list: () => [], read: () => Buffer.from(json) },
+  );
+  const { warnings } = checkConfig(raw, {
+    network: { hostName: 'host', addresses: [], defaultInterface: '' },
+  });
   return warnings.map(({ detail }) => detail).join('\n');
 }
 
@@ -43,7 +59,11 @@ test('a configuration key that the agent does not read produces a warning that n
     const name = key.split('.').at(-1) ?? '';
     return !(samples[type] ?? ['allow']).some((value) => diagnosticsOf(key, value).includes(name));
   });
-  assert.deepEqual(silent.map(({ key }) => key), [], 'implement these, or add them to config/compile/without-effect.ts');
+  assert.deepEqual(
+    silent.map(({ key }) => key),
+    [],
+    'implement these, or add them to config/compile/without-effect.ts',
+  );
 });
 
 /** Job fields that are only checked, by the file that rejects them or warns. Their subfields are covered too. */
@@ -56,8 +76,12 @@ const reportedFields: Readonly<Record<string, string>> = {
   'PeriodicConfig.SpecType': 'model/validate/periodic.ts',
   'Job.ConsulNamespace': 'model/canonicalize/job.ts',
 };
-/** Job fields that only the web UI reads. */
-const displayedFields = new Set(['Job.UI']);
+/** Job fields that the agent does not read, and why they need no warning. */
+const harmlessFields = new Map([
+  ['Job.UI', 'the web UI shows it'],
+  ['ConsulSidecarService.DisableDefaultTCPCheck', 'the mesh adds no such check'],
+  ['ConsulUpstream.LocalBindSocketMode', 'belongs to local_bind_socket_path, which is reported'],
+]);
 
 /** Code that parses, stores, compares or prints a field without acting on it. */
 const passive = /^(jobspec|cli|migrate|sentinel|model\/(validate|canonicalize|diff|tasks-updated))\b/;
@@ -66,7 +90,8 @@ function fieldsOf(schema: Schema, found = new Set<string>()): Set<string> {
   if (schema.of) return fieldsOf(schema.of(), found);
   for (const [name, field] of Object.entries(schema.fields ?? {})) {
     const key = `${schema.name}.${name}`;
-    if (found.has(key) || key in reportedFields || ignoredJobFields.has(key) || displayedFields.has(key)) continue;
+    if (found.has(key) || key in reportedFields || ignoredJobFields.has(key) || harmlessFields.has(key))
+      continue;
     fieldsOf(field, found.add(key));
   }
   return found;
@@ -75,9 +100,18 @@ function fieldsOf(schema: Schema, found = new Set<string>()): Set<string> {
 // This goes by names, so it misses an unused field whose name another object has, such as `Kind`.
 test('a job field is read by code that acts on it, or is reported', () => {
   const own = sources().filter(({ isTest }) => !isTest);
-  const read = new Set(own.flatMap(({ path, code }) => (passive.test(path) ? [] : (code.match(/\b[A-Z]\w*/g) ?? []))));
+  const read = new Set(
+    own.flatMap(({ path, code }) => (passive.test(path) ? [] : (code.match(/\b[A-Z]\w*/g) ?? []))),
+  );
   const nameOf = (key: string): string => key.split('.')[1] ?? '';
-  assert.deepEqual([...fieldsOf(JobSpec)].filter((key) => !read.has(nameOf(key))), [], 'implement these, or add them to model/validate/warnings/ignored-fields.ts');
+  assert.deepEqual(
+    [...fieldsOf(JobSpec)].filter((key) => !read.has(nameOf(key))),
+    [],
+    'implement these, or add them to model/validate/warnings/ignored-fields.ts',
+  );
   for (const [key, where] of Object.entries(reportedFields))
-    assert.ok(own.some(({ path, code }) => path.startsWith(where) && code.includes(nameOf(key))), `${key} in ${where}`);
+    assert.ok(
+      own.some(({ path, code }) => path.startsWith(where) && code.includes(nameOf(key))),
+      `${key} in ${where}`,
+    );
 });

@@ -49,7 +49,12 @@ export type NamespaceCapability =
   | 'force-periodic-job'
   | 'delete-service-registration';
 /** A capability that an ACL policy's `operator` block can grant. No `policy` value implies one. */
-export type OperatorCapability = 'snapshot-save' | 'keyring-read' | 'keyring-rotate' | 'keyring-delete' | 'license-read';
+export type OperatorCapability =
+  | 'snapshot-save'
+  | 'keyring-read'
+  | 'keyring-rotate'
+  | 'keyring-delete'
+  | 'license-read';
 /** A capability that an ACL policy can grant on variables. */
 export type VariableCapability = 'list' | 'read' | 'write' | 'destroy';
 /** A capability that an ACL policy can grant on a node pool. */

@@ -61,7 +61,12 @@ export const Alloc_GetAllocs = method('Alloc.GetAllocs', clientOnly('list'), {
 });
 /** RPC that stops an allocation so that it is rescheduled. */
 export const Alloc_Stop = method('Alloc.Stop', writes('alloc-lifecycle', 'object'), {
-  request: struct('AllocStopRequest', { AllocID: str, NoShutdownDelay: bool, Reschedule: bool, ...writeRequest }),
+  request: struct('AllocStopRequest', {
+    AllocID: str,
+    NoShutdownDelay: bool,
+    Reschedule: bool,
+    ...writeRequest,
+  }),
   reply: struct('AllocStopResponse', { EvalID: str, ...writeMeta }),
 });
 /** RPC that marks allocations for migration or rescheduling. */

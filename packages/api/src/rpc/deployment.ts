@@ -45,37 +45,57 @@ export const Deployment_Allocations = method('Deployment.Allocations', readsObje
   reply: AllocListResponse,
 });
 /** RPC that manually marks a deployment's allocations healthy or unhealthy. */
-export const Deployment_SetAllocHealth = method('Deployment.SetAllocHealth', writes(anyOf('submit-job', 'set-alloc-health-deployment'), 'object'), {
-  request: struct('DeploymentAllocHealthRequest', {
-    DeploymentID: str,
-    HealthyAllocationIDs: list(str),
-    UnhealthyAllocationIDs: list(str),
-    ...writeRequest,
-  }),
-  reply: DeploymentUpdateResponse,
-});
+export const Deployment_SetAllocHealth = method(
+  'Deployment.SetAllocHealth',
+  writes(anyOf('submit-job', 'set-alloc-health-deployment'), 'object'),
+  {
+    request: struct('DeploymentAllocHealthRequest', {
+      DeploymentID: str,
+      HealthyAllocationIDs: list(str),
+      UnhealthyAllocationIDs: list(str),
+      ...writeRequest,
+    }),
+    reply: DeploymentUpdateResponse,
+  },
+);
 /** RPC that marks a deployment as failed. */
-export const Deployment_Fail = method('Deployment.Fail', writes(anyOf('submit-job', 'fail-deployment'), 'object'), {
-  request: struct('DeploymentFailRequest', { DeploymentID: str, ...writeRequest }),
-  reply: DeploymentUpdateResponse,
-});
+export const Deployment_Fail = method(
+  'Deployment.Fail',
+  writes(anyOf('submit-job', 'fail-deployment'), 'object'),
+  {
+    request: struct('DeploymentFailRequest', { DeploymentID: str, ...writeRequest }),
+    reply: DeploymentUpdateResponse,
+  },
+);
 /** RPC that pauses or resumes a deployment. */
-export const Deployment_Pause = method('Deployment.Pause', writes(anyOf('submit-job', 'pause-deployment'), 'object'), {
-  request: struct('DeploymentPauseRequest', { DeploymentID: str, Pause: bool, ...writeRequest }),
-  reply: DeploymentUpdateResponse,
-});
+export const Deployment_Pause = method(
+  'Deployment.Pause',
+  writes(anyOf('submit-job', 'pause-deployment'), 'object'),
+  {
+    request: struct('DeploymentPauseRequest', { DeploymentID: str, Pause: bool, ...writeRequest }),
+    reply: DeploymentUpdateResponse,
+  },
+);
 /** Unblocks a multi-region deployment that is waiting for other regions. */
-export const Deployment_Unblock = method('Deployment.Unblock', writes(anyOf('submit-job', 'unblock-deployment'), 'object'), {
-  request: struct('DeploymentUnblockRequest', { DeploymentID: str, ...writeRequest }),
-  reply: DeploymentUpdateResponse,
-});
+export const Deployment_Unblock = method(
+  'Deployment.Unblock',
+  writes(anyOf('submit-job', 'unblock-deployment'), 'object'),
+  {
+    request: struct('DeploymentUnblockRequest', { DeploymentID: str, ...writeRequest }),
+    reply: DeploymentUpdateResponse,
+  },
+);
 /** RPC that promotes a deployment's canaries. */
-export const Deployment_Promote = method('Deployment.Promote', writes(anyOf('submit-job', 'promote-deployment'), 'object'), {
-  request: struct('DeploymentPromoteRequest', {
-    DeploymentID: str,
-    All: bool,
-    Groups: list(str),
-    ...writeRequest,
-  }),
-  reply: DeploymentUpdateResponse,
-});
+export const Deployment_Promote = method(
+  'Deployment.Promote',
+  writes(anyOf('submit-job', 'promote-deployment'), 'object'),
+  {
+    request: struct('DeploymentPromoteRequest', {
+      DeploymentID: str,
+      All: bool,
+      Groups: list(str),
+      ...writeRequest,
+    }),
+    reply: DeploymentUpdateResponse,
+  },
+);

@@ -119,24 +119,28 @@ export const Job_Restart = method('Job.Restart', writes('alloc-lifecycle'), {
   reply: struct('JobRestartResponse', { RestartID: str, AllocIDs: list(str), ...writeMeta }),
 });
 /** RPC that stops a job and optionally purges it. */
-export const Job_Deregister = method('Job.Deregister', writes(anyOf('submit-job', 'deregister-job', 'purge-job')), {
-  request: struct('JobDeregisterRequest', {
-    JobID: str,
-    Purge: bool,
-    Global: bool,
-    EvalPriority: int,
-    NoShutdownDelay: bool,
-    ...writeRequest,
-  }),
-  reply: struct('JobDeregisterResponse', {
-    EvalID: str,
-    EvalCreateIndex: uint,
-    JobModifyIndex: uint,
-    VolumeEvalID: str,
-    VolumeEvalIndex: uint,
-    ...queryMeta,
-  }),
-});
+export const Job_Deregister = method(
+  'Job.Deregister',
+  writes(anyOf('submit-job', 'deregister-job', 'purge-job')),
+  {
+    request: struct('JobDeregisterRequest', {
+      JobID: str,
+      Purge: bool,
+      Global: bool,
+      EvalPriority: int,
+      NoShutdownDelay: bool,
+      ...writeRequest,
+    }),
+    reply: struct('JobDeregisterResponse', {
+      EvalID: str,
+      EvalCreateIndex: uint,
+      JobModifyIndex: uint,
+      VolumeEvalID: str,
+      VolumeEvalIndex: uint,
+      ...queryMeta,
+    }),
+  },
+);
 /**
  * Deregisters several jobs at once. Only a region's own servers call it, so the jobs are a list rather than Nomad's map
  * with struct keys.

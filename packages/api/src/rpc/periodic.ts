@@ -15,7 +15,11 @@ export const PeriodicForceResponse = struct('PeriodicForceResponse', {
 export interface PeriodicForceResponse extends Static<typeof PeriodicForceResponse> {}
 
 /** RPC that launches a periodic job immediately, regardless of its schedule and of any running child jobs. */
-export const Periodic_Force = method('Periodic.Force', writes(anyOf('dispatch-job', 'submit-job', 'force-periodic-job')), {
-  request: struct('PeriodicForceRequest', { JobID: str, ...writeRequest }),
-  reply: PeriodicForceResponse,
-});
+export const Periodic_Force = method(
+  'Periodic.Force',
+  writes(anyOf('dispatch-job', 'submit-job', 'force-periodic-job')),
+  {
+    request: struct('PeriodicForceRequest', { JobID: str, ...writeRequest }),
+    reply: PeriodicForceResponse,
+  },
+);

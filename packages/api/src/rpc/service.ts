@@ -38,7 +38,10 @@ export const ServiceRegistration_Upsert = method('ServiceRegistration.Upsert', c
 /** RPC that deletes one service registration of Nomad's native service discovery. */
 export const ServiceRegistration_DeleteByID = method(
   'ServiceRegistration.DeleteByID',
-  { ...writes(anyOf('submit-job', 'delete-service-registration'), 'object'), callers: ['client', 'user', 'server'] },
+  {
+    ...writes(anyOf('submit-job', 'delete-service-registration'), 'object'),
+    callers: ['client', 'user', 'server'],
+  },
   {
     request: struct('ServiceRegistrationDeleteByIDRequest', { ID: str, ...writeRequest }),
     reply: written,

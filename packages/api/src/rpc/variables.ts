@@ -49,25 +49,37 @@ export const Variables_RenewLock = method('Variables.RenewLock', writes('variabl
 });
 
 /** Rotates the root key. PublishTime is when the new key becomes active, in Unix nanoseconds, or 0 for now. */
-export const Keyring_Rotate = method('Keyring.Rotate', { ...manages, capability: anyOf('management', 'operator:keyring-rotate') }, {
-  request: struct('KeyringRotateRootKeyRequest', {
-    Algorithm: str,
-    Full: bool,
-    PublishTime: duration,
-    ...writeRequest,
-  }),
-  reply: struct('KeyringRotateRootKeyResponse', { Key: ptr(RootKeyMeta), ...writeMeta }),
-});
+export const Keyring_Rotate = method(
+  'Keyring.Rotate',
+  { ...manages, capability: anyOf('management', 'operator:keyring-rotate') },
+  {
+    request: struct('KeyringRotateRootKeyRequest', {
+      Algorithm: str,
+      Full: bool,
+      PublishTime: duration,
+      ...writeRequest,
+    }),
+    reply: struct('KeyringRotateRootKeyResponse', { Key: ptr(RootKeyMeta), ...writeMeta }),
+  },
+);
 /** RPC that lists the metadata of the root encryption keys. */
-export const Keyring_List = method('Keyring.List', readsShared(anyOf('management', 'operator:keyring-read'), 'list'), {
-  request: GenericRequest,
-  reply: struct('KeyringListRootKeyMetaResponse', { Keys: list(RootKeyMeta), ...queryMeta }),
-});
+export const Keyring_List = method(
+  'Keyring.List',
+  readsShared(anyOf('management', 'operator:keyring-read'), 'list'),
+  {
+    request: GenericRequest,
+    reply: struct('KeyringListRootKeyMetaResponse', { Keys: list(RootKeyMeta), ...queryMeta }),
+  },
+);
 /** RPC that deletes a root encryption key. */
-export const Keyring_Delete = method('Keyring.Delete', { ...manages, capability: anyOf('management', 'operator:keyring-delete') }, {
-  request: struct('KeyringDeleteRootKeyRequest', { KeyID: str, Force: bool, ...writeRequest }),
-  reply: GenericResponse,
-});
+export const Keyring_Delete = method(
+  'Keyring.Delete',
+  { ...manages, capability: anyOf('management', 'operator:keyring-delete') },
+  {
+    request: struct('KeyringDeleteRootKeyRequest', { KeyID: str, Force: bool, ...writeRequest }),
+    reply: GenericResponse,
+  },
+);
 /**
  * RPC that returns the public keys that verify workload identities, as JSON Web Keys, and how long they may be cached,
  * in nanoseconds.

@@ -81,10 +81,7 @@ const wrong: readonly (readonly [text: string, ...errors: RegExp[]])[] = [
     'namespace "a" {\n capabilities = ["submit-jobs"]\n}',
     /Invalid namespace capability.*Did you mean "submit-job"/,
   ],
-  [
-    'operator {\n capabilities = ["snapshot-restore"]\n}',
-    /Invalid operator capability/,
-  ],
+  ['operator {\n capabilities = ["snapshot-restore"]\n}', /Invalid operator capability/],
   ['namespace "a" {\n capabilities = "submit-job"\n}', /^p:2,17-29: Incorrect attribute value type/],
   [
     'namespace "a" {\n variables {}\n}',

@@ -98,7 +98,13 @@ export function clientOptions(
 
 function placementOptions(client: CompiledConfig['client']) {
   const { networkInterface, networkSpeed, preferredAddressFamily, nodeMaxAllocs, defaultIneligible } = client;
-  return { networkInterface, networkSpeedMbits: networkSpeed, preferredAddressFamily, nodeMaxAllocs, defaultIneligible };
+  return {
+    networkInterface,
+    networkSpeedMbits: networkSpeed,
+    preferredAddressFamily,
+    nodeMaxAllocs,
+    defaultIneligible,
+  };
 }
 
 function ingressOptions(block: CompiledConfig['ingress']): Pick<ClientOptions, 'ingress'> {

@@ -140,7 +140,9 @@ async function oneAgent(
   held = undefined;
   const process = watchProcess(agent);
   const resting = releaseMemoryWhenIdle({ clock: systemClock });
-  await reportReady().catch((error: unknown) => agent.log.warn('readiness not reported to systemd', { error }));
+  await reportReady().catch((error: unknown) =>
+    agent.log.warn('readiness not reported to systemd', { error }),
+  );
   await run.onStarted?.();
   const end = await Promise.race([
     untilInterrupted(context.signal).then((): AgentEnd => 'interrupted'),

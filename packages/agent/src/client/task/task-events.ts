@@ -136,7 +136,8 @@ export const taskEvents = {
       FailedSibling: sibling,
       Details: { failed_sibling: sibling },
     }),
-  runLimitExceeded: (limit: string) => draft(runLimitEventType, `Allocation exceeded its max_run_duration of ${limit}`),
+  runLimitExceeded: (limit: string) =>
+    draft(runLimitEventType, `Allocation exceeded its max_run_duration of ${limit}`),
   leaderDead: () => draft('Leader Task Dead', 'Leader Task in Group dead'),
   mainDead: () => draft('Main Tasks Dead', 'Main tasks in the group died'),
   /** A message about templates, such as the data that they are waiting for. */

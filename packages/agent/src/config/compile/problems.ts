@@ -34,7 +34,9 @@ export class ConfigProblems {
     const last = parents.pop() ?? '';
     let node: ConfigNode | undefined = this.#root;
     for (const parent of parents) node = node?.blocks.get(parent);
-    return [...(node?.named.get(last) ?? [])].flatMap(([name, block]) => (block.find(key) ? [`${group}.${name}.${key}`] : []));
+    return [...(node?.named.get(last) ?? [])].flatMap(([name, block]) =>
+      block.find(key) ? [`${group}.${name}.${key}`] : [],
+    );
   }
 
   /** `client.host_volume.data.path`, too: a name may follow the key of named blocks. */

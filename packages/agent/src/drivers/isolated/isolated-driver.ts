@@ -20,8 +20,8 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
-import { checkDeniedIds } from '../supervised/denied-ids.ts';
 import { commandCandidates, makeExecutable } from '../supervised/command-path.ts';
+import { checkDeniedIds } from '../supervised/denied-ids.ts';
 import {
   type ExecProcessSpec,
   type ExecTarget,

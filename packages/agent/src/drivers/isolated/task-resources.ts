@@ -18,7 +18,8 @@ export function containerLimitsOf(
 ): ContainerLimits {
   const { Cpu: cpu, Memory: memory } = resources;
   const megabytes = memory?.MemoryMB ?? 0;
-  const mostMegabytes = memory?.MemoryMaxMB === noMemoryLimit ? 0 : Math.max(megabytes, memory?.MemoryMaxMB ?? 0);
+  const mostMegabytes =
+    memory?.MemoryMaxMB === noMemoryLimit ? 0 : Math.max(megabytes, memory?.MemoryMaxMB ?? 0);
   const shares = cpu?.CpuShares ?? 0;
   return {
     // As in Nomad, one MHz is one share.

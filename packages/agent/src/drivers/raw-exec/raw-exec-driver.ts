@@ -3,14 +3,30 @@
 // anything that the agent's user can.
 
 import { matchesAnyGlob } from '#base';
-import { boolField, parseDriverConfig, parseTaskConfig, type RawExecConfig, rawExecTaskSchema, stringListField } from '#model';
+import {
+  boolField,
+  parseDriverConfig,
+  parseTaskConfig,
+  type RawExecConfig,
+  rawExecTaskSchema,
+  stringListField,
+} from '#model';
 import type { DriverCapabilities, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { checkDeniedIds, type DeniedIds, deniedIdFields } from '../supervised/denied-ids.ts';
-import { SupervisedDriver, type SupervisedOptions, type TaskProcess } from '../supervised/supervised-driver.ts';
+import {
+  SupervisedDriver,
+  type SupervisedOptions,
+  type TaskProcess,
+} from '../supervised/supervised-driver.ts';
 
 const name = 'raw_exec';
-const pluginFields = { enabled: boolField(), no_cgroups: boolField(), denied_envvars: stringListField(), ...deniedIdFields };
+const pluginFields = {
+  enabled: boolField(),
+  no_cgroups: boolField(),
+  denied_envvars: stringListField(),
+  ...deniedIdFields,
+};
 
 type Restrictions = DeniedIds & { readonly denied_envvars: readonly string[] };
 
@@ -41,7 +57,8 @@ export class RawExecDriver extends SupervisedDriver {
     const program = await super.processOf(task, cgroup);
     const { work_dir, denied_envvars } = task.config as RawExecConfig;
     const env = Object.entries(program.env ?? task.env).filter(
-      ([key]) => !matchesAnyGlob(denied_envvars, key) && !matchesAnyGlob(this.#denied?.denied_envvars ?? [], key),
+      ([key]) =>
+        !matchesAnyGlob(denied_envvars, key) && !matchesAnyGlob(this.#denied?.denied_envvars ?? [], key),
     );
     return { ...program, env: Object.fromEntries(env), workDir: work_dir || program.workDir };
   }
@@ -59,6 +76,10 @@ function agentUser(): { uid: number; gid: number; groups: number[] } {
 
 /** Creates the raw_exec driver. */
 export const rawExecDriver: DriverFactory = (config, deps) => {
-  const { enabled, no_cgroups, ...denied } = parseDriverConfig(`config of plugin ${name}`, pluginFields, config);
+  const { enabled, no_cgroups, ...denied } = parseDriverConfig(
+    `config of plugin ${name}`,
+    pluginFields,
+    config,
+  );
   return new RawExecDriver({ enabled, noCgroups: no_cgroups, denied }, deps);
 };

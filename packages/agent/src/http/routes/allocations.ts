@@ -21,7 +21,12 @@ export const allocationHandlers: HandlersOf<typeof routes.allocations> = {
   },
 
   stop: async (call) => {
-    const args = { ...call.write(), AllocID: call.params.id, NoShutdownDelay: call.query.no_shutdown_delay, Reschedule: call.query.reschedule };
+    const args = {
+      ...call.write(),
+      AllocID: call.params.id,
+      NoShutdownDelay: call.query.no_shutdown_delay,
+      Reschedule: call.query.reschedule,
+    };
     const reply = await call.services.rpc.call(Alloc_Stop, args, call);
     return json(reply, { Index: reply.Index });
   },

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Canonicalizes a job into its stored form, with every field present and every default filled in. Idempotent.
 
-import { isDeployedType } from '../job-status.ts';
 import {
   DecodeError,
   decode,
@@ -17,6 +16,7 @@ import {
   type UpdateStrategy,
 } from '@serai/api';
 import { AppError, runToCompletion, type SlicedWork } from '#base';
+import { isDeployedType } from '../job-status.ts';
 import { mapNonNull, nonNullItems, overlay, stringOr, withDefaultWeight } from './defaults.ts';
 import { canonicalizeGroup } from './group.ts';
 import { mapGroupsInSlices } from './group-slices.ts';

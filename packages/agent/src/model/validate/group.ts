@@ -77,7 +77,8 @@ function validateGroupPolicies(errors: ErrorList, group: TaskGroup, job: Job): v
       job.Type === 'system' && group.Update.Canary > 100,
       `canary is a percentage of the nodes in a system job and must be at most 100; got ${group.Update.Canary}`,
     );
-    if (isDeployedType(job.Type)) errors.nest('Update block validation failed', (inner) => validateUpdateOf(inner, group));
+    if (isDeployedType(job.Type))
+      errors.nest('Update block validation failed', (inner) => validateUpdateOf(inner, group));
     else errors.add(`Job type ${quote(job.Type)} does not allow update block`);
   }
   if (group.Migrate) {

@@ -25,7 +25,16 @@ function ofPolicies(
 }
 
 const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <narrower policy file>`;
-const writing = ['submit-job', 'register-job', 'revert-job', 'deregister-job', 'purge-job', 'alloc-exec', 'dispatch-job', 'scale-job'];
+const writing = [
+  'submit-job',
+  'register-job',
+  'revert-job',
+  'deregister-job',
+  'purge-job',
+  'alloc-exec',
+  'dispatch-job',
+  'scale-job',
+];
 const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): ReadonlySet<string> =>
   new Set([
     ...tokens.flatMap(({ Policies }) => Policies ?? []),
@@ -144,7 +153,10 @@ export const accessChecks: readonly SecurityCheck[] = [
     title: 'No policy can submit jobs to all namespaces',
     why: 'one stolen token reaches every team',
     find: ofPolicies(
-      (rule) => rule.on === 'namespace' && rule.name === '*' && (rule.grants.has('submit-job') || rule.grants.has('register-job')),
+      (rule) =>
+        rule.on === 'namespace' &&
+        rule.name === '*' &&
+        (rule.grants.has('submit-job') || rule.grants.has('register-job')),
       (block, policy) => ({ what: `${block} lets jobs run in all namespaces`, fix: apply(policy) }),
     ),
   },

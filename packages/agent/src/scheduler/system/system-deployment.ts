@@ -5,7 +5,11 @@
 import type { Allocation, Deployment, DeploymentState, Job, Node, TaskGroup } from '@serai/api';
 import { compareVersions, isTerminal, parseVersion } from '#model';
 import { newCanary } from '../alloc-rows.ts';
-import { DeploymentProgress, hasUpdateStrategy, newDeploymentState } from '../reconcile/deployment-progress.ts';
+import {
+  DeploymentProgress,
+  hasUpdateStrategy,
+  newDeploymentState,
+} from '../reconcile/deployment-progress.ts';
 import { stopReason } from '../reconcile/result.ts';
 import type { SystemPlacement } from './system-diff.ts';
 
@@ -14,7 +18,9 @@ const firstWithHealth = parseVersion('1.11.0');
 /** Whether a node's client reports the health of system allocations, as Nomad 1.11 and Serai 0.3 do. */
 function reportsHealth(node: Node | undefined): boolean {
   const version = parseVersion(node?.Attributes?.['nomad.version'] ?? '');
-  return version !== undefined && firstWithHealth !== undefined && compareVersions(version, firstWithHealth) >= 0;
+  return (
+    version !== undefined && firstWithHealth !== undefined && compareVersions(version, firstWithHealth) >= 0
+  );
 }
 
 /** The state from which the scheduler continues or begins the deployment of a system job. */
@@ -60,7 +66,14 @@ export class SystemDeployment {
     this.id = this.progress.current ? this.progress.activeId : input.newId();
     for (const group of groups) {
       const state = this.progress.stateOf(group.Name) ?? newDeploymentState(group);
-      this.#groups.set(group.Name, { group, state, pending: 0, inFlight: 0, canaries: 0, hasUnhealthy: false });
+      this.#groups.set(group.Name, {
+        group,
+        state,
+        pending: 0,
+        inFlight: 0,
+        canaries: 0,
+        hasUnhealthy: false,
+      });
     }
     for (const alloc of input.allocs) if (!isTerminal(alloc)) this.#countMember(alloc);
   }
@@ -75,7 +88,8 @@ export class SystemDeployment {
    * @param replacing how many allocations of each group need a destructive update
    */
   admit(vacancies: readonly SystemPlacement[], replacing: ReadonlyMap<string, number>): SystemPlacement[] {
-    for (const rollout of this.#groups.values()) this.#planCanaries(rollout, replacing.get(rollout.group.Name) ?? 0);
+    for (const rollout of this.#groups.values())
+      this.#planCanaries(rollout, replacing.get(rollout.group.Name) ?? 0);
     const feasible = new Set(this.#input.vacancies);
     return vacancies.filter((vacancy) => {
       const rollout = this.#groups.get(vacancy.group.Name);
@@ -91,7 +105,9 @@ export class SystemDeployment {
     const rollout = this.#groups.get(group.Name);
     if (!rollout) return count;
     const { state, inFlight, canaries, hasUnhealthy } = rollout;
-    const free = isCanarying(state) ? state.DesiredCanaries - canaries : (group.Update?.MaxParallel ?? 0) - inFlight;
+    const free = isCanarying(state)
+      ? state.DesiredCanaries - canaries
+      : (group.Update?.MaxParallel ?? 0) - inFlight;
     const isHalted = this.progress.paused || this.progress.failed || hasUnhealthy;
     const limit = isHalted ? 0 : Math.min(count, Math.max(0, free));
     rollout.pending += count - limit;
@@ -158,7 +174,8 @@ export class SystemDeployment {
       return false;
     }
     const continues = isMember || wasStoppedForUpdate(vacancy);
-    if (this.progress.paused || (isCanarying(rollout.state) && (!continues || this.progress.failed))) return false;
+    if (this.progress.paused || (isCanarying(rollout.state) && (!continues || this.progress.failed)))
+      return false;
     if (continues) {
       rollout.inFlight++;
       rollout.canaries++;
@@ -169,9 +186,14 @@ export class SystemDeployment {
 
 /** Whether this version has yet to be rolled out, on nodes that all report health. */
 function needsDeployment(job: Job, { allocs, outdated, vacancies, node }: SystemDeploymentInput): boolean {
-  const hasRun = allocs.some(({ Job: of }) => of?.Version === job.Version && of.CreateIndex === job.CreateIndex);
+  const hasRun = allocs.some(
+    ({ Job: of }) => of?.Version === job.Version && of.CreateIndex === job.CreateIndex,
+  );
   if (outdated.length === 0 && (hasRun || vacancies.length === 0)) return false;
-  const nodeIds = [...allocs.flatMap((alloc) => (isTerminal(alloc) ? [] : [alloc.NodeID])), ...vacancies.map(({ nodeId }) => nodeId)];
+  const nodeIds = [
+    ...allocs.flatMap((alloc) => (isTerminal(alloc) ? [] : [alloc.NodeID])),
+    ...vacancies.map(({ nodeId }) => nodeId),
+  ];
   return nodeIds.every((id) => reportsHealth(node(id)));
 }
 

@@ -68,7 +68,11 @@ class SystemAttempt {
     this.#stopAll(diff);
     const outdated = this.#dropRefused(diff);
     const deployment = this.#deploymentFor(diff, outdated);
-    const { place, staggerNs } = this.#replace(this.#updateInPlace(outdated, deployment), diff.place, deployment);
+    const { place, staggerNs } = this.#replace(
+      this.#updateInPlace(outdated, deployment),
+      diff.place,
+      deployment,
+    );
     yield* this.#placeAll(place, deployment);
     deployment.finish(evaluation.Priority);
     const { progress } = deployment;
@@ -162,7 +166,9 @@ class SystemAttempt {
       latest: state.latestDeployment(evaluation.Namespace, evaluation.JobID),
       allocs: this.#allocs.filter((alloc) => !this.#placer.proposal.isStopped(alloc)),
       outdated: outdated.map(({ alloc }) => alloc),
-      vacancies: diff.place.filter(({ nodeId, group }) => job && group.Update && !this.#isRefused(nodeId, job, group)),
+      vacancies: diff.place.filter(
+        ({ nodeId, group }) => job && group.Update && !this.#isRefused(nodeId, job, group),
+      ),
       node: (id) => state.node(id),
       newId: () => deps.random.uuid(),
     });
@@ -190,9 +196,13 @@ class SystemAttempt {
     deployment: SystemDeployment,
   ): { place: SystemPlacement[]; staggerNs: number | undefined } {
     const byGroup = Map.groupBy(replace, ({ group }) => group);
-    const place = deployment.admit(vacancies, new Map([...byGroup].map(([{ Name }, all]) => [Name, all.length])));
+    const place = deployment.admit(
+      vacancies,
+      new Map([...byGroup].map(([{ Name }, all]) => [Name, all.length])),
+    );
     const staggered = replace.filter(({ group }) => !deployment.covers(group));
-    const rolling = this.#job && staggered.length > 0 ? rollingStep(this.#job, this.#allocs, this.#nowNs) : undefined;
+    const rolling =
+      this.#job && staggered.length > 0 ? rollingStep(this.#job, this.#allocs, this.#nowNs) : undefined;
     const now = new Set(staggered.slice(0, rolling?.parallel));
     const staggerNs = now.size < staggered.length ? rolling?.waitNs : undefined;
     for (const [group, all] of byGroup) {
@@ -216,7 +226,10 @@ class SystemAttempt {
     return !node || this.#placer.refuse(node, job, group) !== undefined;
   }
 
-  *#placeAll(placements: readonly SystemPlacement[], deployment: SystemDeployment): Generator<YieldPoint, void, unknown> {
+  *#placeAll(
+    placements: readonly SystemPlacement[],
+    deployment: SystemDeployment,
+  ): Generator<YieldPoint, void, unknown> {
     const { state, deps, evaluation } = this.#input;
     const job = this.#job;
     if (!job || placements.length === 0) return;

@@ -48,7 +48,9 @@ const usesRawExec = ({ TaskGroups }: Job): boolean =>
   (TaskGroups ?? []).some(({ Tasks }) => (Tasks ?? []).some(({ Driver }) => Driver === 'raw_exec'));
 
 const maySubmit = (acl: Acl, namespace: string): boolean =>
-  (['submit-job', 'register-job'] as const).some((capability) => acl.allows({ on: 'namespace', namespace, capability }));
+  (['submit-job', 'register-job'] as const).some((capability) =>
+    acl.allows({ on: 'namespace', namespace, capability }),
+  );
 
 /** Returns the names of the ACL policies that an invitation grants, directly or through roles. */
 export function grantedPolicies(state: StateReader, { Policies, Roles }: ContextGrant): string[] {

@@ -136,7 +136,11 @@ async function stopAlloc(
   args: Args<typeof Alloc_Stop>,
   { guard }: ServerCall,
 ): Promise<{ EvalID: string; Index: number }> {
-  const transition = { ...migrate, Reschedule: args.Reschedule ? true : null, NoShutdownDelay: args.NoShutdownDelay ? true : null };
+  const transition = {
+    ...migrate,
+    Reschedule: args.Reschedule ? true : null,
+    NoShutdownDelay: args.NoShutdownDelay ? true : null,
+  };
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('stop allocation', (tx) => {
     const at = stamp();

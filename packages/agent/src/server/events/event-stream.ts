@@ -43,6 +43,11 @@ const needOf = (topic: string): Requirement => needs.get(topic) ?? 'management';
 
 function checkTopics(args: RequestOf<typeof Event_Stream>, guard: AccessGuard): void {
   const topics = Object.keys(args.Topics ?? {});
+  if (topics.includes('Variable'))
+    throw new AppError(
+      'invalid',
+      'there are no events of the topic Variable: watch /v1/vars with a blocking query',
+    );
   const asked = new Set((topics.length > 0 ? topics : ['*']).map(needOf));
   for (const need of asked) guard.require(need);
 }

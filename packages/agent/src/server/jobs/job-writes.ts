@@ -54,7 +54,9 @@ async function register(
   checkRegistrationAllowed(context.store.snapshot());
   checkEvalPriority(args.EvalPriority);
   // Before admission, so that policies and limits judge the resources that the job will have.
-  const running = args.PreserveResources ? context.store.snapshot().job(namespaceOf(args), args.Job.ID) : undefined;
+  const running = args.PreserveResources
+    ? context.store.snapshot().job(namespaceOf(args), args.Job.ID)
+    : undefined;
   const { job, warnings } = await admitSpecification(context, withResourcesOf(running, args.Job), {
     namespace: namespaceOf(args),
     submitter,

@@ -36,10 +36,12 @@ test('a fine-grained capability allows its own call and no other', async (t) => 
     const allowed: string[] = [];
     for (const name of new Set(Object.values(opens).flat())) {
       const method = methods.get(name === 'purge' ? 'Job.Deregister' : name) ?? assert.fail(name);
-      const status = await cluster.call(method, { ...(argsFor(method, as) as object), Purge: name === 'purge' } as never).then(
-        () => 200,
-        (error: unknown) => AppError.from(error).status,
-      );
+      const status = await cluster
+        .call(method, { ...(argsFor(method, as) as object), Purge: name === 'purge' } as never)
+        .then(
+          () => 200,
+          (error: unknown) => AppError.from(error).status,
+        );
       if (status !== 403) allowed.push(name);
     }
     return allowed;

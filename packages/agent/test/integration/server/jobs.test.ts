@@ -113,7 +113,10 @@ test('preserve-resources keeps the resources of existing tasks, and takes those 
   };
   await cluster.run(sized(300, 'old'));
   const job = await cluster.run(sized(77, 'old', 'new'), { PreserveResources: true });
-  assert.deepEqual(job.TaskGroups?.[0]?.Tasks?.map((task) => task.Resources?.MemoryMB), [300, 77]);
+  assert.deepEqual(
+    job.TaskGroups?.[0]?.Tasks?.map((task) => task.Resources?.MemoryMB),
+    [300, 77],
+  );
 });
 
 test('node_max_allocs limits a node, and the rest is placed when an allocation ends', async (t) => {
@@ -122,7 +125,9 @@ test('node_max_allocs limits a node, and the rest is placed when an allocation e
   await cluster.run(service(1, { ID: 'first' }));
   await cluster.run(service(3));
   assert.equal(cluster.live('web').length, 1);
-  assert.deepEqual(cluster.evals('web')[0]?.FailedTGAllocs?.['web']?.DimensionExhausted, { 'max allocation exceeded': 1 });
+  assert.deepEqual(cluster.evals('web')[0]?.FailedTGAllocs?.['web']?.DimensionExhausted, {
+    'max allocation exceeded': 1,
+  });
   await cluster.stopJob('first');
   await cluster.advance(minute);
   assert.equal(cluster.live('web').length, 2);

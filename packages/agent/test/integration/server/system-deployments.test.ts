@@ -3,8 +3,23 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Deployment_Pause, Deployment_Promote, type Job, make, Resources, type UpdateStrategy } from '@serai/api';
-import { type FakeOutcome, mockNode, mockSystemJob, mockTask, mockTaskGroup, mockUpdate, TestCluster } from '#testing';
+import {
+  Deployment_Pause,
+  Deployment_Promote,
+  type Job,
+  make,
+  Resources,
+  type UpdateStrategy,
+} from '@serai/api';
+import {
+  type FakeOutcome,
+  mockNode,
+  mockSystemJob,
+  mockTask,
+  mockTaskGroup,
+  mockUpdate,
+  TestCluster,
+} from '#testing';
 
 const minute = 60_000;
 
@@ -22,9 +37,14 @@ async function start(t: TestContext, nodes: number) {
     slow: { status: 'running', healthy: null },
   };
   const add = async (version = '1.11.3'): Promise<void> => {
-    const node = await cluster.addNode({ Attributes: { ...mockNode().Attributes, 'nomad.version': version } });
+    const node = await cluster.addNode({
+      Attributes: { ...mockNode().Attributes, 'nomad.version': version },
+    });
     node.outcome = ({ Job: job }) =>
-      outcomes[job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['VERSION'] ?? ''] ?? { status: 'running', healthy: true };
+      outcomes[job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['VERSION'] ?? ''] ?? {
+        status: 'running',
+        healthy: true,
+      };
     await cluster.settle();
   };
   for (let i = 0; i < nodes; i++) await add();
@@ -34,7 +54,12 @@ async function start(t: TestContext, nodes: number) {
     add,
     latest,
     state: () => latest().TaskGroups?.['web'] ?? assert.fail('no group'),
-    versions: () => cluster.live('proxy').map(({ Job: job }) => job?.Version).sort().join(' '),
+    versions: () =>
+      cluster
+        .live('proxy')
+        .map(({ Job: job }) => job?.Version)
+        .sort()
+        .join(' '),
     release: async () => {
       delete outcomes['slow'];
       await cluster.advance(1_000);
@@ -45,7 +70,10 @@ async function start(t: TestContext, nodes: number) {
 test('the first version starts on all nodes at once, and a later node needs no deployment', async (t) => {
   const { cluster, add, latest, state, versions, release } = await start(t, 3);
   await cluster.run(proxy('slow', { Canary: 50 }));
-  assert.deepEqual([versions(), latest().Status, state().DesiredTotal, state().DesiredCanaries], ['0 0 0', 'running', 3, 0]);
+  assert.deepEqual(
+    [versions(), latest().Status, state().DesiredTotal, state().DesiredCanaries],
+    ['0 0 0', 'running', 3, 0],
+  );
   await release();
   assert.deepEqual([latest().Status, cluster.job('proxy').Stable], ['successful', true]);
   await add();
@@ -91,7 +119,10 @@ test('a bad version reaches one node, and auto_revert brings the stable one back
   await cluster.run(proxy('bad', { AutoRevert: true }));
   assert.deepEqual([versions(), cluster.allocs('proxy').length], ['0 0', 4]);
   await cluster.advance(11 * minute, minute);
-  assert.equal(cluster.deployments('proxy')[1]?.StatusDescription, 'Failed due to progress deadline - rolling back to job version 0');
+  assert.equal(
+    cluster.deployments('proxy')[1]?.StatusDescription,
+    'Failed due to progress deadline - rolling back to job version 0',
+  );
   assert.deepEqual([versions(), cluster.job('proxy').Stable], ['2 2 2', true]);
 });
 

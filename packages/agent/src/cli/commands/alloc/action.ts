@@ -18,7 +18,12 @@ exit code, or with 1 if the command could not be started.`,
   flags: {
     ...execSessionFlags,
     job: { kind: 'text', hint: 'job', help: 'Job that defines the action. Required.' },
-    allocation: { kind: 'text', alias: 'alloc', hint: 'allocation', help: 'Allocation to run the action in.' },
+    allocation: {
+      kind: 'text',
+      alias: 'alloc',
+      hint: 'allocation',
+      help: 'Allocation to run the action in.',
+    },
     group: { kind: 'text', hint: 'group', help: 'Task group, if several define the action.' },
     task: { kind: 'text', hint: 'task', help: 'Task, if several define the action.' },
   },

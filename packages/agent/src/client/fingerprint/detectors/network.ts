@@ -16,7 +16,8 @@ export const networkFingerprinter: Fingerprinter = {
   name: 'network',
   periodMs: 0,
   async detect({ host, options }) {
-    const isPreferred = ({ family }: HostAddress): number => Number(family === options.preferredAddressFamily);
+    const isPreferred = ({ family }: HostAddress): number =>
+      Number(family === options.preferredAddressFamily);
     const all = host.addresses().toSorted((a, b) => isPreferred(b) - isPreferred(a));
     const device = await chooseInterface(host, options, all);
     if (device === undefined) return {};
@@ -26,7 +27,8 @@ export const networkFingerprinter: Fingerprinter = {
       allowLinkLocal,
     );
     const speed = await speedOf(host, options, device);
-    const primary = own.find((entry) => entry.family === (options.preferredAddressFamily || 'ipv4')) ?? own[0];
+    const primary =
+      own.find((entry) => entry.family === (options.preferredAddressFamily || 'ipv4')) ?? own[0];
     return {
       attributes: primary ? { 'unique.network.ip-address': primary.address } : {},
       networks: own.map((entry) => networkOf(entry, speed)),

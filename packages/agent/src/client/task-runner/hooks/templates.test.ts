@@ -497,7 +497,13 @@ test('a script of the job runs in the task; its failure counts as the job says',
 });
 
 test('run_on_first_render runs the script when the task starts', async (t) => {
-  const ChangeScript = { Command: '/bin/load', Args: null, Timeout: 5 * second, FailOnError: false, RunOnFirstRender: true };
+  const ChangeScript = {
+    Command: '/bin/load',
+    Args: null,
+    Timeout: 5 * second,
+    FailOnError: false,
+    RunOnFirstRender: true,
+  };
   const { told, prestart, run, until } = await scene(t, {
     templates: [{ EmbeddedTmpl: 'fixed', DestPath: 'local/a', ChangeMode: 'script', ChangeScript }],
   });

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the body of `POST /containers/create` for a task. Pure.
 
-import { noMemoryLimit } from '#model';
 import type { DockerDevice, DockerTaskConfig } from '#model';
+import { noMemoryLimit } from '#model';
 import type { TaskStart } from '../../contract.ts';
 import { containerCapabilities } from '../config/capabilities.ts';
 import { isNvidiaDevice } from '../config/permissions.ts';
@@ -145,7 +145,8 @@ function resourcesOf({ config, task, coreMhz }: CreateInput): Readonly<Record<st
     Memory: limit,
     // Equal to the memory limit, which disables swap.
     MemorySwap: limit,
-    MemoryReservation: hard > 0 || isUnlimited ? Math.min(hard || Memory.MemoryMB, Memory.MemoryMB) * megabyte : 0,
+    MemoryReservation:
+      hard > 0 || isUnlimited ? Math.min(hard || Memory.MemoryMB, Memory.MemoryMB) * megabyte : 0,
   };
 }
 

@@ -31,7 +31,9 @@ export function validateTaskResources(errors: ErrorList, resources: Resources): 
     `minimum MemoryMB value is ${minMemoryMb}; got ${resources.MemoryMB}`,
   );
   errors.addIf(
-    resources.MemoryMaxMB !== 0 && resources.MemoryMaxMB !== noMemoryLimit && resources.MemoryMaxMB < resources.MemoryMB,
+    resources.MemoryMaxMB !== 0 &&
+      resources.MemoryMaxMB !== noMemoryLimit &&
+      resources.MemoryMaxMB < resources.MemoryMB,
     `MemoryMaxMB value (${resources.MemoryMaxMB}) should be larger than MemoryMB value (${resources.MemoryMB})`,
   );
   for (const field of ['CPU', 'Cores', 'MemoryMB', 'MemoryMaxMB'] as const)

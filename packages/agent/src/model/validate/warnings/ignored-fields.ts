@@ -7,7 +7,10 @@ const noConsulTenancy = 'Consul namespaces, partitions and several clusters are 
 
 /** The job fields that have no effect, as `Struct.Field`, with their name in a job file and the consequence. */
 export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, consequence: string]> = new Map([
-  ['Task.Schedule', ['schedule', 'the task also runs outside these hours; use a periodic job with max_run_duration']],
+  [
+    'Task.Schedule',
+    ['schedule', 'the task also runs outside these hours; use a periodic job with max_run_duration'],
+  ],
   ['Resources.NUMA', ['numa', 'cores are chosen without regard to NUMA nodes']],
   ['VolumeMount.SELinuxLabel', ['selinux_label', 'the volume is not relabeled']],
   ['Consul.Namespace', ['the Consul namespace', noConsulTenancy]],
@@ -16,7 +19,6 @@ export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, conse
   ['Service.Cluster', ['service.cluster', noConsulTenancy]],
   ['Service.Identity', ['service.identity', "an external Consul gets the service with the agent's token"]],
   ['Service.Kind', ['service.kind', 'it is registered as an ordinary service']],
-  ['ConsulSidecarService.DisableDefaultTCPCheck', ['disable_default_tcp_check', 'the built-in mesh adds no such check']],
   ['ServiceCheck.Advertise', ['check.advertise', "the check uses the service's address"]],
 ]);
 

@@ -57,7 +57,11 @@ function consulWarnings(group: TaskGroup): string[] {
 
 function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningOptions): string[] {
   const warnings = catalog ? [] : consulWarnings(group);
-  warnings.push(...surgeWarnings(group, job), ...ignoredFieldWarnings(TaskGroup, group), ...staggerWarnings(group, job));
+  warnings.push(
+    ...surgeWarnings(group, job),
+    ...ignoredFieldWarnings(TaskGroup, group),
+    ...staggerWarnings(group, job),
+  );
   const parallel = group.Update?.Surge ? 0 : (group.Update?.MaxParallel ?? 0);
   if (job.Type === 'service' && group.Update && parallel > group.Count && group.Count > 0) {
     warnings.push(

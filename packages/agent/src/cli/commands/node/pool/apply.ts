@@ -26,7 +26,9 @@ writes an example.`,
       systemRandom,
     );
     if (pool.NodeIdentityTTL)
-      context.ui.warn('node_identity_ttl has no effect: nodes authenticate with certificates, whose lifetime is tls.leaf_ttl');
+      context.ui.warn(
+        'node_identity_ttl has no effect: nodes authenticate with certificates, whose lifetime is tls.leaf_ttl',
+      );
     const { client } = connect(context, flags);
     await attempting(
       'Error applying node pool',

@@ -35,13 +35,13 @@ for (let seed = 101; seed <= lastSeed; seed++) {
   test(`seed ${seed} comes to rest with everything in its place`, () => holds(seed, overrides));
 }
 
-/** Each found a bug that is mended; the unit tests beside the sources are smaller. */
+/** Each of these found a bug, which now has a unit test too. `npm test` runs only the first few. */
 const found: readonly (readonly [number, SimOverrides, string])[] = [
-  [6, { minutes: 15 }, 'the end mark of a log was torn by a power loss'],
   [9, { minutes: 5 }, 'a canary of a failed deployment was placed again in the next'],
   [11, { minutes: 9 }, 'a checkpoint that the disk refused left an empty log'],
   [3, { minutes: 6 }, 'a late report brought an ended allocation back'],
   [419, { minutes: 4 }, 'what failed and waited was placed again beside its promoted canary'],
+  [6, { minutes: 15 }, 'the end mark of a log was torn by a power loss'],
   [5011, {}, 'canaries that became healthy during a pause were never promoted'],
   [344, {}, 'a failed canary of an older deployment stood for one of the newer'],
   [354, {}, 'a failed canary of an older deployment kept the newer one open for good'],
@@ -49,7 +49,7 @@ const found: readonly (readonly [number, SimOverrides, string])[] = [
   [5003, {}, 'a job that was purged and registered again did not count the children it had'],
   [68, {}, 'clients that were taken for disconnected reported again and again, thousands of times'],
 ];
-for (const [seed, overrides, what] of found) {
+for (const [seed, overrides, what] of found.slice(0, repetitions({ quick: 4, full: found.length }))) {
   test(`seed ${seed} found: ${what}`, () => holds(seed, overrides));
 }
 

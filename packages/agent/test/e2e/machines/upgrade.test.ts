@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { repetitions } from '#testing';
 import { oldProgram } from '../../released/old-program.ts';
 import { eventually, waitTimeoutMs } from '../stage/program.ts';
 import { Cluster } from './stage/cluster.ts';
@@ -18,7 +19,9 @@ const patient = { heartbeatGrace: '2m', failoverMs: 300_000 } as const;
 for (const version of ['0.1.0', '0.2.0'] as const)
   test(`a rolling upgrade from ${version}, and the way back`, { skip: skipWithoutMachines() }, async (t) => {
     const program = oldProgram(version);
-    const cluster = await Cluster.start(2, 3, { program, ...patient });
+    // Both releases store and replicate the same format, so `npm test` runs three servers only with the later one.
+    const servers = version === '0.1.0' ? repetitions({ quick: 1, full: 3 }) : 3;
+    const cluster = await Cluster.start(2, servers, { program, ...patient });
     t.after(() => cluster.close());
     const truth = new Truth(cluster);
     await cluster.run('steady', jobText('steady', { type: 'system' }));

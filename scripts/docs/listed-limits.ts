@@ -7,6 +7,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'jobBodyBytes',
     'defaultLimits.sourceBytes',
     'maxJobIdBytes',
+    'maxJobDependencies',
     'maxTaskNameBytes',
     'maxGroupTasks',
     'maxJobBlocks',

@@ -344,6 +344,8 @@ export class Client {
         hooks: taskHooks({
           clock,
           random,
+          rpc,
+          nodeSecret: () => this.node.SecretID,
           options,
           host: this.#host,
           csi,

@@ -50,6 +50,8 @@ export interface StateView extends HeldPorts {
   csiClaims?(namespace: string, volumeId: string): readonly CsiClaimRow[];
   /** Whether any node runs a healthy controller of the plugin. */
   hasCsiController?(pluginId: string): boolean;
+  /** Whether a health check of the allocation is failing. Without this method none is. */
+  hasFailingChecks?(allocId: string): boolean;
   schedulerConfig(): SchedulerConfiguration;
   /**
    * Ids of nodes that changed, or whose allocations changed, after this index; undefined when that is not known any

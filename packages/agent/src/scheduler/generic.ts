@@ -162,6 +162,11 @@ class GenericAttempt {
       this.#failures.coalesce(group);
       return 0;
     }
+    const waiting = this.#placing.dependencyFailure(job, group);
+    if (waiting) {
+      this.#failures.add(group, waiting);
+      return 0;
+    }
     const replaced = placement.stopPrevious === undefined ? undefined : previous;
     if (replaced) this.#placing.proposal.stop(replaced);
     const outcome = this.#placing.place({

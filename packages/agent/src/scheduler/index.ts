@@ -27,6 +27,7 @@ export type {
   StateView,
 } from './contract.ts';
 export { type YieldPoint, yieldPoint } from './contract.ts';
+export { dependencyWaitMessage, healthyAllocsByGroup, longRunningDependencies } from './dependencies.ts';
 export {
   type CapacityReport,
   explainCapacity,

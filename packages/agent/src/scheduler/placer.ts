@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds nodes for the allocations of one attempt and keeps track of what they take.
 
-import type { Allocation, AllocMetric, Job, Node, TaskGroup } from '@serai/api';
+import { type Allocation, AllocMetric, type Job, make, type Node, type TaskGroup } from '@serai/api';
 import { hash32, type Random, seededRandom } from '#base';
 import { allocResourcesTotal } from '#model';
 import { newAllocation } from './alloc-rows.ts';
 import type { SchedulerDeps, StateView } from './contract.ts';
+import { unmetDependency } from './dependencies.ts';
 import { csiRule } from './feasible/csi-volumes.ts';
 import { Eligibility } from './feasible/eligibility.ts';
 import { groupChecks } from './feasible/group-checks.ts';
@@ -72,6 +73,7 @@ export class Placer {
   readonly #options: PlacerOptions;
   readonly #stacks = new Map<string, Stack>();
   readonly #candidates = new Map<string, Candidates>();
+  readonly #waits = new Map<TaskGroup, AllocMetric | undefined>();
   readonly #tally = new EvictionTally();
   readonly #picks: Random;
   readonly #tieSeed: number;
@@ -151,6 +153,16 @@ export class Placer {
         : { ...placed, PreemptedAllocations: chosen.evicted.map((evicted) => evicted.ID) };
     this.proposal.place(row, alloc);
     return { kind: 'placed', alloc, evicted: chosen.evicted };
+  }
+
+  /** Returns the placement failure of a group that has to wait for a job in `depends_on`, or undefined. */
+  dependencyFailure(job: Job, group: TaskGroup): AllocMetric | undefined {
+    if (!job.DependsOn?.length) return undefined;
+    if (!this.#waits.has(group)) {
+      const WaitingFor = unmetDependency(this.#options.state, job, group);
+      this.#waits.set(group, WaitingFor && make(AllocMetric, { WaitingFor }));
+    }
+    return this.#waits.get(group);
   }
 
   /** Why a node can't keep running the group; undefined when its attributes will do. Free resources are not looked at. */

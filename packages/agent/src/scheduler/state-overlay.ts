@@ -10,7 +10,7 @@ const lookups: Readonly<Record<keyof Lookups, true>> = {
   ...{ nodes: true, node: true, nodePool: true, allocsByNode: true, nodeAllocs: true, alloc: true },
   ...{ allocsByJob: true, job: true, jobVersion: true, latestDeployment: true, schedulerConfig: true },
   ...{ quotaOf: true, heldPorts: true, hostVolume: true, volumeClaims: true },
-  ...{ csiVolume: true, csiClaims: true, hasCsiController: true },
+  ...{ csiVolume: true, csiClaims: true, hasCsiController: true, hasFailingChecks: true },
 };
 
 /** Returns the scheduler's view of a cluster state in which some lookups, such as `job`, are replaced for a dry run. */

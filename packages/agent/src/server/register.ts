@@ -9,6 +9,7 @@ import { accessEndpoints } from './acl/access-endpoints.ts';
 import { aclEndpoints } from './acl/acl-endpoints.ts';
 import { allocEndpoints } from './allocs/alloc-endpoints.ts';
 import { clientForwardEndpoints, clientForwardStreams } from './allocs/client-forward.ts';
+import { dependencyEndpoint } from './allocs/dependency-endpoint.ts';
 import { auditDeniedCall, withAudit } from './authz/audit-calls.ts';
 import { AccessGuard } from './authz/guard.ts';
 import type { IncomingCall } from './authz/incoming-call.ts';
@@ -106,6 +107,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...keyringEndpoints(context),
     ...vaultEndpoints(context),
     ...clientForwardEndpoints(context),
+    dependencyEndpoint(context),
     ...agentEndpoints(context),
     ...serverJoinEndpoints(context),
     ...aclEndpoints(context),

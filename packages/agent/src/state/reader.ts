@@ -20,7 +20,7 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, noQuotaUsage, type QuotaUsage } from '#model';
+import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, isFailingServiceCheck, noQuotaUsage, type QuotaUsage } from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
 import type { IndexName } from './tables/definitions.ts';
@@ -234,6 +234,11 @@ export abstract class StateReader {
   }
   heldPorts(address: string): readonly TableRows['ingressPorts'][] {
     return this.byIndex('ingressPorts', 'address', address);
+  }
+  hasFailingChecks(allocId: string): boolean {
+    return this.servicesByAlloc(allocId).some(({ ID }) =>
+      this.get('serviceChecks', ID)?.Checks?.some(isFailingServiceCheck),
+    );
   }
   nodeAllocs(nodeId: string): NodeAllocSummary {
     return this.tables.allocs.onNode(nodeId);

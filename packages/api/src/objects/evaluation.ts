@@ -9,6 +9,7 @@ import {
   list,
   map,
   opt,
+  ptr,
   type Static,
   str,
   struct,
@@ -21,6 +22,11 @@ import { Resources } from './job.ts';
 export const NodeScoreMeta = struct('NodeScoreMeta', { NodeID: str, Scores: map(float), NormScore: float });
 /** The scores that one node received during a placement. */
 export interface NodeScoreMeta extends Static<typeof NodeScoreMeta> {}
+
+/** A job in another job's `depends_on` that is not healthy or complete, with a message that says so. */
+export const UnmetDependency = struct('UnmetDependency', { JobID: str, Message: str });
+/** A job in another job's `depends_on` that is not healthy or complete, with a message that says so. */
+export interface UnmetDependency extends Static<typeof UnmetDependency> {}
 
 /** The scheduler's metrics for one placement: nodes evaluated, filtered and exhausted, and their scores. */
 export const AllocMetric = struct('AllocMetric', {
@@ -41,6 +47,8 @@ export const AllocMetric = struct('AllocMetric', {
   CoalescedFailures: int,
   /** Set if the failed placement was a surge replacement, whose old allocation keeps running. */
   Surge: opt(bool),
+  /** Set if no node was considered, because the job waits for another. */
+  WaitingFor: opt(ptr(UnmetDependency)),
 });
 /** The scheduler's metrics for one placement: nodes evaluated, filtered and exhausted, and their scores. */
 export interface AllocMetric extends Static<typeof AllocMetric> {}

@@ -698,6 +698,8 @@ export const Job = struct('Job', {
   CreateIndex: uint,
   ModifyIndex: uint,
   JobModifyIndex: uint,
+  /** IDs of the jobs in the same namespace that must be healthy or complete before this one starts. */
+  DependsOn: opt(list(str)),
   UI: opt(ptr(JobUIConfig)),
   VersionTag: opt(ptr(JobVersionTag)),
 });

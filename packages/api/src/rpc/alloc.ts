@@ -78,3 +78,13 @@ export const Alloc_UpdateDesiredTransition = method('Alloc.UpdateDesiredTransiti
   }),
   reply: GenericResponse,
 });
+
+/** RPC with which a client asks whether the jobs that one of its allocations depends on are healthy. */
+export const Alloc_CheckDependencies = method('Alloc.CheckDependencies', clientOnly('read'), {
+  request: AllocSpecificRequest,
+  reply: struct('AllocDependenciesResponse', {
+    /** What the allocation is waiting for. Empty if it may start. */
+    Message: str,
+    ...queryMeta,
+  }),
+});

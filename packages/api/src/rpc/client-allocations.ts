@@ -4,8 +4,8 @@
 
 import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
-import { onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
+import { betweenServers, onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
 import { bool, list, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';
@@ -73,6 +73,12 @@ export const ClientAllocations_GarbageCollectAll = method(
   toNode(writes('node:write', 'none')),
   collectAll,
 );
+
+/** RPC with which a server asks a node whether an allocation's tasks are running and its checks pass right now. */
+export const ClientAllocations_Health = method('ClientAllocations.Health', toNode({ ...betweenServers, audit: 'none' }), {
+  request: struct('AllocHealthRequest', { NodeID: str, AllocID: str, ...queryOptions }),
+  reply: struct('AllocHealthResponse', { Healthy: bool }),
+});
 
 /** Node RPC that restarts an allocation's tasks. */
 export const Allocations_Restart = method('Allocations.Restart', onNode, restart);

@@ -240,6 +240,7 @@ export const jobEditorStrings = {
   nodes: (count: number): string => pluralize(count, 'node'),
   exhausted: (what: string): string => `${what} exhausted`,
   filtered: (what: string): string => `excluded by ${what}`,
+  quotaExhausted: (limits: readonly string[]): string => `quota limit reached: ${limits.join(', ')}`,
   noNodes: 'no eligible nodes',
   noReason: 'the scheduler reported no reason',
   nextLaunch: 'Next launch',

@@ -33,6 +33,7 @@ export const evaluationStrings = {
   more: (count: number): string => `and ${pluralize(count, 'similar allocation')}`,
   filtered: (count: number, why: string): string => `${why}: excludes ${pluralize(count, 'node')}`,
   exhausted: (count: number, what: string): string => `${what}: exhausted on ${pluralize(count, 'node')}`,
+  quotaExhausted: (limit: string): string => `Quota limit reached: ${limit}`,
   noNodes: 'No node is in the job’s datacenters and node pool.',
   blockedEvaluation: 'Blocked evaluation',
   related: 'Related evaluations',

@@ -136,7 +136,9 @@ export class EvaluationMonitor {
     for (const text of withoutRepeatedAdvice(advice, this.#printedWarnings)) this.#ui.output(`      ${text}`);
     if (evaluation.BlockedEval === '') return;
     const id = quote(this.#id(evaluation.BlockedEval));
-    this.#timeline.line(`Evaluation ${id} waiting for additional capacity to place remainder`);
+    const hasDependency = Object.values(evaluation.FailedTGAllocs ?? {}).some(({ WaitingFor }) => WaitingFor);
+    const awaited = hasDependency ? 'the dependency' : 'additional capacity';
+    this.#timeline.line(`Evaluation ${id} waiting for ${awaited} to place remainder`);
   }
 
   #id(id: string): string {

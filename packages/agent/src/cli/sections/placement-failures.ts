@@ -16,6 +16,7 @@ type JobDrivers = Pick<Input<JobSpec>, 'TaskGroups'>;
  * Returns one line for each reason that a placement failed, most general first. `drivers` are those of the group.
  */
 export function placementFailures(metric: AllocMetric, drivers: readonly string[] = []): string[] {
+  if (metric.WaitingFor) return [`* Dependency: ${metric.WaitingFor.Message}`];
   const lines: string[] = [];
   if (metric.NodesEvaluated === 0) lines.push('* No nodes were eligible for evaluation');
   for (const [dc, count] of entries(metric.NodesAvailable)) {

@@ -144,6 +144,11 @@ export class AllocRunner {
   get checkResults(): Record<string, CheckQueryResult> {
     return this.#services.results;
   }
+  /** Whether its main tasks have a process and its checks pass right now. */
+  get isHealthy(): boolean {
+    const passes = this.#services.health.every(({ healthySinceMs }) => healthySinceMs !== undefined);
+    return passes && this.#tasks.all.every((task) => task.isRunning || task.view.phase !== 'main');
+  }
   /** The rolling restart that it requests or has carried out. */
   get restartReport(): AllocRestart | undefined {
     return this.#rolling.report;

@@ -8,6 +8,7 @@ import {
   Allocations_Restart,
   Allocations_Signal,
   Allocations_Stats,
+  ClientAllocations_Health,
   make,
 } from '@serai/api';
 import { AppError } from '#base';
@@ -59,6 +60,7 @@ export function registerAllocations(router: Router, deps: AllocationsDependencie
         make(Allocations_Checks.reply, { Results: find(AllocID).checkResults }),
       ),
     )
+    .handle(ClientAllocations_Health, ({ AllocID }) => ({ Healthy: find(AllocID).isHealthy }))
     .handle(Allocations_GarbageCollect, ({ AllocID }) =>
       timed('allocations.garbage_collect', async () => {
         if (!find(AllocID).isOver)

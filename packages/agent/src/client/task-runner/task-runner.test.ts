@@ -102,6 +102,8 @@ async function setUp(options: SetUpOptions) {
       hooks: taskHooks({
         clock,
         random,
+        rpc: {} as never,
+        nodeSecret: () => '',
         options: {},
         host: new FakeHost(),
         csi: {} as never,

@@ -27,6 +27,7 @@ export const taskEvents = {
       Message: 'Building Task Directory',
       Details: { message: 'Building Task Directory' },
     }),
+  waitingForDependency: (message: string) => draft('Waiting for Dependency', message, { Message: message }),
   downloading: (text: string) =>
     draft('Downloading Artifacts', text, { Message: text, Details: { message: text } }),
   downloadFailed: (error: string) =>

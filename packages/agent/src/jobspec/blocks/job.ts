@@ -55,6 +55,7 @@ export const jobSpec: BlockSpec = blockSpec(JobSpec, {
     namespace: 'Namespace',
     datacenters: 'Datacenters',
     node_pool: 'NodePool',
+    depends_on: 'DependsOn',
     priority: 'Priority',
     all_at_once: 'AllAtOnce',
     consul_token: 'ConsulToken',

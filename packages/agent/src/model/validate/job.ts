@@ -30,6 +30,8 @@ export interface JobValidation {
 export const defaultMaxPriority = 100;
 /** Maximum size in bytes of a job ID, which becomes part of keys and paths. Longer IDs are rejected. */
 export const maxJobIdBytes = 1_024;
+/** Maximum number of jobs in a job's `depends_on`. */
+const maxJobDependencies = 32;
 
 /** Validates everything about a job that can be checked without a cluster. Driver names are checked elsewhere. */
 export function validateJob(job: Job, options: ValidateOptions = {}): JobValidation {
@@ -65,6 +67,7 @@ export function* validateInSlices(job: Job, options: ValidateOptions = {}): Slic
   yield* validateGroups(errors, job);
   validateLaunch(errors, job);
   validateUi(errors, job);
+  validateDependencies(errors, job);
   return { errors: errors.messages, warnings: yield* jobWarnings(job, options) };
 }
 
@@ -87,6 +90,16 @@ function validateType(errors: ErrorList, job: Job): void {
   errors.addIf(
     job.Payload !== null && job.Payload !== '' && !isDispatched,
     "job can't be submitted with a payload, only dispatched",
+  );
+}
+
+function validateDependencies(errors: ErrorList, { ID, DependsOn }: Job): void {
+  const ids = DependsOn ?? [];
+  errors.addIf(ids.length > maxJobDependencies, `depends_on may name at most ${maxJobDependencies} jobs`);
+  errors.addIf(ids.includes(ID), 'depends_on names the job itself');
+  errors.addIf(
+    ids.some((id) => id === '' || id.includes(' ') || hasNulCharacter(id) || id.length > maxJobIdBytes),
+    'depends_on must be a list of job IDs',
   );
 }
 

@@ -2,7 +2,7 @@
 // Explains capacity: how many more allocations of a group fit (by simulated placement), what blocks the next one, and
 // which single changes would let it fit.
 
-import type { Allocation, Job, Node, TaskGroup } from '@serai/api';
+import type { Allocation, Job, Node, TaskGroup, UnmetDependency } from '@serai/api';
 import type { SlicedWork } from '#base';
 import { allocIndex, allocName, isSystemLike, isTerminal } from '#model';
 import type { SchedulerDeps, StateView } from '../contract.ts';
@@ -57,6 +57,8 @@ export interface CapacityReport {
   readonly byDatacenter: Readonly<Record<string, number>>;
   /** names of limits of the namespace's quota that are reached */
   readonly quota: readonly string[];
+  /** The job in `depends_on` that new allocations wait for, regardless of capacity. */
+  readonly waitingFor?: UnmetDependency | undefined;
   readonly obstacles: readonly ObstacleCount[];
   readonly shortages: readonly Shortage[];
   readonly ways: readonly PlacementRemedy[];
@@ -103,7 +105,8 @@ export function explainNextPlacement(
   const { placer } = world;
   const quota = placer.quota?.lacks(of.job, placer.fitFor(of.job, of.group).ask.total) ?? [];
   const summary = summarize(placer, new ObstacleFinder(of, world), isSystemLike(of.job.Type));
-  return { ...summary, room: 0, byDatacenter: {}, quota };
+  const waitingFor = placer.dependencyFailure(of.job, of.group)?.WaitingFor ?? undefined;
+  return { ...summary, room: 0, byDatacenter: {}, quota, waitingFor };
 }
 
 /** Names that no allocation of the group has, lowest index first. */

@@ -3,6 +3,7 @@
 
 import type { AdmissionRule } from './rule.ts';
 import { clientsRule } from './rules/clients.ts';
+import { dependenciesRule } from './rules/dependencies.ts';
 import { driverConfigRule } from './rules/driver-config.ts';
 import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
 import { identityRule } from './rules/identity.ts';
@@ -39,6 +40,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   meshRule,
   ingressRule,
   surgeRule,
+  dependenciesRule,
   identityRule,
   sentinelRule,
   vaultRule,

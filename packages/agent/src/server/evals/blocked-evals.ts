@@ -87,6 +87,15 @@ export class BlockedEvals {
     this.#release((evaluation) => evaluation.QuotaLimitReached === quota);
   }
 
+  /** Unblocks the evaluations that wait for another job, if `currentMessage` no longer gives the reason that they recorded. */
+  unblockDependents(currentMessage: (namespace: string, jobId: string) => string | undefined): void {
+    this.#release(({ Namespace, FailedTGAllocs }) =>
+      Object.values(FailedTGAllocs ?? {}).some(
+        ({ WaitingFor }) => WaitingFor && currentMessage(Namespace, WaitingFor.JobID) !== WaitingFor.Message,
+      ),
+    );
+  }
+
   /** Drops the tracked index of a deleted quota. */
   forgetQuota(quota: string): void {
     this.#quotaIndex.delete(quota);

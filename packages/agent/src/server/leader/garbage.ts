@@ -11,7 +11,7 @@ import {
   isTerminal,
   isTerminalEval,
 } from '#model';
-import { ingressNodeAttribute, isTerminalDeployment, type StateReader } from '#state';
+import { ingressNodeAttribute, isTerminalDeployment, jobKey, type StateReader } from '#state';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
@@ -102,10 +102,12 @@ class Found {
 /** Finds stopped jobs and completed batch jobs whose related objects are all finished too. */
 function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork<DeadJob[]> {
   const jobs: DeadJob[] = [];
+  const required = yield* dependedOn(state, found);
   for (const job of state.jobs()) {
     if (found.isFull) break;
     if (found.look()) yield;
     if (job.Status !== 'dead' || job.ModifyIndex > cutoff || !isJobCollectable(job)) continue;
+    if (!job.Stop && required.has(jobKey(job.Namespace, job.ID))) continue;
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
@@ -130,6 +132,16 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
     });
   }
   return jobs;
+}
+
+/** Finds the keys of the jobs in any job's `depends_on`. Without them, its next version would wait forever. */
+function* dependedOn(state: StateReader, found: Found): SlicedWork<Set<string>> {
+  const keys = new Set<string>();
+  for (const { Namespace, DependsOn, Stop } of state.jobs()) {
+    if (found.look()) yield;
+    if (!Stop) for (const id of DependsOn ?? []) keys.add(jobKey(Namespace, id));
+  }
+  return keys;
 }
 
 /** Whether a dead job may be garbage collected. A failed service job stays visible until its user stops it. */

@@ -4,7 +4,8 @@
 import type { Evaluation } from '@serai/api';
 import { AppError } from '#base';
 import { isTerminalEval } from '#model';
-import { upsertEvals } from '#state';
+import { dependencyWaitMessage } from '#scheduler';
+import { jobKey, upsertEvals } from '#state';
 import type { LeaderContext } from './context.ts';
 
 /** Evaluations canceled by one write. */
@@ -13,8 +14,8 @@ const maxPerWrite = 1_000;
 const expiresSoonMs = 24 * 3_600_000;
 
 /**
- * The leader's once-per-second task that marks superseded evaluations as canceled in the state and publishes its
- * gauges.
+ * The leader's once-per-second task that marks superseded evaluations as canceled in the state, unblocks those whose job
+ * dependencies have changed, and publishes its gauges.
  */
 export class Housekeeping {
   readonly #context: LeaderContext;
@@ -27,6 +28,7 @@ export class Housekeeping {
 
   async run(): Promise<void> {
     this.#publishMetrics();
+    this.#unblockDependents();
     this.#collectCanceled();
     while (this.#canceled.length > 0) {
       const part = this.#canceled.slice(0, maxPerWrite);
@@ -39,6 +41,17 @@ export class Housekeeping {
       }
       this.#canceled = this.#canceled.slice(part.length);
     }
+  }
+
+  #unblockDependents(): void {
+    const state = this.#context.store.snapshot();
+    // Many evaluations may wait for the same job.
+    const messages = new Map<string, string | undefined>();
+    this.#context.blocked.unblockDependents((namespace, id) => {
+      const key = jobKey(namespace, id);
+      if (!messages.has(key)) messages.set(key, dependencyWaitMessage(state, namespace, id));
+      return messages.get(key);
+    });
   }
 
   #collectCanceled(): void {

@@ -82,6 +82,8 @@ function obstaclesOf(metric: AllocMetric): string[] {
   const most = (counts: Readonly<Record<string, number>> | null): [string, number][] =>
     Object.entries(counts ?? {}).sort(([, a], [, b]) => b - a);
   const found = [
+    ...(metric.WaitingFor ? [metric.WaitingFor.Message] : []),
+    ...(metric.QuotaExhausted ?? []).map(strings.quotaExhausted),
     ...most(metric.ConstraintFiltered).map(([why, count]) => strings.filtered(count, why)),
     ...most(metric.DimensionExhausted).map(([what, count]) => strings.exhausted(count, what)),
   ];

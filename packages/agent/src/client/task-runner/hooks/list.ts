@@ -15,6 +15,7 @@ import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
 import { credentialVariablesHook } from './credential-variables.ts';
 import { csiPluginHook } from './csi-plugin.ts';
+import { type JobDependencyHookDependencies, jobDependenciesHook } from './dependencies.ts';
 import { devicesHook } from './devices.ts';
 import { dispatchPayloadHook } from './dispatch-payload.ts';
 import { identityHook } from './identity.ts';
@@ -37,6 +38,7 @@ import { volumeMountsHook } from './volume-mounts.ts';
 export interface TaskHookDependencies
   extends ArtifactHookDependencies,
     ConnectNativeDependencies,
+    JobDependencyHookDependencies,
     TemplateDependencies,
     ResolverHookDependencies {
   readonly random: Random;
@@ -58,6 +60,7 @@ export interface TaskHookDependencies
 export const taskHooks = (deps: TaskHookDependencies): readonly TaskHook[] => [
   validateHook(deps),
   unsupportedBlocksHook,
+  jobDependenciesHook(deps),
   resolverHook(deps),
   networkHook(deps),
   volumeMountsHook(deps),

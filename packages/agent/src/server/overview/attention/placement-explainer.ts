@@ -62,6 +62,7 @@ export class PlacementExplainer {
     const deps = { random, nowNs: () => clock.nowNs(), fleet: this.#fleet };
     const room = runToCompletion(explainCapacity({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
+    if (room.waitingFor) return { why: room.waitingFor.Message, next: `check job ${room.waitingFor.JobID}` };
     const [way] = room.ways;
     return {
       why: explainPlacementFailure(room) || 'capacity is available now: it will be placed shortly',

@@ -30,7 +30,7 @@ export function groupPlacement(
     Datacenters: room.byDatacenter,
     Why: why,
     Changes:
-      why === ''
+      why === '' || room.waitingFor
         ? null
         : room.ways.slice(0, maxSuggestedFixes).map((way) => describePlacementFix(way, showsNodes)),
     Obstacles: room.obstacles

@@ -36,6 +36,7 @@ const nodesText = (count: number): string => `${count} ${count === 1 ? 'node' : 
 
 /** Explains why another allocation of a group can't be placed, or returns '' if it can. */
 export function explainPlacementFailure(room: CapacityReport): string {
+  if (room.waitingFor) return room.waitingFor.Message;
   if (room.quota.length > 0) return `the namespace quota is exhausted: ${room.quota.join(', ')}`;
   if (room.nodes === 0) return 'there are no nodes yet';
   if (room.free > 0) return '';

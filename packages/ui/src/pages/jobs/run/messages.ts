@@ -57,6 +57,7 @@ export function summarizePlan(plan: JobPlanResult): readonly (readonly [group: s
 
 /** Explains a placement failure, most common reason first: `12 nodes: memory exhausted; 9 nodes: excluded by …`. */
 export function describePlacementFailure(metric: AllocMetric): string {
+  if (metric.WaitingFor) return metric.WaitingFor.Message;
   const pluralize = (
     counts: Readonly<Record<string, number>> | null,
     say: (name: string) => string,
@@ -66,6 +67,7 @@ export function describePlacementFailure(metric: AllocMetric): string {
     ...pluralize(metric.ConstraintFiltered, (name) => strings.filtered(name)),
     ...pluralize(metric.ClassFiltered, (name) => strings.filtered(name)),
   ].sort((a, b) => b.count - a.count);
+  if (metric.QuotaExhausted?.length) return strings.quotaExhausted(metric.QuotaExhausted);
   if (summary.length === 0) return metric.NodesEvaluated === 0 ? strings.noNodes : strings.noReason;
   return summary.map(({ count, text }) => `${strings.nodes(count)}: ${text}`).join('; ');
 }

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// Task hook for `depends_on`. The scheduler checks dependencies before it places an allocation, but it is not involved
+// when a machine reboots and starts its tasks again.
+
+import { Alloc_CheckDependencies, make } from '@serai/api';
+import { AppError, backoffMs, type Clock } from '#base';
+import { hasReason, type RpcCaller } from '#rpc';
+import type { AllocDir } from '../../task/alloc-dir.ts';
+import { taskEvents } from '../../task/task-events.ts';
+import type { TaskContext, TaskHook } from '../task-hook.ts';
+
+/** The client services with which a task waits for the jobs that its job depends on. */
+export interface JobDependencyHookDependencies {
+  readonly clock: Clock;
+  readonly rpc: RpcCaller;
+  readonly nodeSecret: () => string;
+}
+
+/** Timeout of one check of a task's job dependencies, in milliseconds. */
+const checkTimeoutMs = 30_000;
+const pauses = { minMs: 500, maxMs: 5_000 } as const;
+
+/**
+ * The task setup step (hook) that holds back an allocation's first task until the service and system jobs in its job's
+ * `depends_on` are healthy. Later starts, such as restarts after a crash, don't wait and don't need the servers.
+ */
+export function jobDependenciesHook(deps: JobDependencyHookDependencies): TaskHook {
+  const started = new WeakSet<AllocDir>();
+  return {
+    name: 'depends_on',
+    async prestart(context) {
+      const { job, task, allocDir, signal } = context;
+      if (!job.DependsOn?.length || task.Lifecycle?.Hook === 'poststop') return {};
+      let reported = '';
+      for (let attempt = 0; !started.has(allocDir); attempt++) {
+        const message = await check(deps, context);
+        if (message === '') break;
+        if (message !== reported) context.emit(taskEvents.waitingForDependency(message));
+        reported = message;
+        await deps.clock.sleep(backoffMs(pauses, attempt), signal);
+      }
+      return {};
+    },
+    async whileRunning({ allocDir }) {
+      started.add(allocDir);
+    },
+  };
+}
+
+/** Returns what the allocation is waiting for, or '' if it may start. */
+async function check(
+  { rpc, nodeSecret }: JobDependencyHookDependencies,
+  { alloc, region, signal }: TaskContext,
+): Promise<string> {
+  const method = Alloc_CheckDependencies;
+  const args = make(method.request, { Region: region, AuthToken: nodeSecret(), AllocID: alloc.ID });
+  try {
+    return (await rpc.call(method, args, { signal, timeoutMs: checkTimeoutMs })).Message;
+  } catch (error) {
+    if (signal.aborted) throw error;
+    // Servers that were rolled back to an earlier version know no dependencies.
+    if (hasReason(error, 'unknown-method')) return '';
+    return `waiting for the servers to check depends_on: ${AppError.from(error).message}`;
+  }
+}

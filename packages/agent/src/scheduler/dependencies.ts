@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MPL-2.0
+// Job dependencies (`depends_on`): a service or system job must be healthy, and a batch job complete.
+
+import type { Allocation, Job, TaskGroup, UnmetDependency } from '@serai/api';
+import { isParameterized, isPeriodic, isTerminal, tasksUpdated } from '#model';
+import type { StateView } from './contract.ts';
+
+type DependencyState = Pick<StateView, 'job' | 'node' | 'allocsByJob' | 'hasFailingChecks'>;
+
+const isBatch = ({ Type }: Job): boolean => Type === 'batch' || Type === 'sysbatch';
+
+/** Returns the first job in `depends_on` that a new allocation of this group must wait for, if any. */
+export function unmetDependency(
+  state: DependencyState,
+  job: Job,
+  group: TaskGroup,
+): UnmetDependency | undefined {
+  if (!job.DependsOn?.length) return undefined;
+  // A completed job is a one-time step. It may be run again or purged without holding up replacements.
+  const ids = hasRunUnchanged(state, job, group)
+    ? longRunningDependencies(state, job).map(({ ID }) => ID)
+    : job.DependsOn;
+  for (const JobID of ids) {
+    const Message = dependencyWaitMessage(state, job.Namespace, JobID);
+    if (Message !== undefined) return { JobID, Message };
+  }
+  return undefined;
+}
+
+/** Returns the service and system jobs in a job's `depends_on` that exist. */
+export function longRunningDependencies(state: Pick<StateView, 'job'>, job: Job): Job[] {
+  return (job.DependsOn ?? []).flatMap((id) => state.job(job.Namespace, id) ?? []).filter((it) => !isBatch(it));
+}
+
+/** Says why the jobs that depend on this one have to wait. Returns undefined if it is healthy or complete. */
+export function dependencyWaitMessage(
+  state: DependencyState,
+  namespace: string,
+  id: string,
+): string | undefined {
+  const job = state.job(namespace, id);
+  const waiting = `waiting for job ${JSON.stringify(id)}`;
+  if (!job) return `${waiting}, which does not exist`;
+  if (job.Stop) return `${waiting}, which is stopped`;
+  if (isPeriodic(job) || isParameterized(job)) return `${waiting}, which only launches other jobs`;
+  if (!isBatch(job)) {
+    const groups = healthyAllocsByGroup(state, job);
+    if (groups.length > 0 && groups.every((allocs) => allocs.length > 0)) return undefined;
+    return groups.length > 0 ? `${waiting} to be healthy` : `${waiting}, which is scaled to zero`;
+  }
+  if (job.Status !== 'dead') return `${waiting} to complete`;
+  return hasSucceeded(ownAllocs(state, job)) ? undefined : `${waiting}, which failed`;
+}
+
+/** Returns the healthy allocations of each group of a job whose count is not zero, as the cluster state knows them. */
+export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocation[][] {
+  const healthy = ownAllocs(state, job).filter(
+    (alloc) =>
+      !isTerminal(alloc) &&
+      alloc.ClientStatus === 'running' &&
+      // During its first deployment, an allocation must have passed `min_healthy_time`.
+      (alloc.DeploymentID === '' || alloc.DeploymentStatus?.Healthy === true || isUpdatedInPlace(alloc)) &&
+      state.node(alloc.NodeID)?.Status === 'ready' &&
+      !state.hasFailingChecks?.(alloc.ID),
+  );
+  const byGroup = Map.groupBy(healthy, ({ TaskGroup }) => TaskGroup);
+  return (job.TaskGroups ?? []).filter(({ Count }) => Count > 0).map(({ Name }) => byGroup.get(Name) ?? []);
+}
+
+const isUpdatedInPlace = ({ Job, CreateIndex }: Allocation): boolean => (Job?.JobModifyIndex ?? 0) > CreateIndex;
+
+/** Leaves out the allocations of a purged job with the same ID. */
+function ownAllocs(state: DependencyState, job: Job): Allocation[] {
+  return state.allocsByJob(job.Namespace, job.ID).filter(({ Job }) => Job?.CreateIndex === job.CreateIndex);
+}
+
+/** Whether the last attempt of every allocation of each group's newest version completed. */
+function hasSucceeded(allocs: readonly Allocation[]): boolean {
+  const newest = new Map<string, number>();
+  for (const { TaskGroup, Job } of allocs)
+    newest.set(TaskGroup, Math.max(newest.get(TaskGroup) ?? 0, Job?.Version ?? 0));
+  return allocs
+    .filter(({ TaskGroup, Job, NextAllocation }) => Job?.Version === newest.get(TaskGroup) && !NextAllocation)
+    .every(({ ClientStatus }) => ClientStatus === 'complete');
+}
+
+/** Whether the group has had an allocation with the tasks of this version. */
+function hasRunUnchanged(state: DependencyState, job: Job, { Name }: TaskGroup): boolean {
+  const versions = new Map<number, Job>();
+  for (const { TaskGroup, Job } of ownAllocs(state, job)) if (Job && TaskGroup === Name) versions.set(Job.Version, Job);
+  return versions.values().some((earlier) => !tasksUpdated(job, earlier, Name));
+}

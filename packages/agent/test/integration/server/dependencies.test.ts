@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MPL-2.0
+// `depends_on` on a whole server with fake nodes.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Job, Job_Plan, make, Namespace, Namespace_UpsertNamespaces, System_GarbageCollect } from '@serai/api';
+import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, TestCluster } from '#testing';
+
+function single(job: Job, version = '1'): Job {
+  const TaskGroups = (job.TaskGroups ?? []).map((group) => ({
+    ...group,
+    Count: 1,
+    ReschedulePolicy: group.ReschedulePolicy && { ...group.ReschedulePolicy, Attempts: 0, Unlimited: false },
+    Tasks: (group.Tasks ?? []).map((task) => ({ ...task, Env: { VERSION: version } })),
+  }));
+  return { ...job, TaskGroups };
+}
+const service = (ID: string, DependsOn: string[] = [], version = '1'): Job => single(mockJob({ ID, DependsOn }), version);
+const batch = (ID: string, version = '1'): Job => single(mockBatchJob({ ID }), version);
+
+/** A cluster whose node reports the outcome that the test sets for a job. By default, allocations run. */
+async function start(t: Parameters<typeof TestCluster.start>[0]) {
+  const cluster = await TestCluster.start(t);
+  const node = await cluster.addNode();
+  const outcomes = new Map<string, FakeOutcome>();
+  node.outcome = ({ JobID }) => outcomes.get(JobID) ?? { status: 'running', healthy: true };
+  const set = async (job: string, outcome: FakeOutcome): Promise<void> => {
+    outcomes.set(job, outcome);
+    await cluster.advance(3_000, 1_000);
+  };
+  const waitingFor = (job: string): string[] =>
+    cluster
+      .evals(job)
+      .filter(({ Status }) => Status === 'blocked')
+      .flatMap(({ FailedTGAllocs }) => Object.values(FailedTGAllocs ?? {}))
+      .map(({ WaitingFor }) => WaitingFor?.Message ?? '');
+  return { cluster, set, waitingFor };
+}
+
+test('a job waits for a service to be healthy and a batch job to complete, also across a server restart', async (t) => {
+  const { cluster, set, waitingFor } = await start(t);
+  const { Warnings } = await cluster.register(service('web', ['db', 'migrate']));
+  assert.match(Warnings, /depends_on names job "db", which does not exist in namespace "default"/);
+  await set('db', { status: 'pending' });
+  assert.deepEqual(waitingFor('web'), ['waiting for job "db", which does not exist']);
+
+  await cluster.run(service('db'));
+  await cluster.run(batch('migrate'));
+  await set('migrate', { status: 'running' });
+  assert.deepEqual(waitingFor('web'), ['waiting for job "db" to be healthy']);
+  await cluster.restart();
+  await set('db', { status: 'running', healthy: true });
+  assert.deepEqual(waitingFor('web'), ['waiting for job "migrate" to complete']);
+  await set('migrate', { status: 'failed' });
+  assert.deepEqual([waitingFor('web'), cluster.allocs('web')], [['waiting for job "migrate", which failed'], []]);
+
+  await set('migrate', { status: 'complete' });
+  await cluster.run(batch('migrate', '2'));
+  await cluster.advance(3_000, 1_000);
+  assert.deepEqual([waitingFor('web'), cluster.live('web').length], [[], 1]);
+});
+
+for (const [type, web] of [
+  ['service', (version: string) => service('web', ['migrate'], version)],
+  ['system', (version: string) => single(mockSystemJob({ ID: 'web', DependsOn: ['migrate'] }), version)],
+] as const)
+  test(`an update of a ${type} job keeps its old allocation while it waits`, async (t) => {
+    const { cluster, set, waitingFor } = await start(t);
+    const versions = (): unknown[] => cluster.live('web').map(({ Job }) => Job?.Version);
+    await cluster.run(batch('migrate'));
+    await cluster.run(web('1'));
+    assert.deepEqual(versions(), []);
+    await set('migrate', { status: 'complete' });
+    assert.deepEqual(versions(), [0]);
+
+    await set('migrate', { status: 'running' });
+    await cluster.run(batch('migrate', '2'));
+    await cluster.run(web('2'));
+    assert.deepEqual([versions(), waitingFor('web')], [[0], ['waiting for job "migrate" to complete']]);
+    await set('migrate', { status: 'complete' });
+    assert.deepEqual([versions(), waitingFor('web')], [[1], []]);
+  });
+
+test('a completed dependency is not collected, and scaling up does not need it', async (t) => {
+  const { cluster, set } = await start(t);
+  await set('migrate', { status: 'complete' });
+  await set('unrelated', { status: 'complete' });
+  for (const job of [batch('migrate'), batch('unrelated'), service('web', ['migrate'])]) await cluster.run(job);
+  await cluster.call(System_GarbageCollect, {});
+  assert.deepEqual([...cluster.state.jobs()].map(({ ID }) => ID), ['migrate', 'web']);
+
+  await cluster.stopJob('migrate', { purge: true });
+  const web = service('web', ['migrate']);
+  await cluster.run({ ...web, TaskGroups: (web.TaskGroups ?? []).map((group) => ({ ...group, Count: 2 })) });
+  assert.equal(cluster.live('web').length, 2);
+});
+
+test('a job of the same name in another namespace does not count, and a plan shows the wait', async (t) => {
+  const { cluster } = await start(t);
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'other' })] });
+  await cluster.run(service('db'));
+  const Job = { ...service('web', ['db']), Namespace: 'other' };
+  const { FailedTGAllocs, Diff } = await cluster.call(Job_Plan, { Job, Namespace: 'other', Diff: true });
+  assert.equal(FailedTGAllocs?.['web']?.WaitingFor?.Message, 'waiting for job "db", which does not exist');
+  assert.ok(Diff?.Objects?.some(({ Name }) => Name === 'DependsOn'));
+});
+
+test('cycles are rejected', async (t) => {
+  const { cluster } = await start(t);
+  await cluster.register(service('a', ['b']));
+  await cluster.register(service('b', ['c']));
+  await assert.rejects(cluster.register(service('c', ['x', 'a'])), /cycle: "c" -> "a" -> "b" -> "c"/);
+  await assert.rejects(cluster.register(service('d', ['d'])), /depends_on names the job itself/);
+});

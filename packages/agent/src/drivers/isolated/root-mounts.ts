@@ -82,6 +82,24 @@ export function maskedPaths(privatePaths: readonly string[], mounts: readonly Mo
 }
 
 /**
+ * Returns the paths that must still be hidden, given a task's own mounts. A mount that covers one hides the host's files
+ * already, and masking it would leave the task with an empty directory. Pure.
+ * @throws AppError `invalid` for a mount below a hidden path
+ */
+export function stillMasked(masked: readonly string[], mounts: readonly Mount[]): string[] {
+  const left = masked.filter((path) => !mounts.some(({ target }) => isWithin(path, target)));
+  for (const path of left) {
+    const below = mounts.find(({ target }) => isWithin(target, path));
+    if (below)
+      throw new AppError(
+        'invalid',
+        `can't mount at ${JSON.stringify(below.target)}: the sandbox hides ${path}; mount the volume at ${path} itself, or use another destination`,
+      );
+  }
+  return left;
+}
+
+/**
  * Maps a path inside a task's OCI container to its host path in the task directory or the shared `alloc` directory.
  * Pure.
  */

@@ -21,7 +21,7 @@ import {
 } from './container-runtime.ts';
 import { checkMountPoints, parentsFirst } from './mount-points.ts';
 import { type ContainerDevice, ociConfig } from './oci-config.ts';
-import { type HostMounts, maskedPaths } from './root-mounts.ts';
+import { type HostMounts, maskedPaths, stillMasked } from './root-mounts.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
 import { buildLayers, isReplaced, planLayers } from './task-layers.ts';
 import { containerLimitsOf } from './task-resources.ts';
@@ -102,6 +102,8 @@ export class Sandbox {
       mkdir(paths.stateDir, { recursive: true, mode: 0o700 }),
       checkMountPoints(paths.taskDir, mounts),
     ]);
+    const hidden = [...directories.masked, ...maskedPaths(this.#deps.privatePaths ?? [], directories.mounts)];
+    const masked = stillMasked(hidden, task.mounts);
     const layers = await planLayers({ paths, host: mounts.host, mounts: task.mounts });
     const host = await buildLayers(layers, { paths, host: mounts.host });
     const bounding = boundingSet(readFileSync('/proc/self/status', 'latin1'));
@@ -113,10 +115,7 @@ export class Sandbox {
       user,
       capabilities,
       mounts: [...host, ...mounts.task],
-      masked: [
-        ...directories.masked,
-        ...maskedPaths(this.#deps.privatePaths ?? [], directories.mounts),
-      ].filter((path) => !isReplaced(layers, path)),
+      masked: masked.filter((path) => !isReplaced(layers, path)),
       devices: task.devices.map(deviceOf),
       network: task.network,
       hostPids,

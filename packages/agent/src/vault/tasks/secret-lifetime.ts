@@ -21,6 +21,8 @@ export interface SecretRefreshInputs {
   readonly defaultLeaseMs: number;
   /** Whether the secret is in a KV engine, where the interval is capped at `defaultLeaseMs`. */
   readonly isKeyValue: boolean;
+  /** Time since a static role's countdown was first seen or started again. */
+  readonly countdownAgeMs: number;
 }
 
 const isStaticRole = (data: VaultResponse['data']): boolean =>
@@ -43,8 +45,12 @@ export function secretRefreshMs({ data, leaseSeconds }: VaultResponse, of: Secre
   const ownMs = leaseSeconds > 0 ? Math.max(leastSecretReadMs, leaseSeconds * 1_000 * spread) : pollMs;
   if (of.isKeyValue) return Math.min(ownMs, pollMs);
   // A static role's password changes at a known time, or earlier if an operator rotates it.
-  if (isStaticRole(data))
-    return Math.min(pollMs, seconds('ttl') > 0 ? (seconds('ttl') + 1) * 1_000 : dueRotationReadMs);
+  if (isStaticRole(data)) {
+    const dueMs = seconds('ttl') > 0 ? (seconds('ttl') + 1) * 1_000 : dueRotationReadMs;
+    // With a schedule, Vault starts the next countdown before it has rotated. So read again at growing intervals.
+    const lateMs = 'rotation_schedule' in data ? Math.max(dueRotationReadMs, of.countdownAgeMs) : pollMs;
+    return Math.min(pollMs, dueMs, lateMs);
+  }
   if (seconds('secret_id_ttl') > 0) return (seconds('secret_id_ttl') + 1) * 1_000;
   return ownMs;
 }

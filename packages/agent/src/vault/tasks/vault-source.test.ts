@@ -170,7 +170,7 @@ test('paths of both versions of the key-value engine', () => {
 test('when a secret is read again', () => {
   const answer = (data: object, leaseSeconds = 0): VaultResponse =>
     ({ data, leaseSeconds, leaseId: '', renewable: false }) as unknown as VaultResponse;
-  const of = { nowMs: 0, random: 0, defaultLeaseMs: 300_000, isKeyValue: false };
+  const of = { nowMs: 0, random: 0, defaultLeaseMs: 300_000, isKeyValue: false, countdownAgeMs: 3_000_000 };
   const waits: readonly (readonly [VaultResponse, number, object?])[] = [
     [answer({}), 255_000],
     [answer({}, 100), 85_000],
@@ -179,6 +179,8 @@ test('when a secret is read again', () => {
     [answer({ secret_id_ttl: 60 }), 61_000],
     [answer({ rotation_schedule: '0 * * * *', ttl: 30 }), 31_000],
     [answer({ rotation_schedule: '0 * * * *', ttl: 0 }), 2_000],
+    [answer({ rotation_schedule: '0 * * * *', ttl: 3_599 }), 2_000, { countdownAgeMs: 0 }],
+    [answer({ rotation_schedule: '0 * * * *', ttl: 3_591 }), 8_000, { countdownAgeMs: 8_000 }],
     [answer({ rotation_period: 86_400, ttl: 80_000 }), 255_000],
     [answer({ rotation_period: 600, ttl: 0 }), 255_000, { isKeyValue: true }],
   ];
@@ -191,4 +193,34 @@ test("a static role's countdown is not a change", () => {
     secretVersionOf({ data: { rotation_period: 60, password, ttl } } as unknown as VaultResponse, false);
   assert.equal(version('one', 50), version('one', 40));
   assert.notEqual(version('one', 50), version('two', 50));
+});
+
+test('a scheduled rotation that Vault carries out late is noticed within seconds', async (t) => {
+  const { clock, vault, watch } = scene(t);
+  const answer = { data: {}, leaseId: '', leaseSeconds: 0, auth: null };
+  t.mock.method(vault, 'call', async () => ({ ...answer }));
+  const role = (password: string, ttl: number): void => {
+    answer.data = { rotation_schedule: '0 * * * *', password, ttl };
+  };
+  role('one', 100);
+  const { values } = watch(read('database/static-creds/app'));
+  await clock.advance(10 * minute);
+  role('one', 3_599);
+  await clock.advance(102_000);
+  const before = values.length;
+  role('two', 3_590);
+  await clock.advance(102_000);
+  assert.deepEqual([before, values.length], [1, 2]);
+});
+
+test('the parts of a pem_bundle are separated', async (t) => {
+  const { clock, vault, watch } = scene(t);
+  const pem = (type: string, body: string): string => `-----BEGIN ${type}-----\n${body}\n-----END ${type}-----`;
+  const [key, leaf, ca] = [pem('EC PRIVATE KEY', 'a2V5'), pem('CERTIFICATE', 'bGVhZg=='), pem('CERTIFICATE', 'Y2E=')];
+  const bundle = [key, leaf, ca].join('\n');
+  const data = { certificate: bundle, private_key: bundle, issuing_ca: ca };
+  t.mock.method(vault, 'call', async () => ({ data, leaseId: '', leaseSeconds: 0, auth: null }));
+  const { values } = watch({ kind: 'vault.pki', path: 'pki/issue/web', data: {} } as Dependency);
+  await clock.advance(1);
+  assert.deepEqual(values, [{ Cert: leaf, Key: key, CA: ca, CAChain: [ca] }]);
 });

@@ -50,6 +50,14 @@ interface Held {
   readonly replaced: AbortSignal | undefined;
 }
 
+/** What one watch last read of a secret without a lease. */
+interface Seen {
+  text: string;
+  /** A static role's seconds until its next rotation, and when that countdown began. */
+  ttl: number;
+  countdownSinceMs: number;
+}
+
 /** Serves a task's `secret`, `secrets` and `pkiCert` template functions, and renews their leases. */
 export class VaultSource implements TemplateSource {
   readonly #deps: VaultSourceDependencies;
@@ -66,7 +74,7 @@ export class VaultSource implements TemplateSource {
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
     const of = dependency as VaultDependency;
-    const seen = { text: '' };
+    const seen: Seen = { text: '', ttl: -1, countdownSinceMs: 0 };
     for (;;) {
       const access = { ...(await this.#deps.vault()), signal };
       try {
@@ -99,7 +107,7 @@ export class VaultSource implements TemplateSource {
   }
 
   /** Yields a secret if it is new, and returns when it is time to fetch it again. */
-  async *#secret(of: SecretDependency, access: Access, seen: { text: string }): AsyncIterable<SourceReading> {
+  async *#secret(of: SecretDependency, access: Access, seen: Seen): AsyncIterable<SourceReading> {
     const { clock, random, leases, defaultLeaseMs } = this.#deps;
     const key = JSON.stringify(of);
     let held = await this.#recall(of, access);
@@ -111,7 +119,12 @@ export class VaultSource implements TemplateSource {
         const text = secretVersionOf(answer, isKeyValue);
         if (text !== seen.text) yield { index: ++this.#index, value: valueFor(of, answer) };
         seen.text = text;
-        const waitMs = secretRefreshMs(answer, { random: random.float(), defaultLeaseMs, isKeyValue });
+        const ttl = Number(answer.data['ttl']);
+        if (ttl > seen.ttl) seen.countdownSinceMs = record.sinceMs;
+        seen.ttl = ttl;
+        const countdownAgeMs = record.sinceMs - seen.countdownSinceMs;
+        const inputs = { random: random.float(), defaultLeaseMs, isKeyValue, countdownAgeMs };
+        const waitMs = secretRefreshMs(answer, inputs);
         return await clock.sleep(waitMs, access.signal);
       }
       await leases.store(key, record);
@@ -285,7 +298,8 @@ function secretOf(answer: VaultResponse): VaultSecret {
 }
 
 function certificateOf({ data }: VaultResponse, path: string): VaultCertificate {
-  const Cert = stringOrEmpty(data['certificate']);
+  // With `format=pem_bundle`, both fields hold the key, the certificate and its chain.
+  const Cert = pemBlock(stringOrEmpty(data['certificate']), 'CERTIFICATE');
   if (Cert === '')
     throw new AppError(
       'invalid',
@@ -293,5 +307,11 @@ function certificateOf({ data }: VaultResponse, path: string): VaultCertificate 
     );
   const CA = stringOrEmpty(data['issuing_ca']);
   const CAChain = [...new Set([CA, ...stringsOrEmpty(data['ca_chain'])])].filter((each) => each !== '');
-  return { Cert, Key: stringOrEmpty(data['private_key']), CA, CAChain };
+  return { Cert, Key: pemBlock(stringOrEmpty(data['private_key']), 'PRIVATE KEY'), CA, CAChain };
+}
+
+/** Returns the first PEM block of a type. Text that is not PEM, as with `format=der`, is returned as it is. */
+function pemBlock(text: string, type: 'CERTIFICATE' | 'PRIVATE KEY'): string {
+  if (!text.includes('-----BEGIN ')) return text;
+  return new RegExp(`-----BEGIN [A-Z ]*${type}-----[^-]*-----END [A-Z ]*${type}-----`).exec(text)?.[0] ?? '';
 }

@@ -17,3 +17,4 @@ export { JavaDriver, javaDriver } from './java/java-driver.ts';
 export * from './mock/mock-driver.ts';
 export * from './qemu/qemu-driver.ts';
 export { RawExecDriver, rawExecDriver } from './raw-exec/raw-exec-driver.ts';
+export { widensSandbox } from './isolated/root-mounts.ts';

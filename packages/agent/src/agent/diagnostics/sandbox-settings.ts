@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Client settings that widen what tasks may reach or consume, compared with their defaults.
 
-import { defaultIsolatedPidsLimit, parseDockerPlugin } from '#drivers';
+import { defaultIsolatedPidsLimit, parseDockerPlugin, widensSandbox } from '#drivers';
 import { intField, stringListField } from '#model';
 import type { AgentOptions } from '../options.ts';
 
@@ -34,7 +34,7 @@ export function changedSandboxSettings({ client, drivers, artifacts }: AgentOpti
     ['qemu image_paths', stringListField().read(drivers.plugins['qemu']?.['image_paths'] ?? []), []],
     ['client disk_pressure.evict', client.options['disk_pressure.evict'] !== 'false', true],
     ['artifact filesystem_isolation_extra_paths', artifacts.extraPaths, []],
-    ['client chroot_env', drivers.chroot, {}],
+    ['client chroot_env', Object.keys(drivers.chroot ?? {}).filter(widensSandbox), []],
   ];
   return settings
     .filter(([, value, fallback]) => JSON.stringify(value ?? fallback) !== JSON.stringify(fallback))

@@ -81,6 +81,8 @@ export abstract class IsolatedDriver extends SupervisedDriver {
 
   protected override async prepare(): Promise<void> {
     await super.prepare();
+    // A mistake in `chroot_env` makes the driver unhealthy, so that no task is placed here only to fail.
+    hostMounts(this.deps.chroot ?? {});
     await this.#sandbox.prove();
   }
 

@@ -66,6 +66,13 @@ export function hostMounts(chroot: Readonly<Record<string, string>>): HostMounts
   };
 }
 
+/** Whether a host directory in `chroot_env` shows sandboxed tasks something that they don't see by default. Pure. */
+export function widensSandbox(source: string): boolean {
+  const path = resolve(source);
+  const isSecret = secretPaths.some((secret) => isWithin(secret, path) || isWithin(path, secret));
+  return isSecret || !defaultDirectories.some((directory) => isWithin(path, directory));
+}
+
 /**
  * Returns the paths to hide in a task's OCI container: those at which its host mounts would expose the agent's own
  * files and directories.

@@ -230,3 +230,11 @@ describe('a job in a namespace', () => {
     assert.equal(checkJobInNamespace(job('exec', '', 'dev-1'), pools({ Denied: ['prod-*'] })).length, 0);
   });
 });
+
+test('a misspelled entry of a deny list is rejected, and an unknown one is not', () => {
+  const Capabilities = { DisabledTaskDrivers: ['raw-exec', 'exec2'], DisabledNetworkModes: ['Host', 'cni/a'] };
+  assert.deepEqual(validateNamespace({ ...namespace({}), Capabilities } as never), [
+    'capabilities: "raw-exec" would deny nothing; write "raw_exec"',
+    'capabilities: "Host" would deny nothing; write "host"',
+  ]);
+});

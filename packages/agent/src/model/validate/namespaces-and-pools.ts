@@ -2,6 +2,7 @@
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
+import { knownDrivers } from '../drivers/advice.ts';
 import { matchesGlob } from '#base';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
@@ -37,6 +38,8 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
   checkMeta(errors, namespace.Meta);
   const { Capabilities: capabilities, NodePoolConfiguration: pools } = namespace;
   for (const names of Object.values(capabilities ?? {})) checkNames(errors, 'capabilities', names);
+  checkSpelling(errors, capabilities?.DisabledTaskDrivers, Object.keys(knownDrivers));
+  checkSpelling(errors, capabilities?.DisabledNetworkModes, ['host', 'bridge', 'none']);
   if (pools) {
     checkNames(errors, 'node_pool_config', pools.Allowed);
     checkNames(errors, 'node_pool_config', pools.Denied);
@@ -50,6 +53,15 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
     );
   }
   return errors.messages;
+}
+
+/** Rejects an entry of a deny list that differs from a known name only in case or separators. It would deny nothing. */
+function checkSpelling(errors: ErrorList, denied: readonly string[] | null | undefined, known: readonly string[]): void {
+  const simplify = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '');
+  for (const name of denied ?? []) {
+    const meant = known.find((other) => other !== name && simplify(other) === simplify(name));
+    if (meant) errors.add(`capabilities: ${quote(name)} would deny nothing; write ${quote(meant)}`);
+  }
 }
 
 /** Validates a node pool and returns Nomad's error messages, without the prefix that the caller adds. */

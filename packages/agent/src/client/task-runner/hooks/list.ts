@@ -13,7 +13,7 @@ import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
-import { credentialVariablesHook } from './credential-variables.ts';
+import { envReferencesHook } from './env-references.ts';
 import { csiPluginHook } from './csi-plugin.ts';
 import { type JobDependencyHookDependencies, jobDependenciesHook } from './dependencies.ts';
 import { devicesHook } from './devices.ts';
@@ -72,8 +72,8 @@ export const taskHooks = (deps: TaskHookDependencies): readonly TaskHook[] => [
   vaultHook(deps),
   taskApiHook(deps),
   connectNativeHook(deps),
-  credentialVariablesHook,
   secretsHook(deps),
+  envReferencesHook,
   dispatchPayloadHook,
   artifactsHook(deps),
   templatesHook(deps),

@@ -18,7 +18,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Delay before a secret that is missing or unavailable is read again. */
 const retryBackoff: JitteredBackoff = { minMs: 1_000, maxMs: 30_000, jitter: [0.75, 1] };
 
-/** Creates the task hook that resolves `${secret.<name>.<key>}` in a task's `env`, `config` and `artifact` blocks. */
+/** Creates the task hook that reads the values of `${secret.<name>.<key>}` for a task's `env`, `config` and `artifact` blocks. */
 export const secretsHook = (deps: Dependencies): TaskHook => ({
   name: 'secrets',
   prestart: async (context, setup) => {
@@ -40,15 +40,7 @@ export const secretsHook = (deps: Dependencies): TaskHook => ({
         if (name === block.Name) secrets[`secret.${name}.${key}`] = valueAt(fields, key, block);
     }
     context.redact(Object.values(secrets));
-    // The job's own text is interpolated again, not the result, so that dispatch metadata can't refer to a secret.
-    const { replace } = taskEnv({ ...setup.env, ...secrets }, context);
-    const env = Object.entries(task.Env ?? {})
-      .filter(([, value]) => value.includes('secret.'))
-      .map(
-        ([name, value]) =>
-          [taskEnv(setup.env, context).replace(name).replace(/[=\0]/g, '_'), replace(value)] as const,
-      );
-    return { secrets, env: Object.fromEntries(env) };
+    return { secrets };
   },
 });
 

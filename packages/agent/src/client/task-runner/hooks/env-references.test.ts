@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { emptyTaskSetup } from '#drivers';
 import { mockNode, mockTask } from '#testing';
 import type { TaskContext } from '../task-hook.ts';
-import { credentialVariablesHook } from './credential-variables.ts';
+import { envReferencesHook } from './env-references.ts';
 
 test("the job's env block can refer to tokens, but dispatch metadata cannot", async () => {
   const Env = {
@@ -14,7 +14,7 @@ test("the job's env block can refer to tokens, but dispatch metadata cannot", as
   };
   const context = { task: mockTask({ Env }), node: mockNode(), region: 'global' } as TaskContext;
   const env = { ...Env, NOMAD_META_x: '${VAULT_TOKEN}', VAULT_TOKEN: 's3cret', NOMAD_UNIX_ADDR: 'unix:///a' };
-  assert.deepEqual(await credentialVariablesHook.prestart?.(context, { ...emptyTaskSetup, env }), {
+  assert.deepEqual(await envReferencesHook.prestart?.(context, { ...emptyTaskSetup, env }), {
     env: { AUTH: 'Bearer s3cret ${VAULT_TOKEN}', ADDR: 'unix:///a' },
   });
 });

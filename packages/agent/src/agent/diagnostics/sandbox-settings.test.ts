@@ -35,11 +35,14 @@ test('each changed setting is reported with its value', () => {
   const client = `client {
   options = { "disk_pressure.evict" = "false" }
   artifact { filesystem_isolation_extra_paths = ["d:r:/var/lib"] }
-  chroot_env { "/opt" = "/opt" }
+  chroot_env {
+    "/opt" = "/opt"
+    "/usr" = "/usr"
+  }
 }`;
   assert.deepEqual(changed(client), [
     'client disk_pressure.evict = false',
     'artifact filesystem_isolation_extra_paths = ["/var/lib"]',
-    'client chroot_env = {"/opt":"/opt"}',
+    'client chroot_env = ["/opt"]',
   ]);
 });

@@ -66,6 +66,8 @@ export interface ExecTarget {
 interface RunningTask {
   readonly process: SupervisedTask;
   readonly sessions: ExecSessions;
+  /** The directory in which the task was started, which commands in it use too. */
+  readonly workDir: string | undefined;
   lastCpu: CpuSample;
 }
 
@@ -74,6 +76,8 @@ interface Handle {
   readonly stateDir: string;
   readonly pid: number;
   readonly startTicks: number;
+  /** Missing in the handles of earlier versions. */
+  readonly workDir?: string;
 }
 
 /**
@@ -180,19 +184,20 @@ export abstract class SupervisedDriver implements TaskDriver {
           },
       cgroup: this.#options.noCgroups ? undefined : name,
     });
-    this.#add(task.id, process);
+    this.#add(task.id, process, program.workDir);
     const { record } = process.identity;
     const handle: Handle = {
       version: 1,
       stateDir: task.paths.stateDir,
       pid: record.pid,
       startTicks: record.startTicks,
+      workDir: program.workDir,
     };
     return { handle };
   }
 
   async recover({ id, paths }: Pick<TaskStart, 'id' | 'paths'>, handle: unknown): Promise<boolean> {
-    const { pid, startTicks } = readHandle(handle);
+    const { pid, startTicks, workDir } = readHandle(handle);
     const known = this.#tasks.get(id);
     if (known) return known.process.isRunning();
     const process = await this.deps.supervisor.attach(paths.stateDir);
@@ -211,7 +216,7 @@ export abstract class SupervisedDriver implements TaskDriver {
       process.release();
       this.#checkEnabled();
     }
-    this.#add(id, process);
+    this.#add(id, process, workDir);
     return process.isRunning();
   }
 
@@ -257,7 +262,7 @@ export abstract class SupervisedDriver implements TaskDriver {
 
   async exec(taskId: string, request: TaskExec): Promise<ExecSession> {
     this.#checkEnabled();
-    const { process, sessions } = this.#get(taskId);
+    const { process, sessions, workDir } = this.#get(taskId);
     if (!process.isRunning()) throw new AppError('not-found', 'the task is not running');
     const [command = ''] = request.command;
     if (command === '') throw new AppError('invalid', 'command must not be empty');
@@ -275,6 +280,7 @@ export abstract class SupervisedDriver implements TaskDriver {
         cgroup: record.cgroup,
         isAdopted: record.adopted === true,
       })),
+      ...(workDir === undefined ? {} : { workDir }),
       terminal: request.terminal,
     });
     return sessions.add(session);
@@ -290,9 +296,9 @@ export abstract class SupervisedDriver implements TaskDriver {
     this.#tasks.delete(taskId);
   }
 
-  #add(taskId: string, process: SupervisedTask): void {
+  #add(taskId: string, process: SupervisedTask, workDir: string | undefined): void {
     const lastCpu = { atMs: this.deps.clock.monotonicMs(), userMs: 0, systemMs: 0, byPid: new Map() };
-    this.#tasks.set(taskId, { process, sessions: new ExecSessions(process), lastCpu });
+    this.#tasks.set(taskId, { process, sessions: new ExecSessions(process), workDir, lastCpu });
   }
 
   #get(taskId: string): RunningTask {

@@ -346,14 +346,14 @@ test('capabilities and namespaces of the machine are given only where the node a
 });
 
 test('a program beside a task is in its container, in a terminal that has its size', { skip }, async (t) => {
-  const { sandbox, driver, task } = await begin(t, 'echo ready; exec sleep 1000');
+  const { sandbox, driver, task } = await begin(t, 'echo ready; exec sleep 1000', { config: { work_dir: '/alloc' } });
   await eventually('it is ready', () => sandbox.output().includes('ready'));
   const session = await driver.exec(task.id, {
     ...task,
     command: [
       'sh',
       '-c',
-      'tty; stty size; id -un; ls /proc/1/root >/dev/null && cat /proc/1/comm; read x; stty size; exit 3',
+      '[ $PWD = /alloc ] || exit 9; tty; stty size; id -un; ls /proc/1/root >/dev/null && cat /proc/1/comm; read x; stty size; exit 3',
     ],
     terminal: { rows: 33, columns: 99 },
   });

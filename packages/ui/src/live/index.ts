@@ -9,3 +9,4 @@ export {
   useLiveCache,
   useStreamState,
 } from './use-live.ts';
+export { usePinned } from './use-pinned.ts';

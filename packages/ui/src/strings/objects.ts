@@ -139,12 +139,12 @@ export const actionStrings = {
   reverted: (name: string, version: number): string => `Rolling back ${name} to version ${version}`,
   noStableVersion: 'No earlier version is stable',
   promote: 'Promote',
-  promoteTitle: (name: string): string => `Promote the canaries of ${name}?`,
+  promoteTitle: (name: string, version: number): string => `Promote version ${version} of ${name}?`,
   promoteImpact: (canaries: number, rest: number): string =>
     `${pluralize(canaries, 'canary is', 'canaries are')} healthy. ${pluralize(rest, 'older allocation')} will be replaced.`,
   promoted: 'Canaries promoted',
   fail: 'Fail deployment',
-  failTitle: (name: string): string => `Fail this deployment of ${name}?`,
+  failTitle: (name: string, version: number): string => `Fail the deployment of version ${version} of ${name}?`,
   failImpact: (autoRevert: boolean): string =>
     autoRevert
       ? 'The job will roll back to its last stable version automatically.'

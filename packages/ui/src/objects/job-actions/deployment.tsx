@@ -5,6 +5,7 @@ import { type Deployment, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { client, useClusterActions } from '../../app/index.ts';
 import { ConfirmDialog } from '../../design/index.ts';
+import { usePinned } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
 
@@ -14,7 +15,8 @@ interface DeploymentProps {
 }
 
 /** Confirmation dialog that promotes all canaries of a deployment. */
-export function PromoteDeployment({ deployment, onClose }: DeploymentProps): JSX.Element {
+export function PromoteDeployment({ deployment: latest, onClose }: DeploymentProps): JSX.Element {
+  const deployment = usePinned(latest);
   const { change } = useClusterActions();
   const groups = Object.values(deployment.TaskGroups ?? {}).filter(
     ({ DesiredCanaries }) => DesiredCanaries > 0,
@@ -27,7 +29,7 @@ export function PromoteDeployment({ deployment, onClose }: DeploymentProps): JSX
   const body = { DeploymentID: deployment.ID, All: true, Groups: null };
   return (
     <ConfirmDialog
-      title={strings.promoteTitle(inNamespace(deployment.JobID, deployment.Namespace))}
+      title={strings.promoteTitle(inNamespace(deployment.JobID, deployment.Namespace), deployment.JobVersion)}
       action={strings.promote}
       run={() =>
         change(
@@ -48,12 +50,13 @@ export function PromoteDeployment({ deployment, onClose }: DeploymentProps): JSX
 }
 
 /** Confirmation dialog that marks a deployment as failed. */
-export function FailDeployment({ deployment, onClose }: DeploymentProps): JSX.Element {
+export function FailDeployment({ deployment: latest, onClose }: DeploymentProps): JSX.Element {
+  const deployment = usePinned(latest);
   const { change } = useClusterActions();
   const revertsItself = Object.values(deployment.TaskGroups ?? {}).some(({ AutoRevert }) => AutoRevert);
   return (
     <ConfirmDialog
-      title={strings.failTitle(inNamespace(deployment.JobID, deployment.Namespace))}
+      title={strings.failTitle(inNamespace(deployment.JobID, deployment.Namespace), deployment.JobVersion)}
       action={strings.fail}
       danger
       run={() =>

@@ -5,7 +5,7 @@ import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { client, ProblemNotice, useClusterActions } from '../../app/index.ts';
 import { ConfirmDialog, Loading } from '../../design/index.ts';
-import { useLive } from '../../live/index.ts';
+import { useLive, usePinned } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
 import { JobDiffView } from '../job-diff.tsx';
@@ -22,7 +22,8 @@ interface RevertProps {
 export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   const { change } = useClusterActions();
   const known = useLive(routes.jobs.versions, jobRouteInput(job));
-  const versions = known.value?.Versions ?? [];
+  // If the job changes while the dialog is open, EnforcePriorVersion makes the rollback fail.
+  const versions = usePinned(known.value)?.Versions ?? [];
   const [newest] = versions;
   const target =
     version === undefined ? lastStableVersion(versions) : versions.find(({ Version }) => Version === version);

@@ -38,6 +38,7 @@ const programs: Readonly<Record<string, string>> = {
   '/usr/lib/cni/bridge': 'containernetworking-plugins',
   conntrack: 'conntrack',
   pebble: 'pebble',
+  aiosmtpd: 'python3-aiosmtpd',
 };
 
 /** Real peers in their last versions under an open licence, from conda-forge. Tests find them with `peerProgram`. */

@@ -17,6 +17,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   mesh: 'Service mesh',
   catalog: 'Catalog services and KV store',
   ingress: 'Ingress',
+  notify: 'Notifications',
   client: 'Clients',
   fs: 'Files and logs',
   agent: 'Agent',

@@ -24,6 +24,13 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxPastedComposeSize',
     'maxPastedComposeServices',
   ],
+  Notifications: [
+    'maxNotifyTargets',
+    'maxNotifyListLength',
+    'maxNotifyUrlLength',
+    'maxQueuedNotifications',
+    'notifyTimeoutMs',
+  ],
   'Tasks and nodes': [
     'defaultPidsLimit@docker',
     'defaultPidsLimit@isolated',

@@ -29,6 +29,7 @@ export * from './objects/job.ts';
 export * from './objects/job-overview.ts';
 export * from './objects/mesh.ts';
 export * from './objects/node.ts';
+export * from './objects/notify.ts';
 export * from './objects/pki.ts';
 export * from './objects/placement.ts';
 export * from './objects/posture.ts';

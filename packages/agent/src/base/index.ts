@@ -24,6 +24,7 @@ export * from './net/http-body.ts';
 export * from './net/http-client.ts';
 export * from './net/ip.ts';
 export * from './net/request-path.ts';
+export * from './net/system-cas.ts';
 export * from './random.ts';
 export * from './safe-dir/index.ts';
 export * from './secret.ts';

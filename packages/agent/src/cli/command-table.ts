@@ -726,6 +726,26 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/node/status.ts')).command,
   ),
   entry(
+    'notify create',
+    'Send problems to a webhook, chat or email',
+    async () => (await import('./commands/notify/targets.ts')).create,
+  ),
+  entry(
+    'notify delete',
+    'Delete a notification target',
+    async () => (await import('./commands/notify/targets.ts')).remove,
+  ),
+  entry(
+    'notify list',
+    'List notification targets and their deliveries',
+    async () => (await import('./commands/notify/targets.ts')).list,
+  ),
+  entry(
+    'notify test',
+    'Send a test message to a notification target',
+    async () => (await import('./commands/notify/targets.ts')).test,
+  ),
+  entry(
     'operator api',
     'Send a request to the API',
     async () => (await import('./commands/operator/api.ts')).command,

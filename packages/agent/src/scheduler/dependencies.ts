@@ -29,7 +29,9 @@ export function unmetDependency(
 
 /** Returns the service and system jobs in a job's `depends_on` that exist. */
 export function longRunningDependencies(state: Pick<StateView, 'job'>, job: Job): Job[] {
-  return (job.DependsOn ?? []).flatMap((id) => state.job(job.Namespace, id) ?? []).filter((it) => !isBatch(it));
+  return (job.DependsOn ?? [])
+    .flatMap((id) => state.job(job.Namespace, id) ?? [])
+    .filter((it) => !isBatch(it));
 }
 
 /** Says why the jobs that depend on this one have to wait. Returns undefined if it is healthy or complete. */
@@ -67,7 +69,8 @@ export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocati
   return (job.TaskGroups ?? []).filter(({ Count }) => Count > 0).map(({ Name }) => byGroup.get(Name) ?? []);
 }
 
-const isUpdatedInPlace = ({ Job, CreateIndex }: Allocation): boolean => (Job?.JobModifyIndex ?? 0) > CreateIndex;
+const isUpdatedInPlace = ({ Job, CreateIndex }: Allocation): boolean =>
+  (Job?.JobModifyIndex ?? 0) > CreateIndex;
 
 /** Leaves out the allocations of a purged job with the same ID. */
 function ownAllocs(state: DependencyState, job: Job): Allocation[] {
@@ -87,6 +90,7 @@ function hasSucceeded(allocs: readonly Allocation[]): boolean {
 /** Whether the group has had an allocation with the tasks of this version. */
 function hasRunUnchanged(state: DependencyState, job: Job, { Name }: TaskGroup): boolean {
   const versions = new Map<number, Job>();
-  for (const { TaskGroup, Job } of ownAllocs(state, job)) if (Job && TaskGroup === Name) versions.set(Job.Version, Job);
+  for (const { TaskGroup, Job } of ownAllocs(state, job))
+    if (Job && TaskGroup === Name) versions.set(Job.Version, Job);
   return versions.values().some((earlier) => !tasksUpdated(job, earlier, Name));
 }

@@ -46,6 +46,7 @@ import { nodeOperationEndpoints } from './nodes/node-operations.ts';
 import { nodeReadEndpoints } from './nodes/node-reads.ts';
 import { nodeRegistrationEndpoints } from './nodes/node-registration.ts';
 import { nodeReportEndpoints } from './nodes/node-reports.ts';
+import { notifyEndpoints } from './notify/endpoints.ts';
 import { operatorEndpoints, snapshotEndpoints } from './operator/operator-endpoints.ts';
 import { overviewEndpoints } from './overview/endpoints.ts';
 import { caEndpoints } from './pki/endpoints/ca-endpoints.ts';
@@ -114,6 +115,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...catalogEndpoints(context),
     ...meshEndpoints(context),
     ...ingressEndpoints(context),
+    ...notifyEndpoints(context),
   ];
 }
 

@@ -61,6 +61,7 @@ export {
 export * from './operations/leader.ts';
 export * from './operations/mesh/intention.ts';
 export * from './operations/node.ts';
+export * from './operations/notify.ts';
 export * from './operations/pki/ca.ts';
 export * from './operations/pki/certificate.ts';
 export * from './operations/pki/join-token.ts';
@@ -90,6 +91,7 @@ export type { IndexName } from './tables/definitions.ts';
 export * from './tables/ingress-rows.ts';
 export * from './tables/keys.ts';
 export * from './tables/mesh-rows.ts';
+export type { NotifyMessageRow, NotifyTargetRow } from './tables/notify-rows.ts';
 export type * from './tables/pki-rows.ts';
 export * from './tables/rows.ts';
 export type * from './tables/secret-rows.ts';

@@ -20,7 +20,14 @@ import type {
   ServiceRegistration,
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
-import { type CsiClaimRow, type CsiVolumeRow, hasCsiController, isFailingServiceCheck, noQuotaUsage, type QuotaUsage } from '#model';
+import {
+  type CsiClaimRow,
+  type CsiVolumeRow,
+  hasCsiController,
+  isFailingServiceCheck,
+  noQuotaUsage,
+  type QuotaUsage,
+} from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
 import type { IndexName } from './tables/definitions.ts';

@@ -2,7 +2,7 @@
 // Sends HTTP requests over pooled connections to Vault, or to another service whose API is under /v1/.
 
 import type { SecureContext } from 'node:tls';
-import { AppError, type Clock, fetchHttp, HttpPool } from '#base';
+import { AppError, type Clock, fetchHttp, HttpPool, systemCaCertificates } from '#base';
 
 /** The address, namespace and TLS settings of a Vault server. */
 export interface VaultServer {
@@ -128,7 +128,7 @@ function systemTrust(own: { readonly cert?: string; readonly key?: string | unde
   const tls = process.getBuiltinModule('node:tls');
   return tls.createSecureContext({
     ...own,
-    ca: [...new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')])],
+    ca: systemCaCertificates(),
   });
 }
 

@@ -42,6 +42,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     mesh: ['base', 'grpc', 'pki', 'supervisor', '@serai/api'],
     ingress: ['base', 'model', 'pki', 'supervisor', 'mesh', '@serai/api'],
     network: ['base', 'drivers', '@serai/api'],
+    notify: ['base', '@serai/api'],
   },
   services: {
     server: [
@@ -63,6 +64,7 @@ export const layers: Readonly<Record<string, Imports>> = {
       'volumes',
       'mesh',
       'ingress',
+      'notify',
       '@serai/api',
     ],
     client: [

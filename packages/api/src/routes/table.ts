@@ -14,6 +14,7 @@ import { ingressRoutes } from './ingress.ts';
 import { jobRoutes } from './jobs.ts';
 import { meshRoutes } from './mesh.ts';
 import { namespaceRoutes, nodePoolRoutes, nodeRoutes } from './nodes.ts';
+import { notifyRoutes } from './notify.ts';
 import { operatorRoutes } from './operator.ts';
 import { overviewRoutes } from './overview.ts';
 import { pkiRoutes } from './pki.ts';
@@ -53,6 +54,7 @@ export const routes = {
   mesh: meshRoutes,
   catalog: catalogRoutes,
   ingress: ingressRoutes,
+  notify: notifyRoutes,
   volumes: volumeRoutes,
   csi: csiRoutes,
   pki: pkiRoutes,

@@ -75,10 +75,14 @@ export const ClientAllocations_GarbageCollectAll = method(
 );
 
 /** RPC with which a server asks a node whether an allocation's tasks are running and its checks pass right now. */
-export const ClientAllocations_Health = method('ClientAllocations.Health', toNode({ ...betweenServers, audit: 'none' }), {
-  request: struct('AllocHealthRequest', { NodeID: str, AllocID: str, ...queryOptions }),
-  reply: struct('AllocHealthResponse', { Healthy: bool }),
-});
+export const ClientAllocations_Health = method(
+  'ClientAllocations.Health',
+  toNode({ ...betweenServers, audit: 'none' }),
+  {
+    request: struct('AllocHealthRequest', { NodeID: str, AllocID: str, ...queryOptions }),
+    reply: struct('AllocHealthResponse', { Healthy: bool }),
+  },
+);
 
 /** Node RPC that restarts an allocation's tasks. */
 export const Allocations_Restart = method('Allocations.Restart', onNode, restart);

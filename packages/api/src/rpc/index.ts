@@ -29,6 +29,7 @@ export * from './method.ts';
 export * from './namespace.ts';
 export * from './node.ts';
 export * from './node-meta.ts';
+export * from './notify.ts';
 export * from './operator.ts';
 export * from './overview.ts';
 export * from './periodic.ts';

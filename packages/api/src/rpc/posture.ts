@@ -2,7 +2,7 @@
 // Posture.*: a cluster's security findings.
 
 import { AgentFacts, PostureReport } from '../objects/posture.ts';
-import { readsShared, toNode } from '../permissions/access.ts';
+import { betweenServers, readsShared, toNode } from '../permissions/access.ts';
 import { ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
@@ -14,6 +14,12 @@ import { NodeSpecificRequest } from './node.ts';
 export const Posture_Agent = method('Posture.Agent', toNode(readsShared('agent:read')), {
   request: struct('PostureAgentRequest', { ...NodeSpecificRequest.fields, ServerID: str }),
   reply: struct('PostureAgentResponse', { Facts: ptr(AgentFacts) }),
+});
+
+/** RPC with which the leader, without a user's token, gets an agent's security settings for notifications. */
+export const Posture_AgentForServer = method('Posture.AgentForServer', toNode(betweenServers), {
+  request: Posture_Agent.request,
+  reply: Posture_Agent.reply,
 });
 
 /**

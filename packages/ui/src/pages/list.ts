@@ -182,6 +182,12 @@ export const pages: readonly PageEntry[] = [
     menu: { group: 'top', icon: 'clock', key: 't' },
   },
   {
+    path: 'notifications',
+    title: pageTitles.notifications,
+    load: () => import('./audit/notifications.tsx'),
+    menu: { group: 'cluster', icon: 'events' },
+  },
+  {
     path: 'security',
     title: pageTitles.security,
     load: () => import('./security/posture.tsx'),

@@ -144,7 +144,8 @@ export const actionStrings = {
     `${pluralize(canaries, 'canary is', 'canaries are')} healthy. ${pluralize(rest, 'older allocation')} will be replaced.`,
   promoted: 'Canaries promoted',
   fail: 'Fail deployment',
-  failTitle: (name: string, version: number): string => `Fail the deployment of version ${version} of ${name}?`,
+  failTitle: (name: string, version: number): string =>
+    `Fail the deployment of version ${version} of ${name}?`,
   failImpact: (autoRevert: boolean): string =>
     autoRevert
       ? 'The job will roll back to its last stable version automatically.'

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { AllocatedTaskResources, make } from '@serai/api';
 import { boundingSet, defaultCapabilities, sandboxCapabilities } from './capabilities.ts';
 import { parentsFirst } from './mount-points.ts';
-import { maskedPaths, resolverTargetMount, withMountsBelow, stillMasked } from './root-mounts.ts';
+import { maskedPaths, resolverTargetMount, stillMasked, withMountsBelow } from './root-mounts.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
 const usual = { allowed: defaultCapabilities, add: [], drop: [], isRoot: false, mayBeRoot: true };
@@ -126,11 +126,16 @@ test('a mount is made after those that contain it, whatever their order in the j
   );
 });
 
-test("a volume at a hidden path is not hidden, and one below it is rejected", () => {
-  const volume = (target: string) => [{ source: '/srv/keys', target, readOnly: true, propagation: 'private' } as const];
+test('a volume at a hidden path is not hidden, and one below it is rejected', () => {
+  const volume = (target: string) => [
+    { source: '/srv/keys', target, readOnly: true, propagation: 'private' } as const,
+  ];
   const masked = ['/etc/shadow', '/etc/ssl/private'];
   assert.deepEqual(stillMasked(masked, volume('/etc/ssl/private')), ['/etc/shadow']);
   assert.deepEqual(stillMasked(masked, volume('/etc/ssl')), ['/etc/shadow']);
   assert.deepEqual(stillMasked(masked, volume('/etc/ssl/priv')), masked);
-  assert.throws(() => stillMasked(masked, volume('/etc/ssl/private/app')), /the sandbox hides \/etc\/ssl\/private/);
+  assert.throws(
+    () => stillMasked(masked, volume('/etc/ssl/private/app')),
+    /the sandbox hides \/etc\/ssl\/private/,
+  );
 });

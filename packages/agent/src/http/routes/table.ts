@@ -29,6 +29,7 @@ import { meshHandlers } from './mesh.ts';
 import { namespaceHandlers } from './namespaces.ts';
 import { nodePoolHandlers } from './node-pools.ts';
 import { nodeHandlers } from './nodes.ts';
+import { notifyHandlers } from './notify.ts';
 import { operatorHandlers } from './operator.ts';
 import { overviewHandlers } from './overview.ts';
 import { pkiHandlers } from './pki.ts';
@@ -56,6 +57,7 @@ export const nomadApi: HttpApi = {
     ...entriesOf(routes.mesh, meshHandlers),
     ...entriesOf(routes.catalog, catalogHandlers),
     ...entriesOf(routes.ingress, ingressHandlers),
+    ...entriesOf(routes.notify, notifyHandlers),
     ...entriesOf(routes.sentinel, sentinelHandlers),
     ...entriesOf(routes.client, clientHandlers),
     ...entriesOf(routes.fs, fsHandlers),

@@ -232,7 +232,10 @@ describe('a job in a namespace', () => {
 });
 
 test('a misspelled entry of a deny list is rejected, and an unknown one is not', () => {
-  const Capabilities = { DisabledTaskDrivers: ['raw-exec', 'exec2'], DisabledNetworkModes: ['Host', 'cni/a'] };
+  const Capabilities = {
+    DisabledTaskDrivers: ['raw-exec', 'exec2'],
+    DisabledNetworkModes: ['Host', 'cni/a'],
+  };
   assert.deepEqual(validateNamespace({ ...namespace({}), Capabilities } as never), [
     'capabilities: "raw-exec" would deny nothing; write "raw_exec"',
     'capabilities: "Host" would deny nothing; write "host"',

@@ -2,8 +2,8 @@
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
-import { knownDrivers } from '../drivers/advice.ts';
 import { matchesGlob } from '#base';
+import { knownDrivers } from '../drivers/advice.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
 import { isInterpolated } from './path.ts';
@@ -56,7 +56,11 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
 }
 
 /** Rejects an entry of a deny list that differs from a known name only in case or separators. It would deny nothing. */
-function checkSpelling(errors: ErrorList, denied: readonly string[] | null | undefined, known: readonly string[]): void {
+function checkSpelling(
+  errors: ErrorList,
+  denied: readonly string[] | null | undefined,
+  known: readonly string[],
+): void {
   const simplify = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '');
   for (const name of denied ?? []) {
     const meant = known.find((other) => other !== name && simplify(other) === simplify(name));

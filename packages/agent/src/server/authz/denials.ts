@@ -28,6 +28,8 @@ export interface Denial {
 export class DenialLog {
   readonly #deps: { readonly clock: Clock; readonly random: Random };
   readonly #entries = new Map<string, Denial>();
+  /** The number of denials in each second of the last minute. */
+  readonly #counts = new Map<number, number>();
 
   constructor(dependencies: { readonly clock: Clock; readonly random: Random }) {
     this.#deps = dependencies;
@@ -37,12 +39,35 @@ export class DenialLog {
     const { clock, random } = this.#deps;
     const id = Buffer.from(random.bytes(idBytes)).toString('hex');
     const denial = { id, at: clock.nowIso(), ...refused };
+    this.count();
     this.#entries.set(id, denial);
     if (this.#entries.size > maxDenials) {
       const oldest = this.#entries.keys().next().value;
       if (oldest !== undefined) this.#entries.delete(oldest);
     }
     return denial;
+  }
+
+  /** Counts a denial without remembering it, such as that of an unknown token. */
+  count(): void {
+    const second = this.#expireCounts();
+    this.#counts.set(second, (this.#counts.get(second) ?? 0) + 1);
+  }
+
+  /** Returns the number of denials in the last minute. */
+  recentCount(): number {
+    this.#expireCounts();
+    return this.#counts.values().reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Returns the current second. */
+  #expireCounts(): number {
+    const now = Math.floor(this.#deps.clock.monotonicMs() / 1_000);
+    for (const second of this.#counts.keys()) {
+      if (second > now - 60) break;
+      this.#counts.delete(second);
+    }
+    return now;
   }
 
   find(id: string): Denial | undefined {

@@ -37,6 +37,9 @@ export const clientSecretPurpose = (method: string): string => `OIDC client secr
 /** Returns the associated data for encrypting a secret or certificate key of the ingress. */
 export const ingressPurpose = (name: string): string => `ingress ${name}`;
 
+/** Returns the associated data for encrypting a notification target's URL and signing secret. */
+export const notifyTargetPurpose = (name: string): string => `notification target ${name}`;
+
 /** Every stored field that is encrypted with a root key. */
 const sealedFields: readonly SealedField[] = [
   field<'variables'>({
@@ -68,6 +71,12 @@ const sealedFields: readonly SealedField[] = [
     read: (row) => row.SealedKey,
     purpose: ({ ID }) => ingressPurpose(`certificate ${ID}`),
     replace: (row, SealedKey) => ({ ...row, SealedKey }),
+  }),
+  field<'notifyTargets'>({
+    table: 'notifyTargets',
+    read: (row) => row.Sealed,
+    purpose: ({ Name }) => notifyTargetPurpose(Name),
+    replace: (row, Sealed) => ({ ...row, Sealed }),
   }),
   field<'aclTokens'>({
     table: 'aclTokens',

@@ -8,17 +8,17 @@ import type { ServerCalls } from '../cluster/server-calls.ts';
 import type { StateMembers } from '../cluster/state-members.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 import type { SessionTimers } from '../consul/session-timers.ts';
-import type { CoreContext } from '../core/context.ts';
 import type { CoreOptions } from '../core/options.ts';
 import type { BlockedEvals } from '../evals/blocked-evals.ts';
 import type { EvalBroker } from '../evals/eval-broker.ts';
 import type { IngressNodes } from '../ingress/nodes.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import type { HeartbeatOptions, Heartbeats } from '../nodes/heartbeats.ts';
+import type { NotifyContext } from '../notify/context.ts';
 import type { VariableLocks } from '../variables/variable-locks.ts';
 
 /** Server dependencies of the background services that only the leader runs. */
-export interface LeaderContext extends CoreContext {
+export interface LeaderContext extends NotifyContext {
   readonly options: CoreOptions & { readonly heartbeat: HeartbeatOptions };
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly broker: EvalBroker;

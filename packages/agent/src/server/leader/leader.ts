@@ -31,6 +31,7 @@ import { Drainer } from '../nodes/drain/drainer.ts';
 import type { LiveNode } from '../nodes/heartbeats.ts';
 import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
+import { NotificationService } from '../notify/notifier.ts';
 import { expireVariableLock } from '../variables/variable-endpoints.ts';
 import type { LostLock } from '../variables/variable-locks.ts';
 import { VaultKeyPublisher } from '../vault/key-publisher.ts';
@@ -73,6 +74,7 @@ interface Term {
 export class Leader {
   readonly #context: LeaderContext;
   readonly #collector: GarbageCollector;
+  readonly #notifications: NotificationService;
   /** This server's scheduler workers. */
   readonly workers: WorkerPool;
   #term: Term | undefined;
@@ -81,6 +83,7 @@ export class Leader {
   constructor(context: LeaderContext) {
     this.#context = context;
     this.#collector = new GarbageCollector(context);
+    this.#notifications = new NotificationService(context);
     this.workers = new WorkerPool(context);
   }
 
@@ -212,6 +215,9 @@ export class Leader {
       term.timers.push(clock.every(intervalMs, callback, { unref: true }));
     };
     every(housekeepingMs, () => term.tasks.run('housekeeping', tidy));
+    every(housekeepingMs, () =>
+      term.tasks.run('notifications', async () => this.#notifications.tick(term.tasks)),
+    );
     const handOver = new LeadershipTransfer(this.#context);
     every(selfCheckIntervalMs, () => term.tasks.run('hand over', (signal) => handOver.check(signal)));
     every(silenceMs, () => term.tasks.run('silent nodes', () => this.#recordSilence()));
@@ -242,6 +248,7 @@ export class Leader {
     this.#context.locks.enable(snapshot);
     this.#context.sessions.enable(snapshot);
     this.#collector.restore();
+    this.#notifications.reset();
     term.deployments.restore(snapshot);
     term.restarts.restore(snapshot);
     term.drainer.restore(snapshot);

@@ -64,6 +64,7 @@ import {
   variableKey,
 } from './keys.ts';
 import { meshAuthorityKey } from './mesh-rows.ts';
+import { notifyMessageKey } from './notify-rows.ts';
 import type { CaRow, CertSubjectRow, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { TableName, TableRows } from './rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
@@ -345,6 +346,8 @@ const tableDefinitions = {
   ingressHosts: named,
   ingressPorts: { key: ingressPortKey, indexes: { address: (row: IngressPortRow) => row.Address } },
   ingressSecrets: named,
+  notifyTargets: named,
+  notifyMessages: { key: notifyMessageKey, indexes: {} },
   ingressCertificates: { key: (row) => row.ID, indexes: {} },
   meshAuthority: { key: () => meshAuthorityKey, indexes: {} },
   meshIntentions: {

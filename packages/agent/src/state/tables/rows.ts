@@ -51,6 +51,7 @@ import type {
   IngressSettingsRow,
 } from './ingress-rows.ts';
 import type { MeshAuthorityRow } from './mesh-rows.ts';
+import type { NotifyMessageRow, NotifyTargetRow } from './notify-rows.ts';
 import type { CaRow, CertSubjectRow, ClusterMetadata, JoinTokenRow, PkiCertificateRow } from './pki-rows.ts';
 import type { RootKeyRow, VariableRow, VaultAccessorRow } from './secret-rows.ts';
 
@@ -196,6 +197,8 @@ export interface TableRows {
   ingressPorts: IngressPortRow;
   ingressSecrets: IngressSecretRow;
   ingressCertificates: IngressCertificateRow;
+  notifyTargets: NotifyTargetRow;
+  notifyMessages: NotifyMessageRow;
 }
 
 /** The name of a state table. */
@@ -265,6 +268,8 @@ export const tableNames = [
   'ingressPorts',
   'ingressSecrets',
   'ingressCertificates',
+  'notifyTargets',
+  'notifyMessages',
 ] as const satisfies readonly TableName[];
 
 /** Whether a string names a state table. */

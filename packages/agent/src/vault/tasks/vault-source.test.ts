@@ -215,8 +215,13 @@ test('a scheduled rotation that Vault carries out late is noticed within seconds
 
 test('the parts of a pem_bundle are separated', async (t) => {
   const { clock, vault, watch } = scene(t);
-  const pem = (type: string, body: string): string => `-----BEGIN ${type}-----\n${body}\n-----END ${type}-----`;
-  const [key, leaf, ca] = [pem('EC PRIVATE KEY', 'a2V5'), pem('CERTIFICATE', 'bGVhZg=='), pem('CERTIFICATE', 'Y2E=')];
+  const pem = (type: string, body: string): string =>
+    `-----BEGIN ${type}-----\n${body}\n-----END ${type}-----`;
+  const [key, leaf, ca] = [
+    pem('EC PRIVATE KEY', 'a2V5'),
+    pem('CERTIFICATE', 'bGVhZg=='),
+    pem('CERTIFICATE', 'Y2E='),
+  ];
   const bundle = [key, leaf, ca].join('\n');
   const data = { certificate: bundle, private_key: bundle, issuing_ca: ca };
   t.mock.method(vault, 'call', async () => ({ data, leaseId: '', leaseSeconds: 0, auth: null }));

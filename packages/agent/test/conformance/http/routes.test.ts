@@ -17,6 +17,8 @@ import {
   make,
   NodePool,
   NodePool_GetNodePool,
+  Notify_Get,
+  NotifyTarget,
   Operator_Import,
   Operator_ServerHealth,
   Operator_SnapshotRestore,
@@ -61,6 +63,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'sentinel.put': { body: { Name: 'x1', EnforcementLevel: 'advisory', Policy: 'main = true' } },
   'ingress.configure': { body: { ACMEEmail: 'ops@example.com' } },
   'ingress.put-certificate': { body: { CertificatePEM: 'x', KeyPEM: 'x' } },
+  'notify.put': { body: { URL: 'https://example.com/x' } },
   'mesh.explain': { query: 'source=web&destination=api' },
   'mesh.put-intention': { body: { SourceName: 'web', DestinationName: 'api', Action: 'allow' } },
   'mesh.delete-intention': { query: 'source=web&destination=api' },
@@ -168,6 +171,7 @@ function prepare({ rpc, agent }: TestHttp): void {
     NodePool: make(NodePool, { Name: 'x1' }),
   }));
   rpc.on(Ingress_GetAuthority, () => ({ ...zero(Ingress_GetAuthority.reply), CertificatePEM: 'x' }));
+  rpc.on(Notify_Get, () => ({ ...zero(Notify_Get.reply), Target: make(NotifyTarget, { Name: 'x1' }) }));
   rpc.on(KVS_Apply, () => ({ ...zero(KVS_Apply.reply), Done: true }));
   rpc.on(Keyring_GetConfig, () => ({ ...zero(Keyring_GetConfig.reply), Issuer: 'https://x1' }));
   rpc.on(Operator_ServerHealth, () => ({ ...zero(Operator_ServerHealth.reply), Healthy: true }));

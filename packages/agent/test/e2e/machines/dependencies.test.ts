@@ -55,7 +55,9 @@ const appJob = `job "app" {
   }
 }`;
 
-test('an application starts after its database, at first and after a cold start', { skip: skipWithoutMachines() }, async (t) => {
+test('an application starts after its database, at first and after a cold start', {
+  skip: skipWithoutMachines(),
+}, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-depends-'));
   const net = await Switch.boot();
   const machines = [net.machine];
@@ -83,11 +85,15 @@ test('an application starts after its database, at first and after a cold start'
     server.ok(['namespace', 'apply', 'shop']),
     server.ok(['acl', 'policy', 'apply', 'shop', policy]),
   ]);
-  const NOMAD_TOKEN = (await server.ok(['acl', 'token', 'create', '-policy=shop', '-t', '{{.SecretID}}'])).trim();
+  const NOMAD_TOKEN = (
+    await server.ok(['acl', 'token', 'create', '-policy=shop', '-t', '{{.SecretID}}'])
+  ).trim();
   const tenant = (...args: readonly string[]) => server.serai(args, { NOMAD_TOKEN, NOMAD_NAMESPACE: 'shop' });
   const starts = (count: number): Promise<string[]> =>
     eventually(`${count} starts of the application`, waitTimeoutMs, () => {
-      const logs = globSync(join(server.data, 'alloc/*/alloc/starts')).map((path) => readFileSync(path, 'utf8'));
+      const logs = globSync(join(server.data, 'alloc/*/alloc/starts')).map((path) =>
+        readFileSync(path, 'utf8'),
+      );
       const all = logs.join('').split(' ').slice(0, -1);
       return all.length >= count ? all : undefined;
     });

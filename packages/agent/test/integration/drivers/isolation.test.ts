@@ -346,7 +346,9 @@ test('capabilities and namespaces of the machine are given only where the node a
 });
 
 test('a program beside a task is in its container, in a terminal that has its size', { skip }, async (t) => {
-  const { sandbox, driver, task } = await begin(t, 'echo ready; exec sleep 1000', { config: { work_dir: '/alloc' } });
+  const { sandbox, driver, task } = await begin(t, 'echo ready; exec sleep 1000', {
+    config: { work_dir: '/alloc' },
+  });
   await eventually('it is ready', () => sandbox.output().includes('ready'));
   const session = await driver.exec(task.id, {
     ...task,

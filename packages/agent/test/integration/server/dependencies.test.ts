@@ -3,7 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Job, Job_Plan, make, Namespace, Namespace_UpsertNamespaces, System_GarbageCollect } from '@serai/api';
+import {
+  type Job,
+  Job_Plan,
+  make,
+  Namespace,
+  Namespace_UpsertNamespaces,
+  System_GarbageCollect,
+} from '@serai/api';
 import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, TestCluster } from '#testing';
 
 function single(job: Job, version = '1'): Job {
@@ -15,7 +22,8 @@ function single(job: Job, version = '1'): Job {
   }));
   return { ...job, TaskGroups };
 }
-const service = (ID: string, DependsOn: string[] = [], version = '1'): Job => single(mockJob({ ID, DependsOn }), version);
+const service = (ID: string, DependsOn: string[] = [], version = '1'): Job =>
+  single(mockJob({ ID, DependsOn }), version);
 const batch = (ID: string, version = '1'): Job => single(mockBatchJob({ ID }), version);
 
 /** A cluster whose node reports the outcome that the test sets for a job. By default, allocations run. */
@@ -52,7 +60,10 @@ test('a job waits for a service to be healthy and a batch job to complete, also 
   await set('db', { status: 'running', healthy: true });
   assert.deepEqual(waitingFor('web'), ['waiting for job "migrate" to complete']);
   await set('migrate', { status: 'failed' });
-  assert.deepEqual([waitingFor('web'), cluster.allocs('web')], [['waiting for job "migrate", which failed'], []]);
+  assert.deepEqual(
+    [waitingFor('web'), cluster.allocs('web')],
+    [['waiting for job "migrate", which failed'], []],
+  );
 
   await set('migrate', { status: 'complete' });
   await cluster.run(batch('migrate', '2'));
@@ -85,9 +96,13 @@ test('a completed dependency is not collected, and scaling up does not need it',
   const { cluster, set } = await start(t);
   await set('migrate', { status: 'complete' });
   await set('unrelated', { status: 'complete' });
-  for (const job of [batch('migrate'), batch('unrelated'), service('web', ['migrate'])]) await cluster.run(job);
+  for (const job of [batch('migrate'), batch('unrelated'), service('web', ['migrate'])])
+    await cluster.run(job);
   await cluster.call(System_GarbageCollect, {});
-  assert.deepEqual([...cluster.state.jobs()].map(({ ID }) => ID), ['migrate', 'web']);
+  assert.deepEqual(
+    [...cluster.state.jobs()].map(({ ID }) => ID),
+    ['migrate', 'web'],
+  );
 
   await cluster.stopJob('migrate', { purge: true });
   const web = service('web', ['migrate']);

@@ -102,6 +102,7 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
     case 'task-crashing':
     case 'check-failing':
     case 'deployment-unhealthy':
+    case 'deployment-rolled-back':
       return <Logs job={job} />;
     case 'deployment-failed':
       // The server suggests `job revert` only if there is a stable version to roll back to.

@@ -12,6 +12,40 @@ import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
  * awaits promotion.
  */
 export function deploymentIssues(view: JobView): readonly Issue[] {
+  return [...currentDeploymentIssues(view), ...rolledBack(view)];
+}
+
+/** How long an automatic rollback is reported, in milliseconds. */
+const rolledBackMs = 3_600_000;
+
+/** Reports the failed deployment whose automatic rollback created the job's current version. */
+function rolledBack(view: JobView): readonly Issue[] {
+  const { state, job } = view;
+  const previous = state
+    .deploymentsByJob(job.Namespace, job.ID)
+    .find(
+      ({ JobCreateIndex, JobVersion }) =>
+        JobCreateIndex === job.CreateIndex && JobVersion === job.Version - 1,
+    );
+  const to = /- rolling back to job version (\d+)$/.exec(previous?.StatusDescription ?? '')?.[1];
+  if (!previous || to === undefined) return [];
+  const sinceMs = job.SubmitTime / 1e6;
+  return [
+    {
+      ...jobIssueSubject(job),
+      kind: 'deployment-rolled-back',
+      severity: 'medium',
+      what: `Version ${previous.JobVersion} of ${job.ID} failed and was rolled back to version ${to}`,
+      why: reason(view, previous),
+      next: 'fix the error, then deploy again',
+      command: jobCommand('job deployments', job),
+      sinceMs,
+      goneMs: sinceMs + rolledBackMs,
+    },
+  ];
+}
+
+function currentDeploymentIssues(view: JobView): readonly Issue[] {
   const { state, job } = view;
   const latest = state.latestDeployment(job.Namespace, job.ID);
   if (!latest || latest.JobCreateIndex !== job.CreateIndex || latest.JobVersion !== job.Version) return [];

@@ -28,6 +28,11 @@ export function nodeIssues(nodes: Iterable<Node>): readonly Issue[] {
   );
 }
 
+/** Returns the problems of nodes without combining those of many nodes, so that each can be resolved by itself. */
+export function nodeIssuesOneByOne(nodes: Iterable<Node>): readonly Issue[] {
+  return [...nodes].flatMap(issuesOf);
+}
+
 function issuesOf(node: Node): Issue[] {
   const found = [standing(node), eligibility(node), ...drivers(node)];
   return found.filter((issue) => issue !== undefined);

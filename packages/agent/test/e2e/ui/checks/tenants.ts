@@ -234,6 +234,19 @@ export const tenantChecks: readonly UiCheck[] = [
       await press(page, 'Save');
       await page.getByRole('row', { name: /gpu spread 0/ }).waitFor();
 
+      await visit(page, 'notifications');
+      await press(page, 'New target');
+      await fill(page, 'Name', 'ops');
+      await fill(page, 'URL', 'http://127.0.0.1:1/hook');
+      await press(page, 'Save');
+      await sees(page, 'whsec_');
+      await press(page, 'Send test');
+      await sees(page, 'ECONNREFUSED');
+      await assertAccessible(page, 'notifications');
+      await press(page, 'Delete target ops');
+      await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+      await sees(page, 'No notification targets');
+
       const Config = {
         JWKSURL: 'https://127.0.0.1:1/keys',
         BoundIssuer: ['ci'],

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import { type NotifyTarget, routes } from '@serai/api';
+import { UsageError } from '#base';
+import { maxPemBytes } from '#pki';
+import type { Command } from '../../command.ts';
+import { exactArgs } from '../../common-flags.ts';
+import { connect } from '../../connection/api.ts';
+import { attempting } from '../../failure.ts';
+import { dataFlags, printData, schemaOf } from '../../output/data.ts';
+import { formatAge } from '../../output/format.ts';
+import { formatList } from '../../output/ui.ts';
+
+/** Maximum size in bytes of a notification URL on standard input. */
+const maxUrlInputBytes = 4_096;
+
+const splitCommas = (values: readonly string[]): string[] =>
+  values.flatMap((value) => value.split(',')).map((value) => value.trim());
+
+/** The `serai notify create` command. */
+export const create: Command = {
+  usage: 'notify create [options] -name=<name> -url=<url>',
+  help: `
+Creates a notification target. It is told when a problem that "serai attention" reports begins, and when it is resolved.
+Without -namespaces it also gets high security findings and bursts of denied requests, and needs a management token.
+
+The URL is stored encrypted and never shown again. For a JSON webhook, the command prints the secret that signs its
+requests, once.`,
+  flags: {
+    name: { kind: 'text', hint: 'name', help: 'Name of the target.' },
+    url: {
+      kind: 'text',
+      hint: 'url',
+      help: 'An http(s):// or smtp(s):// URL, or "-" to read it from standard input.',
+    },
+    format: {
+      kind: 'text',
+      hint: 'format',
+      help: 'webhook, slack, ntfy or email. Defaults to what the URL implies, or webhook.',
+    },
+    severity: {
+      kind: 'text',
+      default: 'medium',
+      hint: 'level',
+      help: 'Lowest severity to send: high, medium or low.',
+    },
+    namespaces: {
+      kind: 'list',
+      hint: 'names',
+      help: 'Send only the problems of jobs in these namespaces, separated by commas.',
+    },
+    from: { kind: 'text', hint: 'address', help: 'Sender of an email.' },
+    to: { kind: 'list', hint: 'address', help: 'Recipient of an email. May be repeated.' },
+    'receiver-ca': {
+      kind: 'text',
+      hint: 'file',
+      help: 'PEM file of the CA that signed the receiver’s certificate.',
+    },
+    replace: {
+      kind: 'bool',
+      help: 'Replace all settings of an existing target. It keeps its queue, its signing secret and, without -url, its URL.',
+    },
+  },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 0, '');
+    const [name, url, ca] = [flags.text('name'), flags.text('url'), flags.text('receiver-ca')];
+    if (name === '' || (url === '' && !flags.bool('replace')))
+      throw new UsageError('-name and -url are required');
+    // The general flag would be ignored, and the target would get the problems of all namespaces.
+    if (flags.has('namespace')) throw new UsageError('use -namespaces to limit a target to namespaces');
+    const body = {
+      URL: url === '-' ? (await context.readInput('-', maxUrlInputBytes)).trim() : url,
+      Format: flags.text('format'),
+      Severity: flags.text('severity'),
+      Namespaces: splitCommas(flags.list('namespaces')),
+      From: flags.text('from'),
+      To: splitCommas(flags.list('to')),
+      CACertPEM: ca === '' ? '' : await context.readInput(ca, maxPemBytes),
+      Replace: flags.bool('replace'),
+    };
+    const { SigningSecret } = await connect(context, flags).client.value(routes.notify.put, {
+      params: { name },
+      body,
+    });
+    context.ui.output(`Saved notification target "${name}". Try it with "serai notify test ${name}".`);
+    if (SigningSecret !== '') context.ui.output(`Signing secret (shown only once): ${SigningSecret}`);
+    return 0;
+  },
+};
+
+/** The `serai notify list` command. */
+export const list: Command = {
+  usage: 'notify list [options]',
+  help: 'Lists the notification targets with their filters, their undelivered messages and the result of their last delivery.',
+  flags: { ...dataFlags },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 0, '');
+    const targets = (await connect(context, flags).client.value(routes.notify.list, {})) ?? [];
+    if (await printData(context, flags, { value: targets, schema: schemaOf(routes.notify.list) })) return 0;
+    const rows = targets.map((target) => [
+      target.Name,
+      target.Format,
+      target.Destination,
+      target.Namespaces?.join(',') || '*',
+      target.Severity,
+      ...[target.Firing, target.Queued, target.Dropped].map(String),
+      lastDelivery(target, context.clock.nowMs()),
+    ]);
+    const header = [
+      'Name',
+      'Format',
+      'Destination',
+      'Namespaces',
+      'Severity',
+      'Firing',
+      'Queued',
+      'Dropped',
+      'Last Delivery',
+    ];
+    context.ui.output(rows.length === 0 ? 'No notification targets found' : formatList([header, ...rows]));
+    return 0;
+  },
+};
+
+function lastDelivery({ LastError, LastSent }: NotifyTarget, nowMs: number): string {
+  if (LastError !== '') return `failed: ${LastError}`;
+  return Date.parse(LastSent) > 0 ? formatAge(Date.parse(LastSent), nowMs) : 'none yet';
+}
+
+/** The `serai notify test` command. */
+export const test: Command = {
+  usage: 'notify test [options] <name>',
+  help: 'Has the leader send a test message to a notification target, and reports whether it was accepted.',
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, 'the name of the target');
+    const [name = ''] = args;
+    const sent = connect(context, flags).client.value(routes.notify.test, { params: { name } });
+    await attempting('Error sending the test message', sent);
+    context.ui.output(`Notification target "${name}" accepted the test message`);
+    return 0;
+  },
+};
+
+/** The `serai notify delete` command. */
+export const remove: Command = {
+  usage: 'notify delete [options] <name>',
+  help: 'Deletes a notification target and its undelivered messages.',
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, 'the name of the target');
+    const [name = ''] = args;
+    await connect(context, flags).client.value(routes.notify.delete, { params: { name } });
+    context.ui.output(`Deleted notification target "${name}"`);
+    return 0;
+  },
+};

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AttentionItem, make } from '@serai/api';
+import { type Alert, AlertTracker, type AnnouncedAlert, withOverflow } from './alerts.ts';
+
+const alert = (key: string, fields: Partial<AttentionItem> = {}, isHeld = false): Alert => ({
+  key,
+  isHeld,
+  item: make(AttentionItem, { Severity: 'medium', Object: 'job', Namespace: 'a', What: key, ...fields }),
+});
+
+/** Runs a tracker once a second, and returns each message as `second: status what, …`. */
+function messages(seconds: number, at: (second: number) => Alert[], Namespaces: string[] = []): string[] {
+  const tracker = new AlertTracker();
+  let Announced: readonly AnnouncedAlert[] = [];
+  const sent: string[] = [];
+  for (let second = 0; second < seconds; second++) {
+    const current = new Map(at(second).map((each) => [each.key, each]));
+    const due = tracker.next(current, { Namespaces, Severity: 'medium', Announced }, second * 1_000);
+    if (!due) continue;
+    Announced = due.announced;
+    sent.push(`${second}: ${due.changes.map(({ Status, What }) => `${Status} ${What}`).join(', ')}`);
+  }
+  return sent;
+}
+
+test('a flapping problem is announced once and resolved once', () => {
+  const flapping = (second: number): Alert[] => (second < 300 && second % 40 < 10 ? [alert('crash')] : []);
+  assert.deepEqual(messages(600, flapping), ['2: firing crash', '352: resolved crash']);
+});
+
+test('nodes that are lost over 15 seconds, and their jobs, are one message', () => {
+  const node = (name: string): Alert => alert(name, { Object: 'node', Namespace: '', Severity: 'high' });
+  const rack = (second: number): Alert[] => [node('n1'), ...(second >= 15 ? [alert('web'), node('n2')] : [])];
+  assert.deepEqual(messages(200, rack), ['35: firing n1, firing n2, firing web']);
+});
+
+test('a steady stream of new problems does not hold a message back for more than a minute', () => {
+  const stream = (second: number): Alert[] => Array.from({ length: second + 1 }, (_, i) => alert(`p${i}`));
+  assert.match(messages(61, stream).join(), /^60: firing p0, /);
+});
+
+test('a rising severity is announced again, and a falling or held one is not resolved', () => {
+  const stages = [
+    alert('x'),
+    alert('x', { Severity: 'high' }),
+    alert('x', { Severity: 'low' }),
+    alert('x', {}, true),
+  ];
+  const staged = (second: number): Alert[] => stages.slice(Math.floor(second / 100)).slice(0, 1);
+  assert.deepEqual(messages(400, staged), ['2: firing x', '102: firing x']);
+});
+
+test('a target gets only its namespaces and severities', () => {
+  const all = [
+    alert('own'),
+    alert('low', { Severity: 'low' }),
+    alert('other', { Namespace: 'b' }),
+    alert('region', { Namespace: '' }),
+  ];
+  assert.deepEqual(
+    messages(100, () => all, ['a']),
+    ['2: firing own'],
+  );
+});
+
+test("one namespace's flood does not crowd out another's problem", () => {
+  const flood = Array.from({ length: 5_000 }, (_, i) => alert(`p${i}`));
+  const limited = withOverflow([...flood, alert('mine', { Namespace: 'b' })]);
+  const [message = '', ...more] = messages(10, () => limited);
+  assert.deepEqual([message.split(', ').length, more], [52, []]);
+  assert.match(message, /4950 more problems are not announced one by one, firing mine$/);
+});

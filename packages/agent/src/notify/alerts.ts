@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MPL-2.0
+// Decides which problems a notification target is told about, and when. Pure: the time is passed in.
+
+import { AttentionItem, make, type NotifyTarget } from '@serai/api';
+
+/** A problem in the cluster that may be announced to notification targets. */
+export interface Alert {
+  /** Stays the same for as long as the problem lasts. */
+  readonly key: string;
+  readonly item: AttentionItem;
+  /** It is not announced now. If it was announced earlier, it is not resolved either. */
+  readonly isHeld?: boolean;
+  /** Computes details that are too expensive to know for every problem. */
+  readonly explain?: (() => Partial<AttentionItem>) | undefined;
+}
+
+/** A problem that a notification target was told about and that is not resolved yet. */
+export interface AnnouncedAlert
+  extends Pick<AttentionItem, 'Kind' | 'Severity' | 'Object' | 'Namespace' | 'ID' | 'Name' | 'What'> {
+  readonly Key: string;
+}
+
+/** A problem in a notification: one that has begun, or one that is over. */
+export interface AlertChange extends AttentionItem {
+  readonly Status: 'firing' | 'resolved';
+}
+
+/** A notification waits until no further problem has appeared for this long, in milliseconds. */
+const groupWaitMs = 2_000;
+/** The same wait if a node is involved, because the heartbeats of nodes that fail together expire at different times. */
+const nodeGroupWaitMs = 20_000;
+/** Maximum time that a notification waits for further problems, in milliseconds. */
+const maxGroupWaitMs = 60_000;
+/** A problem counts as resolved once it has been absent for this long, in milliseconds. */
+const resolveAfterMs = 60_000;
+/** Maximum number of problems in one notification. The others go into the next. */
+const maxAlertsPerMessage = 100;
+/** Maximum number of problems in one notification whose expensive details are computed. */
+const maxExplained = 10;
+/** Maximum number of simultaneous problems that are announced for one namespace. One more alert counts the rest. */
+const maxAlertsPerNamespace = 50;
+/** Maximum number of simultaneous problems outside namespaces that are announced. One more alert counts the rest. */
+const maxClusterAlerts = 200;
+
+const rank = (severity: string): number => ['low', 'medium', 'high'].indexOf(severity);
+
+/** Holds back the alerts beyond the limit of each namespace, so that one namespace can't crowd out the others. */
+export function withOverflow(alerts: readonly Alert[]): Alert[] {
+  return [...Map.groupBy(alerts, ({ item }) => item.Namespace)].flatMap(([Namespace, own]) => {
+    const limit = Namespace === '' ? maxClusterAlerts : maxAlertsPerNamespace;
+    if (own.length <= limit) return own;
+    const sorted = own.toSorted(
+      ({ item: a }, { item: b }) => rank(b.Severity) - rank(a.Severity) || a.Since.localeCompare(b.Since),
+    );
+    const rest = sorted.slice(limit);
+    const item = make(AttentionItem, {
+      Kind: 'overflow',
+      Severity: rest[0]?.item.Severity ?? 'low',
+      Namespace,
+      What: `${rest.length} more problems are not announced one by one`,
+      Command: `serai attention -namespace=${Namespace || "'*'"}`,
+      Count: rest.length,
+    });
+    const held = rest.map((alert) => ({ ...alert, isHeld: true }));
+    return [...sorted.slice(0, limit), ...held, { key: `overflow ${Namespace}`, item }];
+  });
+}
+
+/** The next notification of a target, and what it has been told once that is sent. */
+interface DueNotification {
+  readonly changes: readonly AlertChange[];
+  readonly announced: readonly AnnouncedAlert[];
+}
+
+type Filter = Pick<NotifyTarget, 'Namespaces' | 'Severity'>;
+
+/**
+ * Groups the changes of the cluster's problems into notifications for one target. It remembers only timers, so a new
+ * leader's tracker delays a notification but neither loses nor repeats one.
+ */
+export class AlertTracker {
+  /** When each announced alert was first missing. */
+  #absentSinceMs = new Map<string, number>();
+  /** When each unannounced change was first seen. */
+  #pendingSinceMs = new Map<string, number>();
+
+  /** Returns the notification that is due now, if any. Call it regularly with all current alerts. */
+  next(
+    current: ReadonlyMap<string, Alert>,
+    target: Filter & { readonly Announced: readonly AnnouncedAlert[] },
+    nowMs: number,
+  ): DueNotification | undefined {
+    const covers = ({ Namespace }: Pick<AttentionItem, 'Namespace'>): boolean =>
+      !target.Namespaces?.length || target.Namespaces.includes(Namespace);
+    const announced = new Map(target.Announced.filter(covers).map((alert) => [alert.Key, alert]));
+    const started = [...current.values()].filter(({ key, item, isHeld }) => {
+      const told = announced.get(key);
+      const threshold = told ? rank(told.Severity) + 1 : 0;
+      return !isHeld && covers(item) && rank(item.Severity) >= Math.max(threshold, rank(target.Severity));
+    });
+    const absent = [...announced.keys()].filter((key) => !current.has(key));
+    this.#absentSinceMs = firstSeen(this.#absentSinceMs, absent, nowMs);
+    const ended = [...announced.values()].filter(
+      ({ Key }) => nowMs - (this.#absentSinceMs.get(Key) ?? nowMs) >= resolveAfterMs,
+    );
+    const keys = [...started.map(({ key }) => key), ...ended.map(({ Key }) => Key)];
+    this.#pendingSinceMs = firstSeen(this.#pendingSinceMs, keys, nowMs);
+    const hasNodes = [...started.map(({ item }) => item), ...ended].some((each) => each.Object === 'node');
+    if (!this.#isDue(hasNodes ? nodeGroupWaitMs : groupWaitMs, nowMs)) return undefined;
+    return notificationOf({ started, ended, announced });
+  }
+
+  #isDue(quietMs: number, nowMs: number): boolean {
+    const ages = [...this.#pendingSinceMs.values()].map((sinceMs) => nowMs - sinceMs);
+    return (
+      ages.length > 0 && (ages.every((age) => age >= quietMs) || ages.some((age) => age >= maxGroupWaitMs))
+    );
+  }
+}
+
+function firstSeen(
+  known: ReadonlyMap<string, number>,
+  keys: readonly string[],
+  nowMs: number,
+): Map<string, number> {
+  return new Map(keys.map((key) => [key, known.get(key) ?? nowMs]));
+}
+
+function notificationOf(of: {
+  readonly started: readonly Alert[];
+  readonly ended: readonly AnnouncedAlert[];
+  readonly announced: Map<string, AnnouncedAlert>;
+}): DueNotification {
+  const { announced } = of;
+  const changes: AlertChange[] = [];
+  // Problems of the cluster go first, since they are often the cause of those of jobs.
+  const started = of.started.toSorted(
+    ({ item: a }, { item: b }) =>
+      rank(b.Severity) - rank(a.Severity) || a.Namespace.localeCompare(b.Namespace),
+  );
+  for (const { key, item, explain } of started.slice(0, maxAlertsPerMessage)) {
+    const { Kind, Severity, Namespace, ID, Name, What } = item;
+    announced.set(key, { Key: key, Kind, Severity, Object: item.Object, Namespace, ID, Name, What });
+    changes.push({ ...item, ...(changes.length < maxExplained ? explain?.() : {}), Status: 'firing' });
+  }
+  for (const { Key, ...item } of of.ended.slice(0, maxAlertsPerMessage - changes.length)) {
+    announced.delete(Key);
+    changes.push({ ...make(AttentionItem, item), Status: 'resolved' });
+  }
+  return { changes, announced: [...announced.values()] };
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: MPL-2.0
+// Collects what notifications report: the attention list, high security findings and bursts of denied requests.
+
+import { AttentionItem, make, Notify_CountDenied, type PostureFinding } from '@serai/api';
+import { type Alert, withOverflow } from '#notify';
+import { isTerminalDeployment, type StateSnapshot } from '#state';
+import { type Issue, isIssueActive, toAttentionItem } from '../overview/attention/issue.ts';
+import { nodeIssuesOneByOne } from '../overview/attention/nodes.ts';
+import { IssueSources } from '../overview/attention/sources.ts';
+import { type AgentResults, auditCluster, queryAgentsAsServer } from '../posture/audit.ts';
+import type { NotifyContext } from './context.ts';
+
+/** Number of denied requests per minute, on all servers together, from which a notification is sent. */
+const deniedRequestsLimit = 100;
+/** Interval for checking the state for security findings, in milliseconds. */
+const postureIntervalMs = 30_000;
+/** Interval for asking all agents for their security settings, in milliseconds. */
+const agentFactsIntervalMs = 300_000;
+/** Time that another server has to report its denied requests, in milliseconds. */
+const countTimeoutMs = 2_000;
+
+/** The stages of one failing job. They are one alert, so that a crash loop is announced once. */
+const failingKinds = [
+  'task-crashing',
+  'check-failing',
+  'job-incomplete',
+  'alloc-starting',
+  'deployment-unhealthy',
+];
+
+/** Finds the problems that the leader sends notifications about. */
+export class AlertSources {
+  readonly #context: NotifyContext;
+  readonly #issues: IssueSources;
+  #findings: readonly Alert[] = [];
+  #denied: readonly Alert[] = [];
+  #agents: { readonly atMs: number; readonly nodes: number; readonly results: AgentResults } | undefined;
+  #auditedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: NotifyContext) {
+    this.#context = context;
+    this.#issues = new IssueSources(context, nodeIssuesOneByOne);
+  }
+
+  /** Returns the current alerts by key. */
+  current(state: StateSnapshot): ReadonlyMap<string, Alert> {
+    const nowMs = this.#context.clock.nowMs();
+    const issues = this.#issues.all(state).filter((issue) => isIssueActive(issue, nowMs));
+    const distinct = [...Map.groupBy(issues, keyOf)].flatMap(([key, same]) => {
+      const issue = same.find(({ severity }) => severity === 'high') ?? same[0];
+      return issue ? [this.#alertOf(state, key, issue)] : [];
+    });
+    const alerts = withOverflow([...distinct, ...this.#findings, ...this.#denied]);
+    return new Map(alerts.map((alert) => [alert.key, alert]));
+  }
+
+  /** Updates the alerts that need answers from other agents. */
+  async refresh(signal: AbortSignal): Promise<void> {
+    await this.#countDenied(signal);
+    await this.#audit(signal);
+  }
+
+  #alertOf(state: StateSnapshot, key: string, issue: Issue): Alert {
+    const item = toAttentionItem(issue);
+    const explain = (): Partial<AttentionItem> =>
+      toAttentionItem({ ...issue, ...issue.detail?.(this.#issues.details(state, false)) });
+    // While older allocations still serve, the outcome of the deployment is the news.
+    const deployment =
+      failingKinds.includes(issue.kind) &&
+      issue.severity !== 'high' &&
+      state.latestDeployment(item.Namespace, issue.id);
+    return { key, item, explain, isHeld: deployment ? !isTerminalDeployment(deployment) : false };
+  }
+
+  async #countDenied(signal: AbortSignal): Promise<void> {
+    const { servers, calls, denials, options, clock } = this.#context;
+    const args = make(Notify_CountDenied.request, { Region: options.region, AllowStale: true });
+    const replies = await Promise.allSettled(
+      servers.livePeers
+        .filter(({ region }) => region === options.region)
+        .map((peer) => calls.to(peer).call(Notify_CountDenied, args, { signal, timeoutMs: countTimeoutMs })),
+    );
+    const Count = replies.reduce(
+      (sum, reply) => sum + (reply.status === 'fulfilled' ? reply.value.Count : 0),
+      denials.recentCount(),
+    );
+    const item = make(AttentionItem, {
+      Kind: 'requests-denied',
+      Severity: 'high',
+      Object: 'server',
+      What: `${Count} requests were denied within a minute`,
+      Why: 'a program uses an expired token or lacks a permission, or someone is probing the API',
+      Next: 'find the caller in the audit log',
+      Command: 'serai audit search -outcome=denied',
+      Since: clock.nowIso(),
+      Count,
+    });
+    this.#denied = Count >= deniedRequestsLimit ? [{ key: item.Kind, item }] : [];
+  }
+
+  async #audit(signal: AbortSignal): Promise<void> {
+    const { clock, store } = this.#context;
+    const atMs = clock.monotonicMs();
+    if (atMs - this.#auditedMs < postureIntervalMs) return;
+    this.#auditedMs = atMs;
+    const nodes = store.snapshot().count('nodes');
+    const before = this.#agents;
+    let results = before?.results;
+    if (!before || !results || before.nodes !== nodes || atMs - before.atMs >= agentFactsIntervalMs) {
+      const fresh = await queryAgentsAsServer(this.#context, signal);
+      // An agent that does not answer has not fixed its findings.
+      const silent = new Set(fresh.silent.map(({ name }) => name));
+      results = {
+        agents: [...fresh.agents, ...(results?.agents ?? []).filter(({ Name }) => silent.has(Name))],
+        silent: [],
+      };
+      this.#agents = { atMs, nodes, results };
+    }
+    const { Findings } = auditCluster(this.#context, store.snapshot(), results);
+    this.#findings = (Findings ?? [])
+      .filter(({ Severity }) => Severity === 'high')
+      .map((finding) => findingAlert(finding, clock.nowIso()));
+  }
+}
+
+function keyOf({ kind, object, namespace = '', id, what }: Issue): string {
+  // Each failed deployment is news, and so is each unhealthy driver of a node.
+  const detail = ['deployment-failed', 'deployment-rolled-back', 'node-driver'].includes(kind) ? what : '';
+  return JSON.stringify([failingKinds.includes(kind) ? 'failing' : kind, object, namespace, id, detail]);
+}
+
+function findingAlert({ Check, Where, What, Why, Fix }: PostureFinding, Since: string): Alert {
+  const item = make(AttentionItem, {
+    Kind: 'posture',
+    Severity: 'high',
+    Object: 'posture',
+    ID: Check,
+    Name: Where,
+    What: `Security finding (${Where}): ${What}`,
+    Why,
+    Next: Fix,
+    Command: 'serai audit posture',
+    Since,
+    Count: 1,
+  });
+  return { key: JSON.stringify(['posture', Check, Where]), item };
+}

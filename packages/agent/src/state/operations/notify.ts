@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: MPL-2.0
+// State operations of notifications.
+
+import type { StateReader } from '../reader.ts';
+import { type NotifyMessageRow, type NotifyTargetRow, notifyMessageKey } from '../tables/notify-rows.ts';
+import type { Tx } from '../tx.ts';
+
+/** Maximum number of notifications that wait for one target. Beyond it, the oldest is dropped. */
+const maxQueuedNotifications = 100;
+
+/** Returns the notifications that wait for a target, oldest first. */
+export const queuedNotifications = (state: StateReader, target: string): NotifyMessageRow[] => [
+  ...state.list('notifyMessages', { prefix: `${target}/` }),
+];
+
+/** Deletes a notification target and its queue. */
+export function deleteNotifyTarget(tx: Tx, name: string): void {
+  for (const message of queuedNotifications(tx, name)) tx.delete('notifyMessages', notifyMessageKey(message));
+  tx.delete('notifyTargets', name);
+}
+
+/**
+ * Queues a notification and records what it announces in one write, so that a new leader neither loses nor repeats it.
+ * Does nothing if the target has changed since `target` was read.
+ */
+export function queueNotification(
+  tx: Tx,
+  target: NotifyTargetRow,
+  {
+    Announced,
+    ...message
+  }: Pick<NotifyMessageRow, 'ID' | 'CreateMs' | 'Alerts'> & Pick<NotifyTargetRow, 'Announced'>,
+): void {
+  const stored = tx.get('notifyTargets', target.Name);
+  if (stored?.ModifyIndex !== target.ModifyIndex) return;
+  const dropped = queuedNotifications(tx, target.Name).slice(0, 1 - maxQueuedNotifications);
+  for (const old of dropped) tx.delete('notifyMessages', notifyMessageKey(old));
+  tx.put('notifyMessages', { ...message, Target: target.Name, CreateIndex: tx.index, ModifyIndex: tx.index });
+  tx.put('notifyTargets', { ...stored, Announced, Dropped: stored.Dropped + dropped.length });
+}
+
+/** The outcome of one attempt to deliver a notification. */
+type DeliveryResult = { readonly sentAt: string } | { readonly error: string; readonly givesUp: boolean };
+
+/** Records an attempt to deliver a notification, and removes it from the queue unless it will be tried again. */
+export function recordDelivery(tx: Tx, message: NotifyMessageRow, result: DeliveryResult): void {
+  const target = tx.get('notifyTargets', message.Target);
+  const key = notifyMessageKey(message);
+  if (!target || !tx.get('notifyMessages', key)) return;
+  if ('sentAt' in result || result.givesUp) tx.delete('notifyMessages', key);
+  if ('sentAt' in result) tx.put('notifyTargets', { ...target, LastSent: result.sentAt, LastError: '' });
+  else if (result.givesUp || result.error !== target.LastError)
+    tx.put('notifyTargets', {
+      ...target,
+      LastError: result.error,
+      Dropped: target.Dropped + Number(result.givesUp),
+    });
+}

@@ -4,8 +4,8 @@
 
 import { CheckQueryResults } from '../objects/service.ts';
 import { AllocResourceUsage, HostStats } from '../objects/stats.ts';
-import { anyOf } from '../permissions/requirement.ts';
 import { betweenServers, onNode, readsObject, readsShared, toNode, writes } from '../permissions/access.ts';
+import { anyOf } from '../permissions/requirement.ts';
 import { bool, list, ptr, str, struct } from '../schema.ts';
 import { AllocSpecificRequest } from './alloc.ts';
 import { GenericResponse, method, queryMeta, queryOptions, streamMethod } from './method.ts';

@@ -69,8 +69,10 @@ class SystemAttempt {
     const outdated = this.#dropRefused(diff);
     const deployment = this.#deploymentFor(diff, outdated);
     const { place, staggerNs } = this.#replace(
-      this.#updateInPlace(outdated, deployment),
-      diff.place,
+      this.#updateInPlace(outdated, deployment).filter(
+        ({ group, alloc }) => !this.#waits(group, alloc.NodeID),
+      ),
+      diff.place.filter(({ group, nodeId }) => !this.#waits(group, nodeId)),
       deployment,
     );
     yield* this.#placeAll(place, deployment);
@@ -218,6 +220,18 @@ class SystemAttempt {
     }
     for (const item of replace) if (!now.has(item)) this.#countsOf(item.group.Name).ignore++;
     return { place, staggerNs };
+  }
+
+  /** Whether a group must wait for a job in `depends_on`. If so, its placement on the node is recorded as blocked. */
+  #waits(group: TaskGroup, nodeId: string): boolean {
+    const job = this.#job;
+    const failure = job && this.#placer.dependencyFailure(job, group);
+    if (!failure || this.#isRefused(nodeId, job, group)) return false;
+    this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
+    this.#blockedNodes.add(nodeId);
+    if (this.#failures.has(group)) this.#failures.coalesce(group);
+    else this.#failures.add(group, failure);
+    return true;
   }
 
   /** Whether a node fails the constraints of this version. */

@@ -29,6 +29,20 @@ const place: AgentSettings = {
 };
 const gossipKey = new Secret(Buffer.alloc(32, 7).toString('base64'));
 
+test("the shell's VAULT_TOKEN reaches the agent only if its configuration names a token role", async (t) => {
+  const at = await layout(t);
+  await makeDataDirectory(at);
+  const text = serverConfigHcl({ ...place, client: true, gossipKey, uiAddress: '127.0.0.1:14649' }, at);
+  const env = { VAULT_TOKEN: 'own' };
+  const tokens = async (setting: string): Promise<unknown[]> => {
+    await writeFileAtomic(at.configFile, `${text}\nvault {\n  enabled = true\n  ${setting}\n}\n`);
+    const { config } = readLocalAgent(at, env);
+    return [config.vault.token?.reveal(), agentEnvironment(env, config)['VAULT_TOKEN']];
+  };
+  assert.deepEqual(await tokens(''), [undefined, undefined]);
+  assert.deepEqual(await tokens('create_from_role = "nomad-cluster"'), ['own', 'own']);
+});
+
 test('the file of "up" is a configuration in which everything is on', async (t) => {
   const at = await layout(t);
   await makeDataDirectory(at);

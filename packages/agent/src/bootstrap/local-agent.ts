@@ -27,20 +27,25 @@ export interface LocalAgent extends AgentAccess {
 
 /** Loads the agent configured in a data directory's serai.hcl. @throws AppError with all errors in the file */
 export function readLocalAgent(layout: DataDirLayout, environment: Environment): LocalAgent {
-  const raw = loadConfig({
-    paths: [layout.configFile],
-    flags: {},
-    environment: agentEnvironment(environment),
-  });
-  const { config, warnings } = compileConfig(raw, {
-    network: systemNetwork(),
-    minLeafTtlMs: testLeafTtlMs(environment),
-  });
+  const options = { network: systemNetwork(), minLeafTtlMs: testLeafTtlMs(environment) };
+  const compile = (own?: CompiledConfig): ReturnType<typeof compileConfig> =>
+    compileConfig(
+      loadConfig({ paths: [layout.configFile], flags: {}, environment: agentEnvironment(environment, own) }),
+      options,
+    );
+  const plain = compile();
+  const { config, warnings } = takesVaultToken(plain.config) ? compile(plain.config) : plain;
   return {
     ...describeAgent(config, layout),
     warnings: withoutBootstrapWarning(warnings.map(warningText)),
   };
 }
+
+/**
+ * Whether the configuration asks for Vault's legacy authentication. Otherwise VAULT_TOKEN is the operator's own token, and
+ * passing it on would let every job use it.
+ */
+const takesVaultToken = ({ vault }: CompiledConfig): boolean => vault.createFromRole !== '';
 
 /**
  * Removes Nomad's "Bootstrap mode enabled" warning from a list of configuration warnings. It is about a single server,
@@ -68,10 +73,14 @@ export function testLeafTtlMs(environment: Environment): number | undefined {
   return ns === undefined ? undefined : ns / millisecond;
 }
 
-/** Returns the environment for a background agent, without the CLI's settings and token. */
-export function agentEnvironment(env: Environment): Record<string, string | undefined> {
+/** Returns the environment for a background agent, without the CLI's settings and the operator's tokens. */
+export function agentEnvironment(
+  env: Environment,
+  config?: CompiledConfig,
+): Record<string, string | undefined> {
+  const dropped = ['SERAI_CONTEXT', ...(config && takesVaultToken(config) ? [] : ['VAULT_TOKEN'])];
   return Object.fromEntries(
-    Object.entries(env).filter(([name]) => !name.startsWith('NOMAD_') && name !== 'SERAI_CONTEXT'),
+    Object.entries(env).filter(([name]) => !name.startsWith('NOMAD_') && !dropped.includes(name)),
   );
 }
 

@@ -52,7 +52,7 @@ export async function startAgent(
   const { process, waitsFor } = await launchInBackground(
     {
       argv: selfCommand(context.program, ['agent', `-config=${layout.configFile}`]),
-      env: agentEnvironment(context.env),
+      env: agentEnvironment(context.env, agent.config),
       pidFile: layout.pidFile,
       errorFile: layout.errorFile,
       logFile: layout.logFile,

@@ -41,6 +41,7 @@ const recheckDelayMs = 10_000;
 const leastStepMs = 500;
 /** Estimated time in milliseconds to fetch a secret, render it and start a task again. */
 const switchMs = 5_000;
+const rejectionAdvice = 'It was revoked, or its policies lack auth/token/renew-self and lookup-self';
 const defaultWaitNs = 5e9;
 const nsPerMs = 1e6;
 
@@ -164,7 +165,7 @@ export class TaskVault {
   }
 
   /** Stops renewing. Revokes a token that was obtained with a workload identity, since the servers don't know it. */
-  close(): void {
+  async close(): Promise<void> {
     this.#end.abort();
     const current = this.#current;
     this.#current = undefined;
@@ -176,6 +177,8 @@ export class TaskVault {
         this.#log.debug('failed to revoke Vault token', { reason: AppError.from(error).message });
       },
     );
+    // A task that is started again, as by "alloc restart -all-tasks", needs a new token.
+    await this.#deps.records.remove(this.#context.paths.stateDir);
   }
 
   get #isDead(): boolean {
@@ -292,7 +295,11 @@ export class TaskVault {
         if (signal.aborted || !isVaultRejection(error)) throw error;
         this.#isRejected = true;
         this.#deps.metrics.incr('nomad.client.vault.renew_token_failure');
-        this.#log.info('replacing Vault token', { reason: AppError.from(error).message });
+        const { message } = AppError.from(error);
+        this.#log.info('replacing Vault token', { reason: message });
+        this.#context.emit(
+          taskEvents.template(`Vault rejected the task's token: ${message}. ${rejectionAdvice}`),
+        );
       }
     }
     await this.#hold(await this.#deps.logins.newToken(this.#context, this.#vault, signal), undefined);

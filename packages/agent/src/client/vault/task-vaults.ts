@@ -36,10 +36,10 @@ export class TaskVaults {
     return this.#deps.logins.namespaceOf(vault);
   }
 
-  close(of: Of): void {
+  async close(of: Of): Promise<void> {
     const key = keyOf(of);
     const found = this.#open.get(key);
     this.#open.delete(key);
-    found?.close();
+    await found?.close();
   }
 }

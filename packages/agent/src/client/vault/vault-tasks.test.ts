@@ -123,6 +123,9 @@ function inMemory(): VaultTokenStore {
       current = token;
     },
     load: async () => current,
+    remove: async () => {
+      current = undefined;
+    },
   };
 }
 
@@ -253,6 +256,16 @@ test('a token that was revoked while the agent was down is replaced at once', as
   whileRunning(agent().hook, true);
   await clock.advance(1);
   assert.deepEqual(told, ['Vault: new Vault token acquired']);
+});
+
+test('a task that runs again after it has ended gets a new token', async (t) => {
+  const { clock, vault, agent, start, context } = scene(t);
+  const { hook } = agent();
+  const first = (await start(hook))['VAULT_TOKEN'] ?? '';
+  await hook.stop?.(context(new AbortController().signal));
+  await clock.advance(1);
+  const second = (await start(hook))['VAULT_TOKEN'] ?? '';
+  assert.deepEqual([vault.tokens.has(first), vault.tokens.has(second)], [false, true]);
 });
 
 test('a token that is replaced while the task is starting reaches it once it runs', async (t) => {

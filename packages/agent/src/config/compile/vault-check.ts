@@ -56,7 +56,7 @@ function checkAuthMethod(vault: VaultSettings, path: string, problems: ConfigPro
   if (!hasToken && !hasIdentity) {
     problems.warning(
       `${path}.enabled`,
-      'no Vault token is set (vault.token or VAULT_TOKEN), so tasks log in with their workload identity, with audience "vault.io". `serai vault setup` prepares Vault for that. To have the servers create tokens instead, set a token.',
+      'no Vault token is set (vault.token or VAULT_TOKEN), so tasks log in with their workload identity, with audience "vault.io". `serai vault setup` prepares Vault for that. To have the servers create tokens instead, set a token and create_from_role.',
     );
   }
 }

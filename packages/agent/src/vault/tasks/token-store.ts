@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Persists a task's Vault token across agent restarts, next to the task's directories and out of its reach.
 
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bool, decode, float, ptr, str, struct } from '@serai/api';
 import { Secret, writeFileAtomic } from '#base';
@@ -30,6 +30,7 @@ export interface VaultTokenStore {
   store(stateDir: string, token: TaskVaultToken): Promise<void>;
   /** Returns undefined if the record is missing or damaged. */
   load(stateDir: string): Promise<TaskVaultToken | undefined>;
+  remove(stateDir: string): Promise<void>;
 }
 
 /** Stores each task's Vault token in `vault-token.json`. */
@@ -37,6 +38,7 @@ export const fileTokenStore: VaultTokenStore = {
   store: (stateDir, { token, ...tokenLease }) =>
     writeFileAtomic(pathOf(stateDir), JSON.stringify({ ...tokenLease, token: token.reveal() })),
   load: loadToken,
+  remove: (stateDir) => rm(pathOf(stateDir), { force: true }),
 };
 
 async function loadToken(stateDir: string): Promise<TaskVaultToken | undefined> {

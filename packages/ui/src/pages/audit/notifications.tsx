@@ -110,7 +110,7 @@ function Delivery({
   const sent = sentMs === undefined ? strings.neverSent : <Time at={sentMs} />;
   return (
     <>
-      {LastError === '' ? sent : <Badge tone="bad">{strings.failing}</Badge>} {LastError}
+      {LastError === '' ? sent : <Badge tone="bad" label={strings.failing} />} {LastError}
       {Queued + Dropped > 0 && <span class="muted"> ({strings.backlog(Queued, Dropped)})</span>}
     </>
   );

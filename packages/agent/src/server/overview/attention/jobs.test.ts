@@ -21,6 +21,7 @@ test('crashes of an earlier version are no issue once a later version is healthy
     allocsByJob: () => [crashed],
     evalsByJob: () => [],
     latestDeployment: () => undefined,
+    deploymentsByJob: () => [],
   } as unknown as StateReader;
   const kinds = (Version: number, Stable: boolean): string[] =>
     jobIssues(state, { ...job, Version, Stable }).map(({ kind }) => kind);

@@ -257,7 +257,7 @@ async function compressFiles(folder) {
 /** The libraries of others that went in, with their licences: parts.json and THIRD-PARTY.txt. */
 async function writeParts(outdir, inputs) {
   const folders = new Set(
-    inputs.flatMap((path) => /^(?!builtin:).*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
+    inputs.flatMap((path) => /^(?!.*builtin:).*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
   );
   const parts = [];
   const texts = [];

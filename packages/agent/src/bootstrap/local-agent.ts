@@ -42,10 +42,14 @@ export function readLocalAgent(layout: DataDirLayout, environment: Environment):
 }
 
 /**
- * Whether the configuration asks for Vault's legacy authentication. Otherwise VAULT_TOKEN is the operator's own token, and
- * passing it on would let every job use it.
+ * Whether the configuration has a use for a Vault token. Otherwise VAULT_TOKEN is the operator's own, and passing it on
+ * would switch the servers to legacy authentication, with which every job can use it.
  */
-const takesVaultToken = ({ vault }: CompiledConfig): boolean => vault.createFromRole !== '';
+function takesVaultToken({ vault, tls, keyring }: CompiledConfig): boolean {
+  // With a default identity, tasks never get tokens from the servers' one.
+  const isSafe = vault.defaultIdentity.aud.length > 0;
+  return isSafe || vault.createFromRole !== '' || tls.vaultPki !== '' || 'transit' in keyring;
+}
 
 /**
  * Removes Nomad's "Bootstrap mode enabled" warning from a list of configuration warnings. It is about a single server,

@@ -122,6 +122,8 @@ export const JobRevertBody = struct('', {
   JobID: str,
   JobVersion: uint,
   EnforcePriorVersion: ptr(uint),
+  /** Serai extension: overrides soft-mandatory Sentinel policies. */
+  PolicyOverride: opt(bool),
   ConsulToken: str,
   VaultToken: str,
 });

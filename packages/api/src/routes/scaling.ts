@@ -5,7 +5,7 @@ import { ScalingPolicy } from '../objects/job.ts';
 import { JobScaleStatus, ScalingPolicyListStub } from '../objects/scaling.ts';
 import { JobRegisterResponse } from '../rpc/job.ts';
 import { Job_Scale, Job_ScaleStatus, Scaling_GetPolicy, Scaling_ListPolicies } from '../rpc/scaling.ts';
-import { any, bool, int, list, map, ptr, str, struct } from '../schema.ts';
+import { any, bool, int, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import { text } from './query.ts';
 import { body, json, noBody, read, route, type Security, smallBodyBytes, write } from './route.ts';
 
@@ -17,6 +17,8 @@ export const JobScaleBody = struct('', {
   Error: bool,
   Meta: map(any),
   PolicyOverride: bool,
+  /** Unless 0, the job is scaled only if it has this modify index. */
+  JobModifyIndex: opt(uint),
 });
 
 const reading: Security = {

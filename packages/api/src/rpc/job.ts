@@ -80,6 +80,7 @@ export const Job_Revert = method('Job.Revert', writes(anyOf('submit-job', 'rever
     JobID: str,
     JobVersion: uint,
     EnforcePriorVersion: ptr(uint),
+    PolicyOverride: opt(bool),
     ConsulToken: str,
     VaultToken: str,
     ...writeRequest,

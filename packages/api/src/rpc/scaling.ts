@@ -5,7 +5,7 @@ import { ScalingPolicy } from '../objects/job.ts';
 import { JobScaleStatus, ScalingPolicyListStub } from '../objects/scaling.ts';
 import { lists, reads, readsObject, writes } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
-import { any, bool, int, list, map, ptr, str, struct } from '../schema.ts';
+import { any, bool, int, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import { JobRegisterResponse } from './job.ts';
 import { method, queryMeta, queryOptions, writeRequest } from './method.ts';
 
@@ -22,6 +22,8 @@ export const Job_Scale = method('Job.Scale', writes(anyOf('scale-job', 'submit-j
     Error: bool,
     Meta: map(any),
     PolicyOverride: bool,
+    /** Unless 0, the job is scaled only if it has this modify index. */
+    JobModifyIndex: opt(uint),
     ...writeRequest,
   }),
   reply: JobRegisterResponse,

@@ -5,7 +5,9 @@ import { ApiError } from '@serai/api';
 import { useRef } from 'preact/hooks';
 import { showToast } from '../design/index.ts';
 import { type LiveCache, useLiveCache } from '../live/index.ts';
+import { problemStrings } from '../strings/problems.ts';
 import { problemMessage } from './problem.tsx';
+import { fetchCurrentUser } from './session/session.ts';
 
 /**
  * Runs an API write for the web UI, shows the message `done` as a toast and refreshes the displayed data. Rethrows
@@ -18,8 +20,16 @@ export async function change<T>(live: LiveCache, run: () => Promise<T>, done: st
     live.refresh();
     return result;
   } catch (error) {
-    throw new Error(problemMessage(error), { cause: error });
+    throw new Error((await wasSignedOut(error)) ? problemStrings.signedOut : problemMessage(error), {
+      cause: error,
+    });
   }
+}
+
+/** Whether a request was denied for lack of a session, rather than of a permission. */
+async function wasSignedOut(error: unknown): Promise<boolean> {
+  if (!(error instanceof ApiError) || (error.status !== 401 && error.status !== 403)) return false;
+  return (await fetchCurrentUser().catch(() => undefined))?.kind === 'nobody';
 }
 
 /** The functions with which a web UI button or dialog runs an API write, reports its result and refreshes the page. */

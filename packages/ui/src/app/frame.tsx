@@ -69,7 +69,7 @@ export function AppFrame(props: FrameProps): JSX.Element {
       {open === 'search' && <SearchPalette pages={pages} onClose={close} />}
       {open === 'keys' && <ShortcutsDialog pages={pages} onClose={close} />}
       {open === 'settings' && <SettingsDialog onClose={close} onKeys={() => setOpen('keys')} />}
-      <Toasts />
+      <Toasts path={path} />
     </div>
   );
 }

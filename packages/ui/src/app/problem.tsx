@@ -42,6 +42,8 @@ export function describeProblem(error: unknown): Problem {
     case 429:
       return { title: strings.rateLimited, hint: strings.rateLimitedHint, detail };
     default:
+      if (/enforcing (job modify index|version) /i.test(detail))
+        return { title: strings.jobChanged, hint: strings.jobChangedHint, detail: '' };
       if (/no cluster leader/i.test(detail))
         return { title: strings.noLeader, hint: strings.noLeaderHint, detail: '' };
       return { title: strings.failed, hint: '', detail };

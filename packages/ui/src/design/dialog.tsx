@@ -58,6 +58,11 @@ interface ConfirmProps {
   readonly loading?: boolean;
   /** Text that the user must type to confirm an irreversible action. */
   readonly typed?: { readonly text: string; readonly label: string } | undefined;
+  /**
+   * Identifies the state of the object that the dialog acts on, such as its modify index. If it changes while the dialog
+   * is open, the dialog says so and can't be confirmed.
+   */
+  readonly revision?: string | number | undefined;
   /** Performs the action. On failure, the dialog stays open and shows the error. */
   readonly run: () => Promise<unknown>;
   readonly onClose: () => void;
@@ -69,6 +74,10 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
   const [failure, setFailure] = useState('');
   const [typed, setTyped] = useState('');
   const field = useId();
+  const opened = useRef(props.revision);
+  opened.current ??= props.revision;
+  // While the action runs, the change is its own.
+  const isOutdated = !busy && opened.current !== props.revision;
   const ready = props.typed === undefined || typed.trim() === props.typed.text;
   const run = async (): Promise<void> => {
     setBusy(true);
@@ -92,7 +101,7 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
           <Button
             kind={props.danger ? 'danger' : 'main'}
             busy={busy || props.loading === true}
-            disabledReason={ready ? undefined : props.typed?.label}
+            disabledReason={isOutdated ? strings.outdated : ready ? undefined : props.typed?.label}
             onClick={() => void run()}
           >
             {props.action}
@@ -100,6 +109,7 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
         </>
       }
     >
+      {isOutdated && <Notice tone="warn" title={strings.outdated} />}
       {props.children}
       {props.typed && (
         <p class="field">

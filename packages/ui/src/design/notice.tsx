@@ -63,7 +63,7 @@ interface Toast {
 
 const toastEvents = new EventTarget();
 let lastId = 0;
-/** How long a toast is shown, in milliseconds. Errors stay until they are dismissed. */
+/** How long a toast is shown, in milliseconds. Errors stay until they are dismissed or the user leaves the page. */
 const shownMs = 6000;
 
 /** How long after a successful action its effects are expected, in milliseconds. */
@@ -80,14 +80,15 @@ export function showToast(tone: Tone, text: string): void {
   toastEvents.dispatchEvent(new CustomEvent<Toast>('say', { detail: { id: lastId, tone, text } }));
 }
 
-/** Renders the current toasts. The application frame mounts it once. */
-export function Toasts(): JSX.Element {
+/** Renders the current toasts. The application frame mounts it once, and passes the current page's path. */
+export function Toasts({ path }: { readonly path: string }): JSX.Element {
   const [list, setList] = useState<readonly Toast[]>([]);
+  useEffect(() => setList((now) => now.filter(({ tone }) => tone !== 'bad')), [path]);
   useEffect(() => {
     const drop = (id: number): void => setList((now) => now.filter((each) => each.id !== id));
     const add = (event: Event): void => {
       const { detail } = event as CustomEvent<Toast>;
-      setList((now) => [...now.slice(-3), detail]);
+      setList((now) => [...now.filter(({ text }) => text !== detail.text).slice(-3), detail]);
       if (detail.tone !== 'bad') setTimeout(() => drop(detail.id), shownMs);
     };
     toastEvents.addEventListener('say', add);

@@ -7,6 +7,7 @@ import { pluralize } from './count.ts';
 export const designStrings = {
   loading: 'Loading…',
   close: 'Close',
+  outdated: 'This changed after you opened the dialog. Close it and review the current state.',
   cancel: 'Cancel',
   retry: 'Try again',
   copy: 'Copy',

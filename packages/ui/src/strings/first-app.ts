@@ -42,6 +42,8 @@ export const firstAppStrings = {
   deployed: (job: string): string => `Submitted ${job}`,
   exists: (job: string): string => `Job ${job} already exists. Choose another name.`,
   createsSecret: (path: string): string => `The secret is saved in the variable ${path}.`,
+  volumeDenied: (name: string): string =>
+    `A volume path requires mount-readwrite on host volume ${name}, and host-volume-create in the namespace.`,
   createsVolume: (name: string): string => `The host volume ${name} is created, unless it exists.`,
   variableExists: (path: string): string =>
     `Variable ${path} already exists with other values. Choose another job name, or edit or delete the variable.`,

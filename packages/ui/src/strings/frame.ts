@@ -79,7 +79,7 @@ export const signInStrings = {
   or: 'or',
   with: (provider: string): string => `Sign in with ${provider}`,
   invalidSecret: 'This secret ID is invalid, or the token has expired.',
-  expired: 'Your token has expired. Sign in again to continue.',
+  expired: 'Your session has ended. Sign in again to continue.',
   inNewTab: 'To keep unsaved changes with single sign-on, sign in from a new tab and return here.',
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
   providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,

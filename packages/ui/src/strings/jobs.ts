@@ -113,6 +113,14 @@ export const jobOverviewStrings = {
     readOnly: 'read-only',
     readWrite: 'read-write',
   },
+  actions: {
+    title: 'Actions',
+    name: 'Action',
+    task: 'Task',
+    command: 'Command',
+    runIn: 'Run in allocation',
+    notRunning: 'The task is not running.',
+  },
   recentAllocations: 'Recent allocations',
   all: 'Show all',
   history: 'Recent changes',
@@ -120,6 +128,7 @@ export const jobOverviewStrings = {
   scale: 'Scale',
   scaleTitle: (group: string, job: string): string => `Scale “${group}” of ${job}`,
   scaleCount: 'New count',
+  scaleInvalid: 'Enter a whole number, 0 or more.',
   scaleFrom: (count: number): string => `The current count is ${count}.`,
   scaleMore: (more: number, capacity: number): string =>
     capacity >= more

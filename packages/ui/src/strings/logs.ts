@@ -57,6 +57,9 @@ export const terminalStrings = {
   connectionLost: 'The connection was lost.',
   connectionLostHint:
     'If this happens after a minute without typing, a proxy between you and the agent is closing idle connections. Configure it to allow WebSockets and a longer idle timeout.',
+  interrupted: (reason: string): string => `The connection was lost: ${reason}`,
+  mayHaveRun: 'The command may have run, and may still be running.',
+  runAction: (name: string): string => `Run ${name}`,
   openFailed: 'Failed to open the terminal',
   noShell: 'This image may have no shell. Enter the path of a binary in the image as the command.',
   notRunning: 'No task is running.',

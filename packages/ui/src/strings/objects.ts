@@ -115,6 +115,13 @@ export const actionStrings = {
   purgeConfirmation: (id: string): string => `Type “${id}” to confirm: this can’t be undone`,
   purgeJob: 'Stop and purge',
   stopped: (name: string): string => `Stopping ${name}`,
+  stopLaunches: 'It will launch no more jobs.',
+  launchesContinue: (count: number): string =>
+    `${pluralize(count, 'launch is', 'launches are')} still active and will not be stopped:`,
+  softPoliciesFailed: (names: readonly string[]): string =>
+    `The job fails ${pluralize(names.length, 'soft-mandatory Sentinel policy', 'soft-mandatory Sentinel policies')}: ${names.join(', ')}. To see why, plan it in the editor.`,
+  override: 'Override soft-mandatory policies',
+  startTitle: (name: string): string => `Start ${name}?`,
   start: 'Start',
   started: (name: string): string => `Starting ${name}`,
   startFailed: 'All stored versions are stopped. Run the job file again.',

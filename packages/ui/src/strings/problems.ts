@@ -15,5 +15,8 @@ export const problemStrings = {
   rateLimitedHint: 'Wait a moment and try again.',
   noLeader: 'The region has no leader',
   noLeaderHint: 'Servers are electing one, or most of them are down. Tasks keep running.',
+  jobChanged: 'Someone else changed this job',
+  jobChangedHint: 'Nothing was done. Review its current version, then try again.',
+  signedOut: 'The request was denied because you were not signed in. Sign in and try again.',
   failed: 'The request failed',
 } as const;

@@ -14,8 +14,8 @@ export const recordStrings = {
   deleted: (noun: string, name: string): string => `Deleted ${noun} ${name}`,
   exists: (noun: string, name: string): string =>
     `The ${noun} ${name} already exists. Open it to edit it, or choose another name.`,
-  conflict: (noun: string): string =>
-    `Someone else changed or deleted this ${noun}. Discard your changes and edit it again.`,
+  conflict: (noun: string, name: string): string =>
+    `Someone else changed or deleted the ${noun} ${name}. Discard your changes and edit it again.`,
   needsName: 'Enter a name.',
   invalid: (field: string, why: string): string => `${field}: ${why}`,
   commaHint: 'Separate names with commas.',

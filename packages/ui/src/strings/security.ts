@@ -84,6 +84,8 @@ export const accessStrings = {
   deleteToken: (name: string): string => `Delete ${name}?`,
   deleteTokenHint: 'Requests with this token will be denied immediately.',
   deleteRole: (name: string): string => `Delete role ${name}?`,
+  roleConflict: (name: string): string =>
+    `Someone else changed role ${name}. Close this dialog and edit it again.`,
   deleteRoleHint: 'Tokens with this role lose its permissions.',
   deletePolicy: (name: string): string => `Delete policy ${name}?`,
   deletePolicyHint: 'Tokens and roles with this policy lose its permissions.',
@@ -115,7 +117,8 @@ export const policyStrings = {
   noName: 'A policy needs a name.',
   exists: (name: string): string =>
     `A policy named ${name} already exists. Open it to edit it, or choose another name.`,
-  conflict: 'Someone else changed this policy. Discard your changes and edit it again.',
+  conflict: (name: string): string =>
+    `Someone else changed or deleted policy ${name}. Discard your changes and edit it again.`,
   testToken: 'Create a 10-minute test token',
   line: (line: number): string => `line ${line}`,
 } as const;
@@ -263,6 +266,7 @@ export const variableStrings = {
   deleteTitle: (path: string): string => `Delete ${path}?`,
   deleteHint: 'Tasks that read it will no longer start.',
   deleted: (path: string): string => `Deleted ${path}`,
+  deleteConflict: 'Someone else changed this variable, so it was not deleted. Show its values again first.',
   conflict: 'Someone else changed this variable. Discard your changes and edit it again.',
   readBy: 'Readable by',
   readers: {

@@ -23,7 +23,7 @@ export const usageStrings = {
     `Usage from ${pluralize(count, 'node')} is missing. A node reports it only while it is reachable and runs Serai 0.3 or later.`,
   sizes: 'Task sizes',
   sizesHint:
-    'The most that one instance used in the last day. Suggestions add 30 % to memory and 20 % to CPU.',
+    'The most that one instance used in the last day. Suggestions add 30 % to memory and 20 % to CPU, rounded up to a multiple of 16 MiB and 25 MHz.',
   task: 'Task',
   peakMemory: 'Peak memory',
   busiestHour: 'CPU, busiest hour',

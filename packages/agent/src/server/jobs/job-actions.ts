@@ -82,8 +82,9 @@ async function revert(
   const stamp = stampFor(context);
   const wanted = revertTarget(context.store.snapshot(), args);
   // An old version may mount volumes that the caller could not submit.
-  requireJobPermissions(guard, { job: wanted, override: false });
-  const submitter = submitterOf(guard);
+  const override = args.PolicyOverride === true;
+  requireJobPermissions(guard, { job: wanted, override });
+  const submitter = submitterOf(guard, override);
   const vaultLookups = await lookUpVaultTokens(context.vaults, wanted, args.VaultToken);
   const { index, result } = await context.writes.write('revert job', (tx) => {
     const at = stamp();

@@ -38,6 +38,17 @@ async function status(cluster: TestCluster, jobId = 'web'): Promise<JobScaleStat
   return must((await cluster.call(Job_ScaleStatus, { JobID: jobId })).JobScaleStatus, 'status');
 }
 
+test('scaling with an outdated JobModifyIndex is rejected', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNodes(2);
+  await cluster.run(job());
+  const { JobModifyIndex } = cluster.job('web');
+  await scale(cluster, { Count: 3, JobModifyIndex });
+  await cluster.settle();
+  await assert.rejects(scale(cluster, { Count: 1, JobModifyIndex }), /Enforcing job modify index/);
+  assert.equal(cluster.job('web').TaskGroups?.[0]?.Count, 3);
+});
+
 test('scaling makes a new version with that count, and an event', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNodes(2);

@@ -143,6 +143,7 @@ function scaleGroup(
       job: { ...scaled, SubmitTime: stamp.nowNs },
       submission: tx.jobSubmission(namespace, job.ID, job.Version) ?? null,
       evals,
+      ...(args.JobModifyIndex ? { enforceIndex: args.JobModifyIndex } : {}),
       trackedVersions: options.trackedVersions,
     });
   }

@@ -5,7 +5,8 @@ import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
-import { signInStrings as strings } from '../../strings/frame.ts';
+import { frameStrings, signInStrings as strings } from '../../strings/frame.ts';
+import { useTitle } from '../context.ts';
 import { EnvironmentLabel } from '../environment-label.tsx';
 import { problemMessage } from '../problem.tsx';
 import { type CurrentUser, client, signIn, startOidcSignIn } from './session.ts';
@@ -98,6 +99,7 @@ function Providers(): JSX.Element | null {
 
 /** Full-page sign-in form, shown when anonymous users can't read anything. */
 export function SignInPage(props: SignInProps): JSX.Element {
+  useTitle(frameStrings.signIn);
   return (
     <main class="sign-in-page">
       <div class="card">

@@ -14,9 +14,15 @@ interface DeploymentProps {
   readonly onClose: () => void;
 }
 
+/** Follows the deployment that a dialog was opened for, and ignores one that replaces it. */
+function useOpenedDeployment(latest: Deployment): Deployment {
+  const opened = usePinned(latest);
+  return opened.ID === latest.ID ? latest : opened;
+}
+
 /** Confirmation dialog that promotes all canaries of a deployment. */
 export function PromoteDeployment({ deployment: latest, onClose }: DeploymentProps): JSX.Element {
-  const deployment = usePinned(latest);
+  const deployment = useOpenedDeployment(latest);
   const { change } = useClusterActions();
   const groups = Object.values(deployment.TaskGroups ?? {}).filter(
     ({ DesiredCanaries }) => DesiredCanaries > 0,
@@ -31,6 +37,7 @@ export function PromoteDeployment({ deployment: latest, onClose }: DeploymentPro
     <ConfirmDialog
       title={strings.promoteTitle(inNamespace(deployment.JobID, deployment.Namespace), deployment.JobVersion)}
       action={strings.promote}
+      revision={latest.ID}
       run={() =>
         change(
           () =>
@@ -51,13 +58,14 @@ export function PromoteDeployment({ deployment: latest, onClose }: DeploymentPro
 
 /** Confirmation dialog that marks a deployment as failed. */
 export function FailDeployment({ deployment: latest, onClose }: DeploymentProps): JSX.Element {
-  const deployment = usePinned(latest);
+  const deployment = useOpenedDeployment(latest);
   const { change } = useClusterActions();
   const revertsItself = Object.values(deployment.TaskGroups ?? {}).some(({ AutoRevert }) => AutoRevert);
   return (
     <ConfirmDialog
       title={strings.failTitle(inNamespace(deployment.JobID, deployment.Namespace), deployment.JobVersion)}
       action={strings.fail}
+      revision={latest.ID}
       danger
       run={() =>
         change(

@@ -3,7 +3,7 @@
 
 import { type Impact, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { ProblemNotice } from '../../app/index.ts';
+import { linkTo, ProblemNotice } from '../../app/index.ts';
 import { Loading, Notice } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
@@ -18,6 +18,34 @@ export function StopImpact({ job }: { readonly job: JobTarget }): JSX.Element {
   );
   if (error !== undefined) return <ProblemNotice error={error} />;
   return value ? <Hits impact={value} /> : <Loading lines={2} />;
+}
+
+/** Maximum number of active launches that are listed. */
+const maxNamed = 8;
+
+/** Lists the launches of a periodic or parameterized job that keep running when it is stopped. */
+export function ActiveLaunches({ job }: { readonly job: JobTarget }): JSX.Element {
+  const filter = `ParentID == ${JSON.stringify(job.ID)} and Status != "dead"`;
+  const { value, error, first } = useLive(routes.jobs.list, {
+    options: { namespace: job.Namespace, filter },
+  });
+  if (error !== undefined) return <ProblemNotice error={error} />;
+  if (first) return <Loading lines={2} />;
+  const launches = value ?? [];
+  return (
+    <>
+      <p>{strings.stopLaunches}</p>
+      {launches.length > 0 && (
+        <Notice tone="warn" title={strings.launchesContinue(launches.length)}>
+          {launches.slice(0, maxNamed).map((launch) => (
+            <p key={launch.ID}>
+              <a href={linkTo.job(launch)}>{launch.ID}</a>
+            </p>
+          ))}
+        </Notice>
+      )}
+    </>
+  );
 }
 
 function Hits({ impact }: { readonly impact: Impact }): JSX.Element {

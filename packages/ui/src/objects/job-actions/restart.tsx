@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
 // Rolling restart of a job.
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { useClusterActions } from '../../app/index.ts';
+import { ProblemNotice, useClusterActions } from '../../app/index.ts';
 import { ConfirmDialog } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
 import { restartAllocation } from './restart-allocation.ts';
-import { type JobTarget, jobRouteInput } from './target.ts';
+import { jobRouteInput } from './target.ts';
 
 /** Confirmation dialog that restarts a job's allocations in place, one at a time. */
 export function RestartJob({
   job,
   onClose,
 }: {
-  readonly job: JobTarget;
+  readonly job: Job;
   readonly onClose: () => void;
 }): JSX.Element {
   const { change } = useClusterActions();
@@ -47,11 +47,15 @@ export function RestartJob({
     <ConfirmDialog
       title={strings.restartTitle(inNamespace(job.ID, job.Namespace))}
       action={strings.restart}
-      loading={allocs.first}
+      loading={allocs.first || allocs.error !== undefined}
+      revision={job.JobModifyIndex}
       run={() => change(run, strings.restarted(job.ID))}
       onClose={onClose}
     >
-      <p>{running.length === 0 ? strings.noneRunning : strings.restartImpact(running.length)}</p>
+      {allocs.error !== undefined && <ProblemNotice error={allocs.error} retry={allocs.retry} />}
+      {allocs.value !== undefined && (
+        <p>{running.length === 0 ? strings.noneRunning : strings.restartImpact(running.length)}</p>
+      )}
       {running.length > 1 && <p class="muted">{strings.keepOpen}</p>}
       {step && <p role="status">{strings.restartProgress(step.done, step.all)}</p>}
     </ConfirmDialog>

@@ -9,6 +9,7 @@ import { useLive, usePinned } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
 import { JobDiffView } from '../job-diff.tsx';
+import { usePolicyOverride } from './policy-override.tsx';
 import { type JobTarget, jobRouteInput } from './target.ts';
 
 interface RevertProps {
@@ -21,6 +22,7 @@ interface RevertProps {
 /** Confirmation dialog that shows the diff to an earlier job version and rolls back to it. */
 export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   const { change } = useClusterActions();
+  const override = usePolicyOverride(job.Namespace);
   const known = useLive(routes.jobs.versions, jobRouteInput(job));
   // If the job changes while the dialog is open, EnforcePriorVersion makes the rollback fail.
   const versions = usePinned(known.value)?.Versions ?? [];
@@ -55,23 +57,26 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
             JobID: job.ID,
             JobVersion: to,
             EnforcePriorVersion: newest?.Version ?? null,
+            PolicyOverride: override.isChecked,
             ConsulToken: '',
             VaultToken: '',
           },
         }),
       strings.reverted(job.ID, to),
-    );
+    ).catch(override.offer);
   return (
     <ConfirmDialog
       title={target ? strings.revertTitle(inNamespace(job.ID, job.Namespace), to) : strings.revert}
       action={target ? strings.revertTo(to) : strings.revert}
       loading={!target}
+      revision={known.value?.Versions?.[0]?.Version}
       run={revert}
       onClose={onClose}
     >
       {newest && <p>{strings.revertHint(newest.Version + 1)}</p>}
       {error !== undefined && <ProblemNotice error={error} />}
       {diff ? <JobDiffView diff={diff} /> : error === undefined && diffs.first && <Loading />}
+      {override.checkbox}
     </ConfirmDialog>
   );
 }

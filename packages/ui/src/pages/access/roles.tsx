@@ -119,7 +119,9 @@ function EditRole(props: {
   const [name, setName] = useState(role.Name);
   const [description, setDescription] = useState(role.Description);
   const [chosen, setChosen] = useState<readonly string[]>((role.Policies ?? []).map(({ Name }) => Name));
-  const policies = useLive(routes.aclPolicies.list, {}).value ?? [];
+  const stored = useLive(routes.aclPolicies.list, {}).value ?? [];
+  // A role can still name a policy that was deleted.
+  const policies = [...new Set([...stored, ...(role.Policies ?? [])].map(({ Name }) => Name))];
   const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const body = {
@@ -128,10 +130,13 @@ function EditRole(props: {
       Description: description,
       Policies: chosen.map((each) => ({ Name: each })),
     };
-    const save = (): Promise<unknown> =>
-      role.ID === ''
-        ? client().value(routes.aclRoles.create, { body })
-        : client().value(routes.aclRoles.put, { params: { id: role.ID }, body });
+    const save = async (): Promise<unknown> => {
+      if (role.ID === '') return await client().value(routes.aclRoles.create, { body });
+      const params = { id: role.ID };
+      const current = await client().value(routes.aclRoles.get, { params });
+      if (current.ModifyIndex !== role.ModifyIndex) throw new Error(strings.roleConflict(role.Name));
+      return await client().value(routes.aclRoles.put, { params, body });
+    };
     await change(save, strings.saved(name));
     onDone();
   };
@@ -146,7 +151,7 @@ function EditRole(props: {
       <Field label={strings.description} value={description} onChange={setDescription} />
       <fieldset class="choices">
         <legend>{strings.policies}</legend>
-        {policies.map(({ Name }) => (
+        {policies.map((Name) => (
           <Checkbox
             key={Name}
             label={Name}

@@ -14,7 +14,14 @@ import { AllocationFrame } from './frame.tsx';
 export function Page({ params, query }: PageProps): JSX.Element {
   return (
     <AllocationFrame id={params['id'] ?? ''} view="terminal">
-      {(alloc) => <InTask key={alloc.ID} alloc={alloc} task={query.get('task') ?? ''} />}
+      {(alloc) => (
+        <InTask
+          key={alloc.ID}
+          alloc={alloc}
+          task={query.get('task') ?? ''}
+          opensShell={!query.has('actions')}
+        />
+      )}
     </AllocationFrame>
   );
 }
@@ -24,9 +31,48 @@ interface Run {
   readonly number: number;
   readonly task: string;
   readonly command: string;
+  readonly action?: string;
 }
 
-function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: string }): JSX.Element {
+/** One button for each `action` of a task. A link never runs one. */
+function TaskActions(props: {
+  readonly alloc: Allocation;
+  readonly task: string;
+  readonly onRun: (action: string) => void;
+}): JSX.Element {
+  const group = props.alloc.Job?.TaskGroups?.find(({ Name }) => Name === props.alloc.TaskGroup);
+  const actions = group?.Tasks?.find(({ Name }) => Name === props.task)?.Actions ?? [];
+  return (
+    <>
+      {actions.map(({ Name, Command, Args }) => (
+        <p key={Name}>
+          <Button small icon="play" onClick={() => props.onRun(Name)}>
+            {strings.runAction(Name)}
+          </Button>{' '}
+          <code class="long">{[Command, ...(Args ?? [])].join(' ')}</code>
+        </p>
+      ))}
+    </>
+  );
+}
+
+function cliCommand(alloc: Allocation, { task, command, action }: Omit<Run, 'number'>): string {
+  const target = `-namespace ${alloc.Namespace} -task ${task}`;
+  const id = alloc.ID.slice(0, 8);
+  return action === undefined
+    ? `serai alloc exec ${target} ${id} ${command.trim() || 'sh'}`
+    : `serai action ${target} -job ${alloc.JobID} -alloc ${id} ${action}`;
+}
+
+function InTask({
+  alloc,
+  task,
+  opensShell,
+}: {
+  readonly alloc: Allocation;
+  readonly task: string;
+  readonly opensShell: boolean;
+}): JSX.Element {
   const states = Object.entries(alloc.TaskStates ?? {});
   const running = states.flatMap(([name, { State }]) => (State === 'running' ? [name] : []));
   const [first] = useState(running[0] ?? states[0]?.[0] ?? '');
@@ -34,7 +80,7 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
   const isRunning = running.includes(chosen);
   const [typed, setTyped] = useState('');
   const [run, setRun] = useState<Run | undefined>(
-    isRunning ? { number: 0, task: chosen, command: '' } : undefined,
+    isRunning && opensShell ? { number: 0, task: chosen, command: '' } : undefined,
   );
   const permission = `alloc-exec on namespace ${JSON.stringify(alloc.Namespace)}`;
   const denied = usePermissions([permission]).deniedReason(permission);
@@ -63,6 +109,13 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
           {strings.open}
         </Button>
       </form>
+      {isRunning && (
+        <TaskActions
+          alloc={alloc}
+          task={chosen}
+          onRun={(action) => setRun({ number: (run?.number ?? 0) + 1, task: chosen, command: '', action })}
+        />
+      )}
       {!isRunning && <Notice tone="off" title={strings.taskNotRunning(chosen)} />}
       {run && run.task !== chosen && <Notice tone="warn" title={strings.otherTask(run.task, chosen)} />}
       {run && (
@@ -72,11 +125,17 @@ function InTask({ alloc, task }: { readonly alloc: Allocation; readonly task: st
           namespace={alloc.Namespace}
           task={run.task}
           command={run.command}
+          action={run.action === undefined ? undefined : { job: alloc.JobID, name: run.action }}
         />
       )}
       <p class="muted">
         {strings.cliEquivalent}:{' '}
-        <code>{`serai alloc exec -namespace ${alloc.Namespace} -task ${chosen} ${alloc.ID.slice(0, 8)} sh`}</code>{' '}
+        <code>
+          {cliCommand(
+            alloc,
+            run?.action !== undefined && typed === '' ? run : { task: chosen, command: typed },
+          )}
+        </code>{' '}
         · {strings.leave}
       </p>
     </>

@@ -147,6 +147,7 @@ function DeleteKey({ pair: { Key: key, ModifyIndex } }: { readonly pair: KvPair 
           danger
           title={strings.deleteTitle(key)}
           action={strings.delete}
+          revision={ModifyIndex}
           run={() => change(remove, strings.deleted(key))}
           onClose={() => setOpen(false)}
         >

@@ -59,7 +59,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
         const current = await findExisting(client().value(routes.sentinel.get, { params }));
         if ((current?.ModifyIndex ?? 0) !== policy.ModifyIndex)
           throw new Error(
-            isNew ? recordStrings.exists(strings.noun, name) : recordStrings.conflict(strings.noun),
+            isNew ? recordStrings.exists(strings.noun, name) : recordStrings.conflict(strings.noun, name),
           );
         await client().value(routes.sentinel.put, { params, body: { ...policy, Name: name } });
         draft.discard();
@@ -75,7 +75,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
         actions={
           <>
             <DiscardDraft draft={draft} />
-            {!isNew && <DeletePolicy name={name} />}
+            {!isNew && <DeletePolicy policy={stored} />}
             <GuardedButton
               permission={permission}
               kind="main"
@@ -127,7 +127,8 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
   );
 }
 
-function DeletePolicy({ name }: { readonly name: string }): JSX.Element {
+function DeletePolicy({ policy }: { readonly policy: SentinelPolicy }): JSX.Element {
+  const name = policy.Name;
   const [open, setOpen] = useState(false);
   const { change } = useClusterActions();
   const remove = async (): Promise<void> => {
@@ -144,6 +145,7 @@ function DeletePolicy({ name }: { readonly name: string }): JSX.Element {
           danger
           title={`${recordStrings.delete(strings.noun, name)}?`}
           action={recordStrings.deleteAction}
+          revision={policy.ModifyIndex}
           run={() => change(remove, recordStrings.deleted(strings.noun, name))}
           onClose={() => setOpen(false)}
         >

@@ -187,6 +187,12 @@ function Intentions({ namespace }: { readonly namespace: string }): JSX.Element 
           danger
           title={strings.deleteTitle(sourceOf(doomed), destinationOf(doomed))}
           action={strings.delete}
+          revision={result.value
+            ?.filter(
+              (row) => sourceOf(row) === sourceOf(doomed) && destinationOf(row) === destinationOf(doomed),
+            )
+            .map(({ Action }) => Action)
+            .join()}
           run={() => remove(doomed)}
           onClose={() => setDoomed(undefined)}
         >

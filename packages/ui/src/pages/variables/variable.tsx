@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The variable page.
 
-import { routes, type VariableResponse } from '@serai/api';
+import { ApiError, routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
@@ -112,7 +112,9 @@ function Variable({ id }: { readonly id: VariableId }): JSX.Element {
       ) : (
         <EmptyState title={strings.hidden} />
       )}
-      {mode === 'delete' && <Delete id={id} onClose={() => setMode('look')} />}
+      {mode === 'delete' && (
+        <Delete id={id} shownIndex={shown?.ModifyIndex} onClose={() => setMode('look')} />
+      )}
     </>
   );
 }
@@ -143,12 +145,29 @@ function Items({ items }: { readonly items: Readonly<Record<string, string>> }):
   );
 }
 
-function Delete({ id, onClose }: { readonly id: VariableId; readonly onClose: () => void }): JSX.Element {
+function Delete({
+  id,
+  shownIndex,
+  onClose,
+}: {
+  readonly id: VariableId;
+  /** The modify index of the values on the page, if they are shown. A variable that has changed since is not deleted. */
+  readonly shownIndex: number | undefined;
+  readonly onClose: () => void;
+}): JSX.Element {
   const { path, namespace } = id;
   const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const remove = (): Promise<unknown> =>
-      client().value(routes.variables.delete, { params: { path }, options: { namespace } });
+      client()
+        .value(routes.variables.delete, {
+          params: { path },
+          query: shownIndex === undefined ? {} : { cas: shownIndex },
+          options: { namespace },
+        })
+        .catch((cause: unknown) => {
+          throw cause instanceof ApiError && cause.status === 409 ? new Error(strings.deleteConflict) : cause;
+        });
     await change(remove, strings.deleted(path));
     navigate(to('variables'));
   };

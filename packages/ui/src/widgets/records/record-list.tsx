@@ -12,6 +12,8 @@ import type { RecordKind } from './record-kind.ts';
 
 type Stored = { readonly ModifyIndex: number };
 
+const modifyIndexOf = (row: unknown): number | undefined => (row as Partial<Stored>).ModifyIndex;
+
 interface ListProps<T extends Stored, Row> {
   readonly title: string;
   readonly kind: RecordKind<T>;
@@ -92,6 +94,7 @@ export function RecordList<T extends Stored, Row>({
           danger
           title={`${strings.delete(noun, doomed)}?`}
           action={strings.deleteAction}
+          revision={JSON.stringify(result.value?.filter((row) => idOf(row) === doomed).map(modifyIndexOf))}
           run={() => change(() => kind.remove(doomed), strings.deleted(noun, doomed))}
           onClose={() => setDoomed(undefined)}
         >
@@ -132,7 +135,7 @@ function EditRecord<T extends Stored>({
         // The API replaces whatever has the name, so check that it is what the edit began with.
         const stored = id === '' ? undefined : await findExisting(kind.read(id));
         if ((stored?.ModifyIndex ?? 0) !== form.base.ModifyIndex)
-          throw new Error(isNew ? strings.exists(noun, id) : strings.conflict(noun));
+          throw new Error(isNew ? strings.exists(noun, id) : strings.conflict(noun, id));
         await kind.save(next);
       },
       strings.saved(noun, id),

@@ -23,6 +23,8 @@ interface TerminalProps {
   readonly task: string;
   /** '' starts a shell. */
   readonly command: string;
+  /** An `action` of the task, which runs instead of the command. */
+  readonly action?: { readonly job: string; readonly name: string } | undefined;
 }
 
 interface End extends ExecResult {
@@ -32,23 +34,32 @@ interface End extends ExecResult {
 
 /** An interactive terminal in a running task. Connects on mount and explains connection failures. */
 export function Terminal(props: TerminalProps): JSX.Element {
-  const { allocation, namespace, task, command } = props;
+  const { allocation, namespace, task, command, action } = props;
   const container = useRef<HTMLDivElement>(null);
   const [attempt, setAttempt] = useState(0);
   const [end, setEnd] = useState<End | undefined>(undefined);
   useEffect(() => {
     if (!container.current) return;
     setEnd(undefined);
-    const query = { namespace, task, tty: 'true', command: JSON.stringify(splitCommand(command)) };
-    const address = apiSocketUrl(routes.client.allocExec.path.replace(':id', allocation), query);
+    const query = { namespace, task, tty: 'true' };
+    const address = action
+      ? apiSocketUrl(routes.jobs.action.path.replace(':id', encodeURIComponent(action.job)), {
+          ...query,
+          allocID: allocation,
+          action: action.name,
+        })
+      : apiSocketUrl(routes.client.allocExec.path.replace(':id', allocation), {
+          ...query,
+          command: JSON.stringify(splitCommand(command)),
+        });
     return connect(container.current, address, setEnd);
-  }, [allocation, namespace, task, command, attempt]);
+  }, [allocation, namespace, task, command, action?.job, action?.name, attempt]);
   return (
     <>
       {end && (
         <Ended
           end={end}
-          label={command === '' ? strings.reopen : strings.runAgain}
+          label={command === '' && !action ? strings.reopen : strings.runAgain}
           retry={() => setAttempt((count) => count + 1)}
         />
       )}
@@ -117,18 +128,27 @@ function Ended({
   const { exitCode, reason, began } = end;
   const isCut = reason === '' && exitCode === undefined;
   const isMissing = !began && /not found|no such file|executable/i.test(reason);
+  // A command without output may have started, too. Only these reasons show that it did not.
+  const isRefused =
+    isMissing || (!began && /denied|disabled|not running|not started|not allowed|unknown/i.test(reason));
   const how = isCut ? strings.connectionLost : strings.exited(exitCode ?? 0);
+  const failure = isRefused ? `${strings.openFailed}: ${reason}` : strings.interrupted(reason);
+  const hint = isCut
+    ? `${strings.mayHaveRun} ${strings.connectionLostHint}`
+    : reason !== '' && !isRefused
+      ? strings.mayHaveRun
+      : undefined;
   return (
     <Notice
       tone={reason !== '' ? 'bad' : isCut ? 'warn' : 'off'}
-      title={reason === '' ? how : `${strings.openFailed}: ${reason}`}
+      title={reason === '' ? how : failure}
       actions={
         <Button small onClick={retry}>
           {label}
         </Button>
       }
     >
-      {isMissing ? strings.noShell : isCut ? strings.connectionLostHint : undefined}
+      {isMissing ? strings.noShell : hint}
     </Notice>
   );
 }

@@ -150,22 +150,39 @@ export const jobChecks: readonly UiCheck[] = [
     beside: true,
     run: async (stage) => {
       const update = 'update {\n canary = 1\n min_healthy_time = "100ms"\n}';
+      const action = 'action "sum" {\n command = "/bin/sh"\n args = ["-c", "echo total $((40 + 2))"]\n}';
       const text = (seconds: number): string =>
-        `job "canary" {\n group "a" {\n ${update}\n task "t" {\n driver = "raw_exec"\n config {\n command = "/bin/sleep"\n args = ["${seconds}"]\n }\n }\n }\n}`;
+        `job "canary" {\n group "a" {\n ${update}\n task "t" {\n ${action}\n driver = "raw_exec"\n config {\n command = "/bin/sleep"\n args = ["${seconds}"]\n }\n }\n }\n}`;
       await submit(stage.agent, text(600), stage.admin);
       await using opened = await open(stage, 'jobs/canary@default');
       const { page } = opened;
       await page.getByText('healthy', { exact: true }).waitFor();
       await submit(stage.agent, text(601), stage.admin);
       await page.getByText(/1 of 1 canary placed/).waitFor();
-      await eventually('a healthy canary', waitTimeoutMs, async () => {
-        await press(page, 'Promote');
-        const isReady = await page.getByText(/1 canary is healthy/).isVisible();
-        if (!isReady) await confirm(page, 'Cancel');
-        return isReady || undefined;
-      });
+      await press(page, 'Promote');
+      await page.getByText(/1 canary is healthy/).waitFor();
+      // The open dialog must not move on to a version that is submitted meanwhile.
+      await submit(stage.agent, text(602), stage.admin);
+      await page.getByText('Version 2 is being deployed').waitFor();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByText(/Promote version 1 of/).waitFor();
+      await dialog.locator('.notice').getByText('This changed after you opened the dialog').waitFor();
+      assert.ok(await dialog.getByRole('button', { name: 'Promote' }).isDisabled());
+      await confirm(page, 'Cancel');
+      await press(page, 'Promote');
+      await dialog.getByText(/Promote version 2 of/).waitFor();
+      await page.getByText(/1 canary is healthy/).waitFor();
       await confirm(page, 'Promote');
       await page.getByText('Canaries promoted').waitFor();
+      const targets = page.getByRole('table', { name: 'Actions' }).getByRole('link');
+      await eventually(
+        'only the promoted allocation',
+        waitTimeoutMs,
+        async () => (await targets.count()) === 1 || undefined,
+      );
+      await targets.click();
+      await press(page, 'Run sum');
+      await page.getByText('total 42').first().waitFor();
     },
   },
   {

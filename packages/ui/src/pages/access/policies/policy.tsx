@@ -57,8 +57,8 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
       const body = { ...edited, Name: name.trim() };
       const params = { name: body.Name };
       const stored = await findExisting(client().value(routes.aclPolicies.get, { params }));
-      if (stored && stored.ModifyIndex !== edited.ModifyIndex)
-        throw new Error(isNew ? strings.exists(body.Name) : strings.conflict);
+      if ((stored?.ModifyIndex ?? 0) !== edited.ModifyIndex)
+        throw new Error(isNew ? strings.exists(body.Name) : strings.conflict(body.Name));
       await client().value(routes.aclPolicies.put, { params, body });
       draft.discard();
       if (isNew) navigate(to(`access-control/policies/${encodeURIComponent(body.Name)}`), { replace: true });
@@ -71,7 +71,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
         actions={
           <>
             <DiscardDraft draft={draft} />
-            {!isNew && <PolicyActions name={policy.Name} disabledReason={disabledReason} />}
+            {!isNew && <PolicyActions policy={policy} disabledReason={disabledReason} />}
             <Button kind="main" disabledReason={disabledReason ?? problem} onClick={() => void save()}>
               {accessStrings.save}
             </Button>
@@ -109,10 +109,10 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
 }
 
 function PolicyActions({
-  name,
+  policy: { Name: name, ModifyIndex },
   disabledReason,
 }: {
-  readonly name: string;
+  readonly policy: ACLPolicy;
   readonly disabledReason: string | undefined;
 }): JSX.Element {
   const [open, setOpen] = useState(false);
@@ -150,6 +150,7 @@ function PolicyActions({
           title={accessStrings.deletePolicy(name)}
           action={accessStrings.delete}
           danger
+          revision={ModifyIndex}
           onClose={() => setOpen(false)}
           run={async () => {
             await change(

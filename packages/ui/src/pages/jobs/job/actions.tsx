@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, linkTo, to, useClusterActions, usePermissions } from '../../../app/index.ts';
 import { Button, LinkButton } from '../../../design/index.ts';
-import { RestartJob, RevertJob, rescheduleJob, StopJob, startJob } from '../../../objects/index.ts';
+import { RestartJob, RevertJob, rescheduleJob, StartJobButton, StopJob } from '../../../objects/index.ts';
 import { jobStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
 import { jobRouteInput } from './view.ts';
@@ -66,14 +66,7 @@ export function JobActions({
         {strings.edit}
       </LinkButton>
       {job.Stop ? (
-        <Button
-          kind="main"
-          icon="play"
-          disabledReason={submit}
-          onClick={() => void act(() => startJob(job), actionStrings.started(job.ID))}
-        >
-          {actionStrings.start}
-        </Button>
+        <StartJobButton job={job} disabledReason={submit} />
       ) : (
         <Button kind="danger" icon="stop" disabledReason={submit} onClick={() => setOpen('stop')}>
           {actionStrings.stop}

@@ -14,6 +14,7 @@ import { DeploymentPanel } from './deployment-panel.tsx';
 import { JobDetails } from './details.tsx';
 import { Groups } from './groups.tsx';
 import { PlacementFailures } from './placement-failures.tsx';
+import { TaskActions } from './task-actions.tsx';
 import { Timeline } from './timeline.tsx';
 import type { JobTabProps } from './view.ts';
 
@@ -29,6 +30,7 @@ export function Overview({ job, overview }: JobTabProps): JSX.Element {
       {overview && overview.Waiting > 0 && <PlacementFailures job={job} />}
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />
+      <TaskActions job={job} />
       {hasLaunches ? (
         <LatestLaunch job={job} />
       ) : (

@@ -6,7 +6,8 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useClusterActions } from '../../../app/index.ts';
 import { ConfirmDialog, Field } from '../../../design/index.ts';
-import { useLive } from '../../../live/index.ts';
+import { useLive, usePinned } from '../../../live/index.ts';
+import { usePolicyOverride } from '../../../objects/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { jobRouteInput } from './view.ts';
@@ -21,31 +22,35 @@ interface ScaleProps {
 }
 
 /** Dialog that changes a task group's count, and shows whether there is capacity or how many allocations stop. */
-export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
+export function ScaleGroup({ job: latest, group, onClose }: ScaleProps): JSX.Element {
+  const job = usePinned(latest);
+  const override = usePolicyOverride(job.Namespace);
   const [text, setText] = useState(String(group.Count));
   const [reason, setReason] = useState('');
   const { change } = useClusterActions();
   const count = /^\d{1,6}$/.test(text) ? Number(text) : undefined;
   const more = (count ?? group.Count) - group.Count;
   const scale = (): Promise<unknown> => {
-    if (count === undefined) return Promise.reject(new Error(strings.scaleCount));
+    if (count === undefined) return Promise.reject(new Error(strings.scaleInvalid));
     const body = {
       Count: count,
       Target: { Group: group.Name },
       Message: reason,
       Error: false,
       Meta: null,
-      PolicyOverride: false,
+      PolicyOverride: override.isChecked,
+      JobModifyIndex: job.JobModifyIndex,
     };
     return change(
       () => client().value(routes.scaling.scaleJob, { ...jobRouteInput(job), body }),
       strings.scaled(group.Name, count),
-    );
+    ).catch(override.offer);
   };
   return (
     <ConfirmDialog
       title={strings.scaleTitle(group.Name, inNamespace(job.ID, job.Namespace))}
       action={strings.scale}
+      revision={latest.JobModifyIndex}
       run={scale}
       onClose={onClose}
     >
@@ -54,7 +59,7 @@ export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
         type="number"
         value={text}
         onChange={setText}
-        error={count === undefined ? strings.scaleCount : undefined}
+        error={count === undefined ? strings.scaleInvalid : undefined}
         hint={
           group.Scaling
             ? strings.scaleRange(group.Scaling.Min, group.Scaling.Max)
@@ -64,6 +69,7 @@ export function ScaleGroup({ job, group, onClose }: ScaleProps): JSX.Element {
       {more > 0 && <Capacity job={job} group={group} more={Math.min(more, maxAdditional)} />}
       {more < 0 && <p>{strings.scaleFewer(-more)}</p>}
       <Field label={strings.scaleReason} value={reason} onChange={setReason} />
+      {override.checkbox}
     </ConfirmDialog>
   );
 }
@@ -73,12 +79,12 @@ function Capacity({
   group,
   more,
 }: Omit<ScaleProps, 'onClose'> & { readonly more: number }): JSX.Element | null {
-  const { value } = useLive(routes.overview.placement, {
+  const { value, old } = useLive(routes.overview.placement, {
     ...jobRouteInput(job),
     query: { group: group.Name, more },
   });
   const found = value?.[0];
-  if (!found) return null;
+  if (!found || old) return null;
   return (
     <p role="status">
       {strings.scaleMore(more, found.Room)} {found.Room < more && found.Why !== '' && `${found.Why}.`}

@@ -66,6 +66,10 @@ export function Page({ query }: PageProps): JSX.Element {
   );
 }
 
+/** Jobs in different namespaces can have the same name. */
+const labelOf = ({ Name, Namespace }: JobLaunchTimes): string =>
+  Namespace === 'default' ? Name : `${Name} (${Namespace})`;
+
 function MonthTable(props: {
   readonly weeks: readonly (readonly Day[])[];
   readonly now: number;
@@ -113,7 +117,7 @@ function DayCell({
         {day.launches.slice(0, named).map(({ atMs, job }) => (
           <li key={`${atMs} ${job.Namespace} ${job.ID}`}>
             <b>{formatDateTime(atMs, zone).slice(11, 16)}</b>
-            <a href={linkTo.job(job)}>{job.Name}</a>
+            <a href={linkTo.job(job)}>{labelOf(job)}</a>
           </li>
         ))}
       </ul>
@@ -131,7 +135,7 @@ function Often({ jobs }: { readonly jobs: readonly JobLaunchTimes[] }): JSX.Elem
       <ul>
         {jobs.map((job) => (
           <li key={`${job.Namespace} ${job.ID}`}>
-            <a href={linkTo.job(job)}>{job.Name}</a> <code>{job.Specs?.join(', ')}</code>{' '}
+            <a href={linkTo.job(job)}>{labelOf(job)}</a> <code>{job.Specs?.join(', ')}</code>{' '}
             <span class="muted">
               <Time at={(job.Times?.[0] ?? 0) * 1000} />
             </span>

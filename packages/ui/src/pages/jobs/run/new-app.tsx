@@ -21,6 +21,7 @@ import { useLive } from '../../../live/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { firstAppStrings as strings } from '../../../strings/first-app.ts';
 import { pageTitles } from '../../../strings/pages.ts';
+import { problemStrings } from '../../../strings/problems.ts';
 import {
   type AppForm,
   appJobFile,
@@ -54,7 +55,14 @@ export function Page(): JSX.Element {
       unsaved.discard();
       navigate(linkTo.job({ ID: form.name, Namespace: form.namespace }));
     } catch (error) {
-      setFailure((error as Error).message);
+      const { message, cause } = error as Error;
+      const isDenied =
+        cause instanceof ApiError && cause.status === 403 && message !== problemStrings.signedOut;
+      setFailure(
+        isDenied && form.volumePath !== ''
+          ? `${strings.volumeDenied(appVolumeName(form))} ${message}`
+          : message,
+      );
     } finally {
       setBusy(false);
     }

@@ -269,6 +269,8 @@ function FileButton({ onText }: { readonly onText: (text: string) => void }): JS
         onChange={(event) => {
           const [file] = event.currentTarget.files ?? [];
           void file?.text().then(onText);
+          // Otherwise, choosing the same file again after editing it would do nothing.
+          event.currentTarget.value = '';
         }}
       />
     </label>

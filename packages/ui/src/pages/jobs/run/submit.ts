@@ -4,6 +4,7 @@
 import {
   ApiError,
   type Input,
+  type Job,
   type JobPlanResult,
   type JobSpec,
   type JobSubmission,
@@ -52,26 +53,19 @@ export async function loadDraft(
   const { Versions } = await client().value(routes.jobs.versions, target);
   const found = Versions?.find(({ Version }) => version === null || String(Version) === version);
   if (!found) throw new ApiError(404, 'job version not found');
-  try {
-    const kept = await client().value(routes.jobs.submission, {
-      ...target,
-      query: { version: found.Version },
-    });
-    return {
-      source: kept.Source,
-      variables: kept.Variables,
-      flags: kept.VariableFlags,
-      namespace: job.Namespace,
-    };
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 404) throw error;
-    return {
-      source: JSON.stringify(found, undefined, 2),
-      variables: '',
-      flags: null,
-      namespace: job.Namespace,
-    };
-  }
+  const fileOf = (of: Job): Promise<JobSubmission | null | undefined> =>
+    findExisting(client().value(routes.jobs.submission, { ...target, query: { version: of.Version } }));
+  // Stopping creates a version without a job file. Running the draft starts the job again.
+  const lastRun = found.Stop
+    ? Versions?.find(({ Version, Stop }) => Version < found.Version && !Stop)
+    : undefined;
+  const kept = (await fileOf(found)) ?? (lastRun && (await fileOf(lastRun)));
+  return {
+    source: kept?.Source ?? JSON.stringify({ ...found, Stop: false }, undefined, 2),
+    variables: kept?.Variables ?? '',
+    flags: kept?.VariableFlags ?? null,
+    namespace: job.Namespace,
+  };
 }
 
 /** Whether the source is JSON, as `job inspect` prints it, rather than HCL. */

@@ -56,6 +56,9 @@ export function NodeActions({ node, disabledReason }: ActionsProps): JSX.Element
   );
 }
 
+/** Changes when a drain starts, ends or gets other settings. */
+const drainRevision = ({ DrainStrategy }: NodeDetails): string => JSON.stringify(DrainStrategy);
+
 const hourNs = 3_600_000_000_000;
 /** Drain deadlines in nanoseconds. 0 means no deadline, and a negative value forces the drain immediately. */
 const deadlines: Readonly<Record<keyof typeof strings.deadlines, number>> = {
@@ -89,6 +92,7 @@ function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose
     <ConfirmDialog
       title={strings.drainTitle(node.Name)}
       action={strings.drainAction}
+      revision={drainRevision(node)}
       danger
       run={run}
       onClose={onClose}
@@ -128,6 +132,7 @@ function StopDrain({
     <ConfirmDialog
       title={strings.cancelDrainTitle(node.Name)}
       action={strings.cancelDrain}
+      revision={drainRevision(node)}
       run={run}
       onClose={onClose}
     >

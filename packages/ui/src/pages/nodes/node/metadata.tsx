@@ -20,7 +20,13 @@ export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nod
   const apply = async (name: string, value: string | null): Promise<void> => {
     const body = { NodeID: node.ID, Meta: { [name]: value } };
     const done = value === null ? strings.metaUnset(name) : strings.metaSet(name);
-    await act(() => client().value(routes.client.applyMeta, { query, body }), done);
+    await act(async () => {
+      await client().value(routes.client.applyMeta, { query, body });
+      if (value === null) return;
+      // The form is cleared only after a success, and only of what was saved.
+      setKey((now) => (now.trim() === name ? '' : now));
+      setText((now) => (now === value ? '' : now));
+    }, done);
     retry();
   };
   const rows = Object.entries(meta?.Meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -33,8 +39,6 @@ export function Metadata({ node }: { readonly node: ResponseOf<typeof routes.nod
           event.preventDefault();
           if (key.trim() === '' || disabledReason !== undefined) return;
           void apply(key.trim(), text);
-          setKey('');
-          setText('');
         }}
       >
         <Field label={strings.key} value={key} onChange={setKey} required />

@@ -10,6 +10,7 @@ import { AppError, installPaths, type LogLevel, type Random, splitHostPort } fro
 import { certificatePaths, type TlsOptions, tlsRules } from '#certs';
 import type { CompiledConfig } from '#config';
 import { catalogOptions } from '#consul';
+import { pluginsByDriver } from '#drivers';
 import type { HttpOptions, RateOptions } from '#http';
 import { gossipSettings } from '#membership';
 import type { YamuxLimits } from '#rpc';
@@ -91,7 +92,7 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
     rpc: { yamux: yamuxLimits(config), dialTimeoutMs: config.rpc.dialTimeoutMs },
     servers: serverAddresses(config),
     drivers: {
-      plugins: Object.fromEntries(
+      plugins: pluginsByDriver(
         Object.entries(config.plugin).map(([name, plugin]) => [name, plainObject(plugin.config)]),
       ),
       chroot: config.client.chrootEnv,

@@ -14,7 +14,7 @@ import {
   OrphanReaper,
   parseCpuInfo,
 } from '#client';
-import { DeviceDetector, DriverRegistry } from '#drivers';
+import { DeviceDetector, DriverRegistry, namespaceManagerOf } from '#drivers';
 import { type ConfigProblem, DriverConfigError } from '#model';
 import { AllocNetworks, networkHost } from '#network';
 import { Supervisor } from '#supervisor';
@@ -119,7 +119,7 @@ export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverConte
 }
 
 async function takeDownNetworks(stateDir: string, drivers: DriverRegistry, log: Logger): Promise<void> {
-  const makerOf = (driver: string) => drivers.get(driver).namespaces;
+  const makerOf = (driver: string) => namespaceManagerOf(drivers, driver);
   const networks = new AllocNetworks(
     { stateDir, ...clientDefaults.networks },
     { machine: networkHost, random: systemRandom, log, makerOf },

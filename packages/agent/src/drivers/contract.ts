@@ -240,6 +240,13 @@ export interface TaskDriver {
    */
   readonly namespaces?: NetworkNamespaceManager;
   /**
+   * Replaces `namespaces` if that depends on the task. Given its unchecked `config`, returns the scope, such as a Podman
+   * socket, in which the group's namespace must be created, or undefined if the task can join any.
+   */
+  namespaceScope?(config: Readonly<Record<string, unknown>>): string | undefined;
+  /** Returns the manager for a result of `namespaceScope`. */
+  namespacesIn?(scope: string): NetworkNamespaceManager | undefined;
+  /**
    * Checks the task's `config` block after interpolation.
    * @throws AppError `invalid` that names the key, what is wrong and what is allowed.
    */

@@ -3,12 +3,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { AppError, closestMatch } from '#base';
-import type { TaskDriver } from './contract.ts';
+import type { NetworkNamespaceManager, TaskDriver } from './contract.ts';
 import { dockerDriver, reloadableDockerKeys } from './docker/docker-driver.ts';
 import type { DriverDependencies, DriverFactory, PluginConfig } from './driver-factory.ts';
 import { execDriver } from './exec/exec-driver.ts';
 import { javaDriver } from './java/java-driver.ts';
 import { mockDriver } from './mock/mock-driver.ts';
+import { reloadablePodmanKeys } from './podman/plugin-config.ts';
+import { podmanDriver } from './podman/podman-driver.ts';
 import { qemuDriver } from './qemu/qemu-driver.ts';
 import { rawExecDriver } from './raw-exec/raw-exec-driver.ts';
 
@@ -18,6 +20,7 @@ const factories: Readonly<Record<string, DriverFactory>> = {
   exec: execDriver,
   java: javaDriver,
   mock_driver: mockDriver,
+  podman: podmanDriver,
   qemu: qemuDriver,
   raw_exec: rawExecDriver,
 };
@@ -32,16 +35,54 @@ export interface DriverRegistryOptions
 /** The names of all built-in task drivers. */
 export const driverNames: readonly string[] = Object.keys(factories);
 
+/** Returns the driver that a `plugin` block configures. Nomad names the block of an external driver after its binary. */
+function driverOfPlugin(plugin: string): string {
+  return plugin === 'nomad-driver-podman' ? 'podman' : plugin;
+}
+
+/**
+ * Returns the configurations of `plugin` blocks by driver name.
+ * @throws AppError `invalid` if a driver has a block under each of its names
+ */
+export function pluginsByDriver(
+  blocks: readonly (readonly [string, PluginConfig])[],
+): Record<string, PluginConfig> {
+  if (blocks.filter(([plugin]) => driverOfPlugin(plugin) === 'podman').length > 1)
+    throw new AppError(
+      'invalid',
+      'plugin "podman" and plugin "nomad-driver-podman" are the same driver; remove one',
+    );
+  return Object.fromEntries(blocks.map(([plugin, config]) => [driverOfPlugin(plugin), config]));
+}
+
+/** Returns what creates a group's network namespace for a task driver, given as `<name>` or `<name>/<scope>`. */
+export function namespaceManagerOf(
+  drivers: { get(name: string): TaskDriver },
+  maker: string,
+): NetworkNamespaceManager | undefined {
+  const [name = '', scope] = maker.split('/');
+  const driver = drivers.get(name);
+  return scope === undefined ? driver.namespaces : driver.namespacesIn?.(scope);
+}
+
+/** The drivers that apply only some keys of a reloaded plugin block. */
+const reloadableKeys: ReadonlyMap<string, readonly string[]> = new Map([
+  ['docker', reloadableDockerKeys],
+  ['podman', reloadablePodmanKeys],
+]);
+
 /**
  * Returns a task driver's plugin configuration as it is in effect after the agent reloads its configuration. Keys that
  * need a restart keep their running value.
  */
-export function reloadedPluginConfig<T extends PluginConfig>(name: string, running: T, next: T): T {
+export function reloadedPluginConfig<T extends PluginConfig>(plugin: string, running: T, next: T): T {
+  const name = driverOfPlugin(plugin);
   if (!driverNames.includes(name)) return running;
-  if (name !== 'docker') return next;
+  const keys = reloadableKeys.get(name);
+  if (!keys) return next;
   return Object.fromEntries([
-    ...Object.entries(running).filter(([key]) => !reloadableDockerKeys.includes(key)),
-    ...Object.entries(next).filter(([key]) => reloadableDockerKeys.includes(key)),
+    ...Object.entries(running).filter(([key]) => !keys.includes(key)),
+    ...Object.entries(next).filter(([key]) => keys.includes(key)),
   ]) as T;
 }
 

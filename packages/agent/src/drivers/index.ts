@@ -16,5 +16,6 @@ export { defaultPidsLimit as defaultIsolatedPidsLimit } from './isolated/isolati
 export { widensSandbox } from './isolated/root-mounts.ts';
 export { JavaDriver, javaDriver } from './java/java-driver.ts';
 export * from './mock/mock-driver.ts';
+export { parsePodmanPlugin } from './podman/plugin-config.ts';
 export * from './qemu/qemu-driver.ts';
 export { RawExecDriver, rawExecDriver } from './raw-exec/raw-exec-driver.ts';

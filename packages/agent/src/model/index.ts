@@ -23,17 +23,21 @@ export * from './drivers/config/config-schema.ts';
 export * from './drivers/config/docker-config.ts';
 export { groupNetworkProblems, unknownPortMessage } from './drivers/config/docker-networks.ts';
 export {
+  dnsServerError,
   dockerImageError,
   dockerPropagationModes,
   splitDockerImage,
   splitExtraHost,
 } from './drivers/config/docker-values.ts';
 export * from './drivers/config/mock-config.ts';
+export * from './drivers/config/podman-config.ts';
+export { parsePodmanSize, podmanArchivePath, podmanLogDriverError } from './drivers/config/podman-values.ts';
 export * from './drivers/config/process-configs.ts';
 export * from './drivers/config/qemu-config.ts';
 export * from './drivers/config/task-config-problems.ts';
 export * from './drivers/devices.ts';
 export * from './drivers/docker-safe-values.ts';
+export { podmanRequests, restrictingBindOptions } from './drivers/podman-requests.ts';
 export * from './drivers/privilege-requests.ts';
 export * from './drivers/qemu-args.ts';
 export * from './drivers/task-users.ts';

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/api';
 import type { Clock } from '#base';
 import { nameFilter } from '#client';
-import { parseDockerPlugin } from '#drivers';
+import { parseDockerPlugin, parsePodmanPlugin } from '#drivers';
 import { boolField } from '#model';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
@@ -46,6 +46,7 @@ export async function agentFacts(
   const { server, client, audit, http } = options;
   // Parsed as the drivers do: blocks are lists, and "true" is a boolean.
   const docker = parseDockerPlugin(client ? pluginOf(options, 'docker') : {});
+  const podman = parsePodmanPlugin(client ? pluginOf(options, 'podman') : {});
   const rates = http.rates;
   return make(AgentFacts, {
     Name: options.name,
@@ -81,8 +82,8 @@ export async function agentFacts(
       client !== null &&
       boolField().read(pluginOf(options, 'raw_exec')['enabled']) === true &&
       nameFilter(client.options, 'driver')('raw_exec'),
-    Privileged: docker.allow_privileged,
-    HostPaths: docker.volumes.enabled,
+    Privileged: docker.allow_privileged || podman.allow_privileged,
+    HostPaths: docker.volumes.enabled || podman.volumes.enabled,
     Capabilities: capabilitiesOf(options),
     DeniedUsers: (client?.options['user.denylist'] ?? 'root,Administrator')
       .split(',')
@@ -118,7 +119,7 @@ function pluginOf({ drivers }: AgentOptions, name: string): Plugin {
 }
 
 function capabilitiesOf(options: AgentOptions): string[] {
-  const allowed = ['docker', 'exec', 'java'].flatMap((name) => {
+  const allowed = ['docker', 'podman', 'exec', 'java'].flatMap((name) => {
     const list = pluginOf(options, name)['allow_caps'];
     return Array.isArray(list) ? list.map((each) => String(each).toLowerCase().replace(/^cap_/, '')) : [];
   });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Client settings that widen what tasks may reach or consume, compared with their defaults.
 
-import { defaultIsolatedPidsLimit, parseDockerPlugin, widensSandbox } from '#drivers';
+import { defaultIsolatedPidsLimit, parseDockerPlugin, parsePodmanPlugin, widensSandbox } from '#drivers';
 import { intField, stringListField } from '#model';
 import type { AgentOptions } from '../options.ts';
 
@@ -16,6 +16,17 @@ const dockerKeys = [
   'pids_limit',
 ] as const;
 
+const podmanKeys = [
+  'allow_host_network',
+  'allow_networks',
+  'allow_log_drivers',
+  'allow_sysctls',
+  'allow_insecure_registries',
+  'allow_missing_cgroups',
+  'allow_swap',
+  'pids_limit',
+] as const;
+
 /**
  * Returns the client and driver settings that govern what tasks may reach or consume and that differ from their
  * defaults, each as `name = value`, for security diagnostics.
@@ -24,9 +35,12 @@ export function changedSandboxSettings({ client, drivers, artifacts }: AgentOpti
   if (!client) return [];
   const docker = parseDockerPlugin(drivers.plugins['docker'] ?? {});
   const dockerDefaults = parseDockerPlugin({});
+  const podman = parsePodmanPlugin(drivers.plugins['podman'] ?? {});
+  const podmanDefaults = parsePodmanPlugin({});
   const pidsLimit = intField({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: defaultIsolatedPidsLimit });
   const settings: readonly Setting[] = [
     ...dockerKeys.map((key): Setting => [`docker ${key}`, docker[key], dockerDefaults[key]]),
+    ...podmanKeys.map((key): Setting => [`podman ${key}`, podman[key], podmanDefaults[key]]),
     ...['exec', 'java'].map((name): Setting => {
       const value = drivers.plugins[name]?.['pids_limit'] ?? defaultIsolatedPidsLimit;
       return [`${name} pids_limit`, pidsLimit.read(value), defaultIsolatedPidsLimit];

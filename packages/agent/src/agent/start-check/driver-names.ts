@@ -45,6 +45,9 @@ export function checkDriverNames({ drivers, client }: Pick<AgentOptions, 'driver
   for (const name of unknown) rejectMisspelled(name, `plugin "${name}"`);
   return [
     ...misspelledKeys,
+    ...(String(drivers.plugins['podman']?.['recover_stopped']) === 'true'
+      ? ['"recover_stopped" of plugin "podman" has no effect: a stopped container is replaced by a new one']
+      : []),
     ...unknown.map((name) => `plugin "${name}" has no effect: the drivers are ${driverNames.join(', ')}`),
   ];
 }

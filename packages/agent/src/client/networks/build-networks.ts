@@ -2,6 +2,7 @@
 // Builds the client's allocation networking and its fingerprinters.
 
 import type { Logger } from '#base';
+import { namespaceManagerOf } from '#drivers';
 import { AllocNetworks, NetworkDetector } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
@@ -21,7 +22,7 @@ export function buildNetworks(
   log: Logger,
 ): ClientNetworks {
   if (!machine) return { networks: undefined, fingerprinters: [] };
-  const makerOf = (driver: string) => drivers.get(driver).namespaces;
+  const makerOf = (driver: string) => namespaceManagerOf(drivers, driver);
   const networks = new AllocNetworks({ stateDir, ...options }, { machine, random, log, makerOf });
   return {
     networks,

@@ -71,12 +71,15 @@ function hasNames({ DNS: dns }: NetworkResource): boolean {
   return [dns?.Servers, dns?.Searches, dns?.Options].some((list) => (list?.length ?? 0) > 0);
 }
 
-/** Returns the driver that must create the namespace, or null if all of the group's drivers can join one by path. */
-function namespaceDriver({ group, drivers }: GroupNetworkInput, mode: string): string | null {
+/** Returns the driver that must create the namespace, as `<name>` or `<name>/<scope>`, or null if all of the group's drivers can join one by path. */
+function namespaceDriver(input: GroupNetworkInput, mode: string): string | null {
+  const { group, drivers } = input;
   const makers = new Set<string>();
   for (const task of group.Tasks ?? []) {
     const driver: TaskDriver = drivers.get(task.Driver);
-    if (driver.namespaces) makers.add(driver.name);
+    const scope = driver.namespaceScope?.(envOf(input).replace(task.Config ?? {}));
+    if (scope !== undefined) makers.add(`${driver.name}/${scope}`);
+    else if (driver.namespaces) makers.add(driver.name);
     else if (!driver.capabilities.networks)
       throw new AppError(
         'unsupported',
@@ -103,7 +106,7 @@ function extraHosts(input: GroupNetworkInput): string[] {
   const lines = (group.Tasks ?? []).flatMap(({ Name, Config }) => {
     const given: unknown = replace(Config?.['extra_hosts'] ?? []);
     return (Array.isArray(given) ? given : []).map((entry) => {
-      const [, name = '', text = ''] = /^([^:\s]+):(\S+)$/.exec(String(entry)) ?? [];
+      const [, name = '', text = ''] = /^([^:\s]+):\[?(\S+?)\]?$/.exec(String(entry)) ?? [];
       // Docker's alias for the host.
       const address = text === 'host-gateway' ? (node.Attributes?.['unique.network.ip-address'] ?? '') : text;
       if (isIP(address) === 0)

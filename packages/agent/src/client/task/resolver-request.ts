@@ -34,7 +34,8 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
   const { mounts, fsIsolation } = driver.capabilities;
   if (!mounts || fsIsolation === 'none' || driver.name === 'mock_driver') return undefined;
   const network = replace(group.Networks?.[0]);
-  const config = driver.name === 'docker' ? replace(task.Config ?? {}) : {};
+  const isContainer = driver.name === 'docker' || driver.name === 'podman';
+  const config = isContainer ? replace(task.Config ?? {}) : {};
   const setting = (key: string, ofGroup: readonly string[] | null | undefined): readonly string[] => {
     const own = config[key];
     return Array.isArray(own) && own.length > 0 ? own.map(String) : (ofGroup ?? []);
@@ -48,7 +49,9 @@ export function resolverRequest(input: ResolverInput): ResolverRequest | undefin
   };
   if (netns !== undefined) return network?.Mode === 'bridge' ? { netns, gateway: '', dns } : undefined;
   const mode = String(config['network_mode'] ?? '');
-  if (driver.name !== 'docker' || mode === 'host') return { netns: '', gateway: '', dns };
+  if (!isContainer || mode === 'host') return { netns: '', gateway: '', dns };
+  // Podman's bridge exists only while it has containers, so the proxy can't listen there.
+  if (driver.name === 'podman') return undefined;
   // Other Docker networks have Docker's own resolver, which knows the names of their containers.
   const gateway = node.Attributes?.['driver.docker.bridge_ip'] ?? '';
   return ['', 'default', 'bridge'].includes(mode) && gateway !== '' ? { netns: '', gateway, dns } : undefined;

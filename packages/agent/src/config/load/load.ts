@@ -86,7 +86,8 @@ export function parseConfig(
 
 /** Returns where a part of a plugin's `config` block is written in the agent configuration, or else the block. */
 export function pluginConfigRange({ root }: RawConfig, plugin: string, path: OpaquePath): Range | undefined {
-  const entry = root.named.get('plugin')?.get(plugin)?.values.get('config');
+  const blocks = root.named.get('plugin');
+  const entry = (blocks?.get(plugin) ?? blocks?.get(`nomad-driver-${plugin}`))?.values.get('config');
   const ranges = (entry?.bodies ?? []).map((body) => opaqueRange(body, path));
   return ranges.findLast((range) => range !== undefined) ?? entry?.range;
 }

@@ -40,7 +40,6 @@ import { ImageProvider } from './image/image-provider.ts';
 import type { UsedImage } from './image/image-store.ts';
 import { PauseContainers } from './pause/pause-containers.ts';
 
-const name = 'docker';
 const unattended: StartContext = { signal: new AbortController().signal, report: () => {} };
 /** The exit code that the daemon reports for a container that was lost in a reboot. */
 const lostExitCode = 255;
@@ -62,9 +61,26 @@ export const reloadableDockerKeys: readonly string[] = [
   'volumes',
 ];
 
-/** The task driver for Docker and Podman containers. */
-class DockerDriver implements TaskDriver {
-  readonly name = name;
+/** What the podman driver replaces in the Docker driver that runs the containers of one of its sockets. */
+export interface EngineVariant {
+  readonly engine: EngineClient;
+  /** Starts the names of the files in which the driver records this engine's images. */
+  readonly statePrefix: string;
+  containers(...parameters: ConstructorParameters<typeof Containers>): Containers;
+}
+
+function dockerVariant({ endpoint, tls }: DockerPluginConfig, deps: DriverDependencies): EngineVariant {
+  const address = parseDockerEndpoint(endpoint || localEndpoint(process.env['DOCKER_HOST']), tls);
+  return {
+    engine: new EngineClient({ endpoint: address, tls }, deps),
+    statePrefix: 'docker',
+    containers: (...parameters) => new Containers(...parameters),
+  };
+}
+
+/** The task driver for the containers of one Docker or Podman daemon. */
+export class DockerDriver implements TaskDriver {
+  readonly name: string;
   readonly capabilities: DriverCapabilities = {
     sendSignals: true,
     exec: true,
@@ -74,6 +90,7 @@ class DockerDriver implements TaskDriver {
   };
   #plugin: DockerPluginConfig;
   readonly #deps: DriverDependencies;
+  readonly #variant: EngineVariant;
   readonly #engine: EngineClient;
   readonly #watch: ContainerWatcher;
   readonly #images: ImageProvider;
@@ -84,18 +101,20 @@ class DockerDriver implements TaskDriver {
   readonly #tasks = new Map<string, DockerTask>();
   readonly #starting = new Set<string>();
 
-  constructor(plugin: DockerPluginConfig, deps: DriverDependencies) {
+  constructor(plugin: DockerPluginConfig, deps: DriverDependencies, variant = dockerVariant(plugin, deps)) {
+    this.name = plugin.driver;
     this.#plugin = plugin;
     this.#deps = deps;
-    const endpoint = parseDockerEndpoint(
-      plugin.endpoint || localEndpoint(process.env['DOCKER_HOST']),
-      plugin.tls,
-    );
-    this.#engine = new EngineClient({ endpoint, tls: plugin.tls }, deps);
+    this.#variant = variant;
+    this.#engine = variant.engine;
     const parts = { engine: this.#engine, clock: deps.clock, log: deps.log };
     this.#watch = new ContainerWatcher(parts);
-    this.#images = new ImageProvider(plugin, { ...parts, stateDir: deps.stateDir });
-    this.#containers = new Containers({ plugin, coreMhz: deps.coreMhz }, parts);
+    this.#images = new ImageProvider(plugin, {
+      ...parts,
+      stateDir: deps.stateDir,
+      statePrefix: variant.statePrefix,
+    });
+    this.#containers = variant.containers({ plugin, coreMhz: deps.coreMhz }, parts);
     const nodeId = deps.nodeId ?? (async () => '');
     const own = { ...parts, containers: this.#containers, nodeId };
     this.namespaces = new PauseContainers(plugin, { ...own, images: this.#images.store });
@@ -119,12 +138,20 @@ class DockerDriver implements TaskDriver {
 
   prepareConfig(config: Readonly<Record<string, unknown>>): () => void {
     const plugin = parsePluginConfig(config);
+    return () => this.configure(plugin);
+  }
+
+  /** Applies a reloaded plugin configuration to the tasks that start from now on. */
+  configure(plugin: DockerPluginConfig): void {
     const { coreMhz, clock, log } = this.#deps;
-    return () => {
-      this.#plugin = plugin;
-      this.#containers = new Containers({ plugin, coreMhz }, { engine: this.#engine, clock, log });
-      this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
-    };
+    this.#plugin = plugin;
+    this.#containers = this.#variant.containers({ plugin, coreMhz }, { engine: this.#engine, clock, log });
+    this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
+  }
+
+  /** Whether the driver has started or recovered a task, and not destroyed it yet. */
+  has(taskId: string): boolean {
+    return this.#tasks.has(taskId);
   }
 
   async fingerprint(signal: AbortSignal): Promise<DriverFingerprint> {
@@ -139,7 +166,7 @@ class DockerDriver implements TaskDriver {
     const { unshared } = containerMounts(config, { task, plugin: this.#plugin });
     if (unshared.length > 0)
       context.report(
-        `Mounts below ${unshared.join(', ')} propagate only from the host to the task: shared propagation needs volumes { enabled = true } in the config of plugin "docker"`,
+        `Mounts below ${unshared.join(', ')} propagate only from the host to the task: shared propagation needs volumes { enabled = true } in the config of plugin "${this.name}"`,
       );
     this.#starting.add(task.id);
     try {
@@ -283,7 +310,7 @@ class DockerDriver implements TaskDriver {
 
   #get(taskId: string): DockerTask {
     const task = this.#tasks.get(taskId);
-    if (!task) throw new AppError('not-found', `driver ${name} does not know task ${taskId}`);
+    if (!task) throw new AppError('not-found', `driver ${this.name} does not know task ${taskId}`);
     return task;
   }
 }

@@ -28,6 +28,9 @@ interface Known {
 export const knownDrivers: Readonly<Record<string, Known>> = {
   exec: { needs: 'install runc or crun, and run the agent as root' },
   docker: { needs: 'install Docker (Debian: apt install docker.io), or Podman with its socket' },
+  podman: {
+    needs: 'install Podman (Debian: apt install podman), and run systemctl enable --now podman.socket',
+  },
   java: { needs: 'install a Java runtime and runc or crun, and run the agent as root' },
   qemu: { needs: 'install QEMU (Debian: apt install qemu-system)' },
   raw_exec: { needs: 'turn it on: plugin "raw_exec" { config { enabled = true } }' },

@@ -4,8 +4,16 @@
 // where it may run. The driver on the client makes the final decision. Pure.
 
 import type { Node, Task } from '@serai/api';
+import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
+import {
+  networkTaskOf,
+  podmanAsDockerConfig,
+  podmanTaskSchema,
+  privatePodmanNetworks,
+} from './config/podman-config.ts';
 import { type ConfiguredGroup, hasGroupNetwork } from './config/task-config-problems.ts';
 import { dockerMountRequests, dockerOptionRequests } from './docker-requests.ts';
+import { podmanRequests, restrictingBindOptions } from './podman-requests.ts';
 import { isOn, isTrue, quoted, records, strings } from './request-values.ts';
 import { sandboxRequests } from './sandbox-requests.ts';
 
@@ -40,17 +48,12 @@ export function privilegeRequests(
   const config = Config ?? {};
   const requests =
     driver === 'docker'
-      ? [
-          ...dockerRequests(config),
-          ...dockerMountRequests(config, task.Name ?? ''),
-          ...dockerOptionRequests(config, {
-            resources: task.Resources ?? null,
-            hasGroupNetwork: hasGroupNetwork(group),
-          }),
-        ]
-      : ['exec', 'java'].includes(driver)
-        ? isolationRequests(driver, config)
-        : [];
+      ? containerRequests(config, task, group)
+      : driver === 'podman'
+        ? podmanTaskRequests(task, group)
+        : ['exec', 'java'].includes(driver)
+          ? isolationRequests(driver, config)
+          : [];
   return [...requests, ...sandboxRequests(task)].map((request) => ({ driver, ...request }));
 }
 
@@ -66,6 +69,55 @@ export function deniedPrivilegeRequest(
 }
 
 type Config = Readonly<Record<string, unknown>>;
+
+type RequestingTask = Parameters<typeof privilegeRequests>[0];
+
+function containerRequests(config: Config, task: RequestingTask, group: ConfiguredGroup): Request[] {
+  return [
+    ...dockerRequests(config),
+    ...dockerMountRequests(config, task.Name ?? ''),
+    ...dockerOptionRequests(config, {
+      resources: task.Resources ?? null,
+      hasGroupNetwork: hasGroupNetwork(group),
+    }),
+  ];
+}
+
+/** A Podman task asks for what the equivalent Docker task would, and for its own options. */
+function podmanTaskRequests(task: RequestingTask, group: ConfiguredGroup): Request[] {
+  const { parsed } = checkTaskConfig(podmanTaskSchema, task.Config ?? {});
+  if (!parsed) return [];
+  const isPrivate = privatePodmanNetworks.includes(parsed.network_mode);
+  const docker = {
+    ...podmanAsDockerConfig(parsed),
+    network_mode: networkTaskOf(parsed) === undefined ? (isPrivate ? 'bridge' : parsed.network_mode) : 'none',
+    volumes: parsed.volumes.map(withoutRestrictingOptions),
+  };
+  const memoryLimitMb = Math.max(task.Resources?.MemoryMB ?? 0, task.Resources?.MemoryMaxMB ?? 0);
+  const requests = [
+    ...containerRequests(docker, task, group).map((request) => ({
+      ...request,
+      isAllowed: (attributes: Attributes) => request.isAllowed(podmanAttributesAsDocker(attributes)),
+    })),
+    ...podmanRequests(parsed, memoryLimitMb).filter(({ value }) => !hasRuntimeVariable(value)),
+  ];
+  // Nomad's plugin publishes none of these attributes, and decides when it starts the task.
+  return requests.map((request) => ({
+    ...request,
+    isAllowed: (attributes) => !publishesCapabilities('podman', attributes) || request.isAllowed(attributes),
+  }));
+}
+
+function withoutRestrictingOptions(volume: string): string {
+  const [source, target, options] = volume.split(':');
+  const others = options?.split(',').filter((option) => !restrictingBindOptions.includes(option));
+  return others ? `${source}:${target}:${others.join(',')}` : volume;
+}
+
+function podmanAttributesAsDocker(attributes: Attributes): Attributes {
+  const own = Object.entries(attributes).filter(([name]) => name.startsWith('driver.podman.'));
+  return Object.fromEntries(own.map(([name, value]) => [name.replace('.podman.', '.docker.'), value]));
+}
 
 function dockerRequests(config: Config): Request[] {
   const privileged = isOn('driver.docker.privileged.enabled');

@@ -23,13 +23,16 @@ function taskUse(group: TaskGroup, task: Task): string | undefined {
   const fix = 'add a network block with an allowed mode to the group, such as network { mode = "bridge" }';
   // The mode of a group's block is checked by itself. A task's own block never creates a network.
   const hasNetwork = (group.Networks ?? []).length > 0;
-  if (task.Driver !== 'docker') return hasNetwork ? undefined : `${name} would run on it; ${fix}`;
+  if (task.Driver !== 'docker' && task.Driver !== 'podman')
+    return hasNetwork ? undefined : `${name} would run on it; ${fix}`;
   const config = task.Config ?? {};
   const mode = config['network_mode'] ?? '';
   if (mode === 'host') return `${name} has network_mode = "host"; remove it`;
   // In a group's network, the driver rejects every other network_mode.
   if (hasNetwork) return undefined;
-  const isPlainName = typeof mode === 'string' && /^[\w.-]*$/.test(mode);
+  // Podman's `task:<name>` joins another container of the group, which is checked by itself.
+  const plainName = task.Driver === 'podman' ? /^(task:)?[\w.-]*$/ : /^[\w.-]*$/;
+  const isPlainName = typeof mode === 'string' && plainName.test(mode);
   if (isPlainName && !Object.keys(config).some(isInterpolated)) return undefined;
   return `the network_mode of ${name} could resolve to it; write a network's name without variables, or ${fix}`;
 }

@@ -293,7 +293,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       ({ Privileged }) => Privileged,
       () => ({
         what: 'privileged containers are allowed',
-        fix: 'plugin "docker" { config { allow_privileged = false } }',
+        fix: 'plugin "docker" { config { allow_privileged = false } }, and the same for "podman"',
       }),
     ),
   },
@@ -306,7 +306,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       ({ HostPaths }) => HostPaths,
       () => ({
         what: 'containers may mount any directory',
-        fix: 'plugin "docker" { config { volumes { enabled = false } } }',
+        fix: 'plugin "docker" { config { volumes { enabled = false } } }, and the same for "podman"',
       }),
     ),
   },

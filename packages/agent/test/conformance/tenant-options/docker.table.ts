@@ -41,7 +41,8 @@ import {
 type Host = Readonly<Record<string, unknown>>;
 
 const allocId = '1c3a8b9e-0000-4000-8000-000000000001';
-const task: TaskStart = {
+/** The task that the docker and podman tables start. */
+export const containerTask: TaskStart = {
   ...emptyTaskSetup,
   id: `${allocId}/web/1`,
   allocId,
@@ -67,6 +68,8 @@ const task: TaskStart = {
   resources: make(AllocatedTaskResources, { Memory: make(AllocatedMemoryResources, { MemoryMB: 100 }) }),
   logs: zero(LogConfig),
 };
+
+const task = containerTask;
 
 /** Encodes for Podman, which splits more strings than Docker does. */
 function start(given: Config, settings: Config): Host {

@@ -23,7 +23,12 @@ import {
 
 const deps = { clock: new VirtualClock(), log: nullLogger };
 const registry = new DriverRegistry(
-  { plugins: { docker: { endpoint: 'unix:///nonexistent/docker.sock' } } },
+  {
+    plugins: {
+      docker: { endpoint: 'unix:///nonexistent/docker.sock' },
+      podman: { socket_path: '/nonexistent/podman.sock' },
+    },
+  },
   { ...deps, supervisor: new Supervisor({ cacheDir: '/nonexistent' }, deps), coreMhz: 1000 },
 );
 

@@ -41,13 +41,20 @@ export interface CapabilityRequest {
   readonly allowed: readonly string[];
   readonly add: readonly string[];
   readonly drop: readonly string[];
+  /** The driver's name for messages, if it is not `docker`. */
+  readonly driver?: string;
 }
 
 /**
  * Returns a container's effective Linux capabilities after `cap_add` and `cap_drop`.
  * @throws AppError `denied` if the client does not allow one
  */
-export function containerCapabilities({ allowed, add, drop }: CapabilityRequest): readonly string[] {
+export function containerCapabilities({
+  allowed,
+  add,
+  drop,
+  driver = 'docker',
+}: CapabilityRequest): readonly string[] {
   const allowsAll = allowed.includes('ALL');
   const added = add.map(capabilityName);
   const dropped = drop.map(capabilityName);
@@ -55,7 +62,7 @@ export function containerCapabilities({ allowed, add, drop }: CapabilityRequest)
   if (denied.length > 0)
     throw new AppError(
       'denied',
-      `this client does not allow the capabilities ${denied.join(', ')}: its operator can add them to "allow_caps" of plugin "docker"`,
+      `this client does not allow the capabilities ${denied.join(', ')}: its operator can add them to "allow_caps" of plugin "${driver}"`,
     );
   if (added.includes('ALL'))
     return dropped.length === 0 ? ['ALL'] : allCapabilities.filter((name) => !dropped.includes(name));

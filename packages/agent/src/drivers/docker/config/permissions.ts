@@ -43,10 +43,10 @@ export function checkDockerPermissions(request: Request): void {
   checkKernelSettings(request);
 }
 
-function deny(asked: string, setting: string): never {
+function deny({ driver }: DockerPluginConfig, asked: string, setting: string): never {
   throw new AppError(
     'denied',
-    `this client does not allow ${asked}: its operator can allow it with ${setting} in the config of plugin "docker"`,
+    `this client does not allow ${asked}: its operator can allow it with ${setting} in the config of plugin "${driver}"`,
   );
 }
 
@@ -58,13 +58,14 @@ function checkRuntime({ config: { runtime }, plugin, task }: Request): void {
   if (runtime === '' || plugin.allow_runtimes.includes(runtime)) return;
   // NVIDIA's runtime mounts the cards that the environment names, so it is only for tasks that were assigned some.
   if (runtime === plugin.nvidia_runtime && task.devices.some(isNvidiaDevice)) return;
-  deny(`the runtime ${quoted(runtime)}`, `allow_runtimes = [${quoted(runtime)}]`);
+  deny(plugin, `the runtime ${quoted(runtime)}`, `allow_runtimes = [${quoted(runtime)}]`);
 }
 
 function checkLimits({ config, plugin, task }: Request): void {
   const { pids_limit: limit } = plugin;
   if (limit > 0 && (config.pids_limit > limit || config.pids_limit < 0))
     deny(
+      plugin,
       config.pids_limit < 0 ? 'a container without limit on processes' : `${config.pids_limit} processes`,
       `a larger pids_limit (${limit} now)`,
     );
@@ -72,27 +73,28 @@ function checkLimits({ config, plugin, task }: Request): void {
   const granted = Math.max(MemoryMB, MemoryMaxMB);
   if (config.memory_hard_limit > granted && !plugin.allow_memory_hard_limit && !plugin.allow_privileged)
     deny(
+      plugin,
       `memory_hard_limit = ${config.memory_hard_limit}, which exceeds the task's memory and memory_max (${granted} MB)`,
       'allow_memory_hard_limit = true',
     );
 }
 
 function checkIsolation({ config, plugin, task }: Request): void {
-  if (config.privileged) deny('privileged containers', privilegedSetting);
+  if (config.privileged) deny(plugin, 'privileged containers', privilegedSetting);
   for (const key of Object.keys(privateModes) as (keyof typeof privateModes)[]) {
     const safe: readonly string[] = privateModes[key];
     if (!safe.includes(config[key]) && !isSibling(config[key], task.allocId))
-      deny(`${key} = ${quoted(config[key])}`, privilegedSetting);
+      deny(plugin, `${key} = ${quoted(config[key])}`, privilegedSetting);
   }
   for (const option of config.security_opt)
-    if (!isSafeSecurityOption(option)) deny(`security_opt ${quoted(option)}`, privilegedSetting);
+    if (!isSafeSecurityOption(option)) deny(plugin, `security_opt ${quoted(option)}`, privilegedSetting);
   for (const key of Object.keys(config.storage_opt))
-    if (key !== 'size') deny(`storage_opt ${quoted(key)}`, privilegedSetting);
+    if (key !== 'size') deny(plugin, `storage_opt ${quoted(key)}`, privilegedSetting);
   // Podman's name for the groups of the engine's own process.
-  if (config.group_add.includes('keep-groups')) deny('group_add "keep-groups"', privilegedSetting);
+  if (config.group_add.includes('keep-groups')) deny(plugin, 'group_add "keep-groups"', privilegedSetting);
   const [device] = config.devices;
   if (device && !plugin.volumes.enabled)
-    deny(`the device ${quoted(device.host_path)}`, 'volumes { enabled = true }');
+    deny(plugin, `the device ${quoted(device.host_path)}`, 'volumes { enabled = true }');
 }
 
 /** True for `container:<task>-<allocation>` of the same allocation. The pause container is the agent's, not a task. */
@@ -106,39 +108,40 @@ function checkNetwork({ config, plugin, task }: Request): void {
   const asked = `network_mode = ${quoted(mode)}`;
   if (mode === 'none' || isSibling(mode, task.allocId)) return;
   if (mode === 'host') {
-    if (!plugin.allow_host_network) deny(asked, 'allow_host_network = true');
+    if (!plugin.allow_host_network) deny(plugin, asked, 'allow_host_network = true');
     return;
   }
   if (['', 'default', 'bridge'].includes(mode)) {
     if (task.network || isListed(plugin.allow_networks, 'bridge')) return;
     // All namespaces share the default network, where these would claim another container's name or address.
     for (const key of ['network_aliases', 'ipv4_address', 'ipv6_address', 'mac_address'] as const)
-      if (config[key].length > 0) deny(`${key} in the default network`, 'allow_networks = ["bridge"]');
+      if (config[key].length > 0)
+        deny(plugin, `${key} in the default network`, 'allow_networks = ["bridge"]');
     return;
   }
   if (plugin.allow_networks.includes(mode)) return;
   // Not a plain name: another container, a namespace path, or a Podman mode with options.
-  if (!/^[\w.-]+$/.test(mode)) deny(asked, privilegedSetting);
+  if (!/^[\w.-]+$/.test(mode)) deny(plugin, asked, privilegedSetting);
   // The daemon also resolves prefixes of network IDs, including that of the host network.
   if (!plugin.allow_networks.includes('*') || /^[0-9a-f]+$/.test(mode))
-    deny(asked, `allow_networks = [${quoted(mode)}]`);
+    deny(plugin, asked, `allow_networks = [${quoted(mode)}]`);
 }
 
 function checkLogging({ config: { logging }, plugin }: Request): void {
   const driver = logging.type || logging.driver || 'json-file';
   if (isListed(plugin.allow_log_drivers, driver)) return;
   const setting = `allow_log_drivers = [${quoted(driver)}]`;
-  if (!safeLogDrivers.includes(driver)) deny(`the log driver ${quoted(driver)}`, setting);
+  if (!safeLogDrivers.includes(driver)) deny(plugin, `the log driver ${quoted(driver)}`, setting);
   for (const [key, value] of Object.entries(logging.config))
-    if (!isSafeLogOption(key, value)) deny(`the log option ${key} = ${quoted(value)}`, setting);
+    if (!isSafeLogOption(key, value)) deny(plugin, `the log option ${key} = ${quoted(value)}`, setting);
 }
 
 function checkKernelSettings({ config, plugin }: Request): void {
   for (const key of Object.keys(config.sysctl))
     if (!isSafeSysctl(key) && !isListed(plugin.allow_sysctls, key))
-      deny(`sysctl ${quoted(key)}`, `allow_sysctls = [${quoted(key)}]`);
+      deny(plugin, `sysctl ${quoted(key)}`, `allow_sysctls = [${quoted(key)}]`);
   // Real-time threads run before every normal process of the node, the agent included.
   const { rtprio = '0' } = config.ulimit;
   if (!/^0(:0)?$/.test(rtprio) && !plugin.allow_caps.some((name) => name === 'ALL' || name === 'SYS_NICE'))
-    deny('ulimit "rtprio"', 'allow_caps = [..., "sys_nice"]');
+    deny(plugin, 'ulimit "rtprio"', 'allow_caps = [..., "sys_nice"]');
 }

@@ -35,32 +35,42 @@ const danglingFields = {
   period: durationField(5 * 60_000),
   creation_grace: durationField(5 * 60_000),
 };
-const gcFields = {
-  image: boolField(true),
-  image_delay: durationField(3 * 60_000),
-  container: boolField(true),
-  dangling_containers: blockField(`"dangling_containers" in ${configLabel}`, danglingFields),
-};
+
+/** Returns the keys that the plugin blocks of the docker and podman drivers share. `label` names the block in messages. */
+export function sharedPluginFields(label: string) {
+  const gcFields = {
+    image: boolField(true),
+    image_delay: durationField(3 * 60_000),
+    container: boolField(true),
+    dangling_containers: blockField(`"dangling_containers" in ${label}`, danglingFields),
+  };
+
+  return {
+    auth: blockField(`"auth" in ${label}`, authFields),
+    extra_labels: stringListField(),
+    gc: blockField(`"gc" in ${label}`, gcFields),
+    volumes: blockField(`"volumes" in ${label}`, { enabled: boolField(), selinuxlabel: stringField() }),
+    allow_privileged: boolField(),
+    allow_host_network: boolField(),
+    allow_caps: capabilitiesField(`"allow_caps" in ${label}`, defaultCapabilities),
+    allow_networks: stringListField(),
+    allow_log_drivers: stringListField(),
+    allow_sysctls: stringListField(),
+    disable_log_collection: boolField(),
+    pids_limit: intField({ min: -1, max: 4_194_304, fallback: defaultPidsLimit }),
+  };
+}
 
 const fields = {
+  ...sharedPluginFields(configLabel),
   endpoint: stringField(),
-  auth: blockField(`"auth" in ${configLabel}`, authFields),
   tls: blockField(`"tls" in ${configLabel}`, tlsFields),
-  extra_labels: stringListField(),
   logging: blockField(`"logging" in ${configLabel}`, {
     type: stringField(),
     driver: stringField(),
     config: stringMapField(),
   }),
-  gc: blockField(`"gc" in ${configLabel}`, gcFields),
-  volumes: blockField(`"volumes" in ${configLabel}`, { enabled: boolField(), selinuxlabel: stringField() }),
-  allow_privileged: boolField(),
-  allow_host_network: boolField(),
-  allow_caps: capabilitiesField(`"allow_caps" in ${configLabel}`, defaultCapabilities),
   allow_runtimes: stringListField(['runc']),
-  allow_networks: stringListField(),
-  allow_log_drivers: stringListField(),
-  allow_sysctls: stringListField(),
   allow_memory_hard_limit: boolField(),
   nvidia_runtime: stringField('nvidia'),
   pull_activity_timeout: durationField(2 * 60_000),
@@ -70,15 +80,16 @@ const fields = {
   oom_score_adj: intField({ min: 0, max: 1000, fallback: 0 }),
   container_exists_attempts: intField({ min: 0, max: 100, fallback: 0 }),
   windows_allow_insecure_container_admin: boolField(),
-  disable_log_collection: boolField(),
-  pids_limit: intField({ min: -1, max: 4_194_304, fallback: defaultPidsLimit }),
 };
 
 /** The parsed `plugin "docker"` block. */
-export type DockerPluginConfig = ConfigOf<typeof fields>;
+export type DockerPluginConfig = ConfigOf<typeof fields> & {
+  /** The driver whose block this is. The podman driver translates its own to this form. */
+  readonly driver: 'docker' | 'podman';
+};
 
 /** Parses the Docker driver's plugin configuration. @throws AppError `invalid` */
 export function parsePluginConfig(config: PluginConfig): DockerPluginConfig {
   const parsed = parseDriverConfig(configLabel, fields, config);
-  return { ...parsed, allow_caps: parsed.allow_caps.map(capabilityName) };
+  return { ...parsed, driver: 'docker', allow_caps: parsed.allow_caps.map(capabilityName) };
 }

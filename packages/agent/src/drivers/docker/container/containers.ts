@@ -69,20 +69,24 @@ export class Containers {
   ): Promise<string> {
     if (image.name !== image.id) {
       try {
-        const id = await this.createAs(name, { ...body, Image: image.name }, attempts);
+        const id = await this.createAs(name, { ...body, Image: image.name }, { attempts });
         if ((await this.inspect(id)).Image === image.id) return id;
         await this.remove(id);
       } catch (error) {
         if (!hasErrorCode(error, 'not-found')) throw error;
       }
     }
-    return await this.createAs(name, body, attempts);
+    return await this.createAs(name, body, { attempts });
   }
 
-  async createAs(name: string, body: unknown, attempts = maxConflicts): Promise<string> {
+  async createAs(
+    name: string,
+    body: unknown,
+    { attempts = maxConflicts, route = '/containers/create' } = {},
+  ): Promise<string> {
     for (let conflicts = 0; ; conflicts++) {
       try {
-        const created = await this.#engine.call<{ readonly Id: string }>('POST', '/containers/create', {
+        const created = await this.#engine.call<{ readonly Id: string }>('POST', route, {
           what: 'creating the container',
           query: { name },
           body,

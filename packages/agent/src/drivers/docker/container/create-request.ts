@@ -155,7 +155,12 @@ function securityOf(config: DockerTaskConfig, plugin: DockerPluginConfig): Reado
   const pids = config.pids_limit === 0 ? plugin.pids_limit : config.pids_limit;
   const limits = pids > 0 ? { PidsLimit: pids } : {};
   if (privileged) return { ...limits, Privileged: true, SecurityOpt: config.security_opt };
-  const capabilities = containerCapabilities({ allowed: plugin.allow_caps, add, drop });
+  const capabilities = containerCapabilities({
+    allowed: plugin.allow_caps,
+    add,
+    drop,
+    driver: plugin.driver,
+  });
   // A task that adds capabilities may rely on file capabilities, which no-new-privileges would block.
   const isExplicit = config.security_opt.some((option) => option.startsWith('no-new-privileges'));
   const options = isExplicit || add.length > 0 ? [] : ['no-new-privileges'];

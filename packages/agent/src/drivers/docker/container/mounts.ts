@@ -4,7 +4,7 @@
 
 import { dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { AppError } from '#base';
-import { type DockerMount, type DockerTaskConfig, safeBindOptions } from '#model';
+import { type DockerMount, type DockerTaskConfig, restrictingBindOptions, safeBindOptions } from '#model';
 import type { Mount, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 
@@ -126,9 +126,9 @@ function volumeOf(text: string, driver: string, context: MountContext): BindMoun
   checkPaths({ source, target });
   const options = mode.split(',').filter((option) => option !== '');
   if (driver === '' || isAbsolute(source)) {
+    const safe = [...safeBindOptions, ...(context.plugin.driver === 'podman' ? restrictingBindOptions : [])];
     for (const option of options)
-      if (!safeBindOptions.includes(option))
-        allowVolumes(`the mount option ${JSON.stringify(option)}`, context);
+      if (!safe.includes(option)) allowVolumes(`the mount option ${JSON.stringify(option)}`, context);
     return { ...bindSource(source, context), target, options, create: true };
   }
   allowVolumes(`the volume driver ${JSON.stringify(driver)}`, context);
@@ -196,6 +196,6 @@ function allowVolumes(asked: string, { plugin }: MountContext): void {
   if (plugin.volumes.enabled) return;
   throw new AppError(
     'denied',
-    `volumes are not enabled; this client does not allow ${asked}: its operator can allow it with volumes { enabled = true } in the config of plugin "docker"`,
+    `volumes are not enabled; this client does not allow ${asked}: its operator can allow it with volumes { enabled = true } in the config of plugin "${plugin.driver}"`,
   );
 }

@@ -27,6 +27,8 @@ export interface TlsFiles {
 export interface DockerEndpoint {
   /** The address as configured, for messages. */
   readonly text: string;
+  /** Set for a socket of the podman driver, whose messages differ. */
+  readonly isPodman?: boolean;
   readonly at:
     | { readonly kind: 'socket'; readonly path: string }
     | { readonly kind: 'host'; readonly host: string; readonly port: number; readonly tls: boolean };

@@ -19,6 +19,8 @@ import { connectionError, responseError } from './engine-error.ts';
 
 /** The newest version that this client was written for; daemons from 20.10 (1.41) on work. */
 const wantedVersion = '1.44';
+/** The version of Podman's own API that the podman driver was written for. */
+const libpodVersion = '4.0.0';
 /** Maximum size in bytes of a Docker API response that is buffered whole. Larger ones fail the request. */
 const maxResponseBytes = 32 * 1024 * 1024;
 /** Maximum number of concurrent Docker API requests, excluding streams. Further ones wait. */
@@ -65,15 +67,21 @@ export class EngineClient {
   readonly endpoint: DockerEndpoint;
   readonly #clock: Clock;
   readonly #tls: TlsFiles;
+  readonly #responseTimeoutMs: number;
   readonly #pool = new HttpPool({ maxSockets: maxRequests, maxFreeSockets: 8 });
   #info: Promise<EngineInfo & { readonly api: string }> | undefined;
 
   constructor(
-    options: { readonly endpoint: DockerEndpoint; readonly tls: TlsFiles },
+    options: {
+      readonly endpoint: DockerEndpoint;
+      readonly tls: TlsFiles;
+      readonly responseTimeoutMs?: number;
+    },
     deps: { readonly clock: Clock },
   ) {
     this.endpoint = options.endpoint;
     this.#tls = options.tls;
+    this.#responseTimeoutMs = options.responseTimeoutMs ?? defaultResponseTimeoutMs;
     this.#clock = deps.clock;
   }
 
@@ -138,13 +146,18 @@ export class EngineClient {
     { isStream = false } = {},
   ): Promise<HttpStream> {
     const { api } = await this.#negotiated();
-    return await this.#answer(method, `/v${api}${path}`, call, isStream);
+    // Podman's own routes have its release as their version.
+    const version = path.startsWith('/libpod/') ? libpodVersion : api;
+    return await this.#answer(method, `/v${version}${path}`, call, isStream);
   }
 
   async #answer(method: string, path: string, call: EngineRequest, isStream: boolean): Promise<HttpStream> {
-    const { responseTimeoutMs: ms = defaultResponseTimeoutMs } = call;
+    const { responseTimeoutMs: ms = this.#responseTimeoutMs } = call;
     const late = (): AppError =>
-      new AppError('timeout', `${call.what} failed: Docker did not respond within ${ms / 1000} s`);
+      new AppError(
+        'timeout',
+        `${call.what} failed: ${this.endpoint.isPodman ? 'Podman' : 'Docker'} did not respond within ${ms / 1000} s`,
+      );
     const request: HttpRequest = {
       ...(await this.#request(method, path, call)),
       // A stream gets its own connection, so that it does not occupy the pool.

@@ -62,12 +62,20 @@ function messageOf(body: string): string {
 }
 
 /** Creates the error for a Docker daemon that was unreachable or dropped the connection. */
-export function connectionError(error: unknown, { text }: DockerEndpoint): AppError {
+export function connectionError(error: unknown, { text, isPodman }: DockerEndpoint): AppError {
   if (error instanceof AppError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   const cause = { cause: error };
   const say = (why: string): AppError =>
-    new AppError('unavailable', `no connection to Docker at ${text}: ${why}`, cause);
+    new AppError(
+      'unavailable',
+      `no connection to ${isPodman ? 'Podman' : 'Docker'} at ${text}: ${why}`,
+      cause,
+    );
+  if (isPodman && code === 'EACCES')
+    return say("the agent's user may not open it; run the agent as root or as its owner");
+  if (isPodman && (code === 'ENOENT' || code === 'ECONNREFUSED'))
+    return say('nothing listens there; start podman.socket, or set "socket_path" of plugin "podman"');
   switch (code) {
     case 'ENOENT':
       return say('there is no such socket; start the Docker daemon, or set "endpoint" of plugin "docker"');

@@ -69,7 +69,7 @@ async function fromFile(path: string, server: string): Promise<RegistryLogin | u
   } catch (error) {
     throw new AppError(
       'denied',
-      `"auth.config" of plugin "docker" can't be read: ${path}: ${AppError.from(error).message}`,
+      `"auth.config" of the driver's plugin block can't be read: ${path}: ${AppError.from(error).message}`,
     );
   }
   const helper = registryEntry(file.credHelpers, server) ?? file.credsStore ?? '';
@@ -110,6 +110,6 @@ async function fromHelper(helper: string, server: string): Promise<RegistryLogin
   if (found) return found;
   throw new AppError(
     'denied',
-    `the credential helper ${JSON.stringify(helper)} of plugin "docker" has no credentials for ${server}; for a public image, set auth_soft_fail = true in the task's config`,
+    `the credential helper ${JSON.stringify(helper)} has no credentials for ${server}; for a public image, set auth_soft_fail = true in the task's config`,
   );
 }

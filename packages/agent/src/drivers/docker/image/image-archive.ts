@@ -5,7 +5,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
-import { json } from 'node:stream/consumers';
+import { buffer, json } from 'node:stream/consumers';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { AppError, readTar, tarEnd, tarHeader, tarPadding } from '#base';
 import type { EngineClient, EngineRequest } from '../engine/engine-client.ts';
@@ -18,6 +18,13 @@ const maxImageArchiveEntries = 10_000;
 const maxImageArchivePathLength = 512;
 /** Maximum size in bytes of the `manifest.json` of an image archive. Archives with a larger one are rejected. */
 const maxImageManifestBytes = 1024 * 1024;
+/**
+ * Maximum total size in bytes of the small files of an image archive that are kept in memory, because they may be the
+ * index and manifest of an OCI layout. Further ones are not read as such.
+ */
+const maxOciMetadataBytes = 4 * 1024 * 1024;
+/** Maximum size in bytes of the index or a manifest in an OCI image archive. A larger file is not read as one. */
+const maxOciDocumentBytes = 128 * 1024;
 
 const manifestName = 'manifest.json';
 
@@ -29,7 +36,8 @@ interface ManifestItem {
 }
 
 interface Wanted {
-  readonly image: ImageReference;
+  /** Undefined for the archive's only image. */
+  readonly image: ImageReference | undefined;
   /** Names the archive in messages. */
   readonly what: string;
 }
@@ -58,13 +66,15 @@ export async function loadImage(
 }
 
 /**
- * Rewrites an archive of `docker save` so that it holds only the wanted image, without tags. Every file gets a generated
+ * Rewrites an archive of `docker save`, or an OCI archive, so that it holds only the wanted image, without tags. Every file gets a generated
  * name, so the daemon finds no index in it, of any format, other than the one written here.
  * @throws AppError `invalid` for another format, or when the image is not in it.
  */
 export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncGenerator<Buffer> {
   const renamed = new Map<string, string>();
   const links = new Map<string, string>();
+  const documents = new Map<string, Buffer>();
+  let keptBytes = 0;
   let manifest: unknown;
   let entries = 0;
   try {
@@ -85,9 +95,17 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
       const name = `blob-${entries}`;
       renamed.set(path, name);
       yield fileHeader(name, sizeBytes);
-      yield* content;
+      if (sizeBytes <= maxOciDocumentBytes && keptBytes + sizeBytes <= maxOciMetadataBytes) {
+        const bytes = await buffer(content);
+        if (bytes.toString('latin1', 0, 1) === '{') {
+          documents.set(path, bytes);
+          keptBytes += sizeBytes;
+        }
+        yield bytes;
+      } else yield* content;
       yield tarPadding(sizeBytes);
     }
+    manifest ??= ociManifest(documents);
     if (!Array.isArray(manifest)) throw new Error(`it has no ${manifestName}`);
   } catch (cause) {
     throw new AppError(
@@ -109,7 +127,24 @@ export async function* untaggedArchive(file: FileHandle, wanted: Wanted): AsyncG
   yield archiveEnd(nameOf(Config), listOf(Layers).map(nameOf));
 }
 
+/** Describes the images of an OCI layout as `manifest.json` would. Returns undefined if the files are not one. */
+function ociManifest(documents: ReadonlyMap<string, Buffer>): ManifestItem[] | undefined {
+  if (!documents.has('index.json')) return undefined;
+  const read = (path: string): Readonly<Record<string, unknown>> =>
+    JSON.parse(String(documents.get(path) ?? '{}'));
+  const pathOf = (descriptor: unknown): string =>
+    `blobs/${String((descriptor as { digest?: unknown } | null | undefined)?.digest).replace(':', '/')}`;
+  const [first, ...more] = listOf(read('index.json')['manifests']);
+  if (more.length > 0) throw new Error('it is an OCI archive with several images');
+  const { config, layers } = read(pathOf(first));
+  return [{ Config: pathOf(config), Layers: listOf(layers).map(pathOf) }];
+}
+
 function itemOf(manifest: readonly (ManifestItem | null)[], { image, what }: Wanted): ManifestItem {
+  if (image === undefined) {
+    if (manifest[0] && manifest.length === 1) return manifest[0];
+    throw new AppError('invalid', `${what} has ${manifest.length} images; save only one`);
+  }
   const isWanted = (tag: unknown): boolean =>
     typeof tag === 'string' && shortImageName(parseImage(tag)) === shortImageName(image);
   const tagged = manifest.find((item) => listOf(item?.RepoTags).some(isWanted));
@@ -123,8 +158,8 @@ function itemOf(manifest: readonly (ManifestItem | null)[], { image, what }: Wan
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 
 async function decompressed(file: FileHandle): Promise<Readable> {
-  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, 0);
-  const magic = buffer.toString('hex');
+  const start = await file.read(Buffer.alloc(4), 0, 4, 0);
+  const magic = start.buffer.toString('hex');
   const bytes = file.createReadStream({ start: 0 });
   const decoder = magic.startsWith('1f8b')
     ? createGunzip()

@@ -2,8 +2,8 @@
 // Records which images the agent has pulled or loaded, and which namespaces may use each without pulling it again. The
 // daemon's image cache has no access control of its own. Images without a record are the operator's.
 
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, readFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { any, decode, list, map, str } from '@serai/api';
 import { AppError, writeFileAtomic } from '#base';
 
@@ -25,13 +25,26 @@ export class ImageOwners {
   #records: Promise<Map<string, Owners>> | undefined;
 
   /** Without a directory, the records are kept in memory only. */
-  constructor(stateDir: string | undefined) {
-    this.#path = stateDir === undefined ? undefined : join(stateDir, 'docker-images.json');
+  constructor(stateDir: string | undefined, prefix = 'docker') {
+    this.#path = stateDir === undefined ? undefined : join(stateDir, `${prefix}-images.json`);
   }
 
   /** By image ID. @throws AppError when the file is unreadable: treating it as empty would open private images. */
   async all(): Promise<ReadonlyMap<string, Owners>> {
     return await this.#loaded();
+  }
+
+  /** Returns an image's record from another driver or socket, which may lead to the same image store. */
+  async elsewhere(id: string): Promise<Owners | undefined> {
+    if (this.#path === undefined) return undefined;
+    const directory = dirname(this.#path);
+    for (const name of await readdir(directory).catch(() => [])) {
+      const [, prefix] = /^(docker|podman\.[\w-]+)(?<!-unused)-images\.json$/.exec(name) ?? [];
+      if (prefix === undefined || name === basename(this.#path)) continue;
+      const owners = (await new ImageOwners(directory, prefix).all()).get(id);
+      if (owners !== undefined) return owners;
+    }
+    return undefined;
   }
 
   async add(id: string, owners: Owners): Promise<void> {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Obtains a task's image from the node's cache, from an archive in the task directory, or from a registry.
 
+import { realpath } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { AppError, type Clock, type Logger, SafeDir } from '#base';
-import type { DockerTaskConfig } from '#model';
+import { type DockerTaskConfig, podmanArchivePath } from '#model';
 import type { StartContext, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
@@ -20,10 +21,15 @@ import { ImageStore, type UsedImage } from './image-store.ts';
  */
 const maxAttempts = 5;
 
+/** The options of a task's image that only the podman driver has. */
+export interface ImageOptions {
+  readonly skipsTlsVerification?: boolean;
+}
+
 /** The task and configuration for which a Docker image is needed. */
 export interface ImageRequest {
   readonly task: Pick<TaskStart, 'id' | 'owner' | 'paths'>;
-  readonly config: DockerTaskConfig;
+  readonly config: DockerTaskConfig & ImageOptions;
   readonly context: StartContext;
 }
 
@@ -51,13 +57,14 @@ export class ImageProvider {
       readonly clock: Clock;
       readonly log: Logger;
       readonly stateDir: string | undefined;
+      readonly statePrefix?: string;
     },
   ) {
     this.#plugin = plugin;
     this.#engine = deps.engine;
     this.#log = deps.log;
     this.#puller = new ImagePuller(deps);
-    this.#owners = new ImageOwners(deps.stateDir);
+    this.#owners = new ImageOwners(deps.stateDir, deps.statePrefix);
     this.store = new ImageStore(
       { removes: plugin.gc.image, delayMs: plugin.gc.image_delay },
       { ...deps, owners: this.#owners },
@@ -78,11 +85,13 @@ export class ImageProvider {
 
   async #find(request: ImageRequest): Promise<UsedImage> {
     const { config } = request;
-    const image = parseImage(config.image);
-    if (config.load !== '') {
-      const id = await this.#load(image, request);
+    // Only the podman driver's schema lets `image` name an archive, and it checks paths of the host.
+    const archive = podmanArchivePath(config.image);
+    if (archive !== undefined || config.load !== '') {
+      const id = await this.#load(archive === undefined ? parseImage(config.image) : undefined, request);
       return await this.#used(id, id);
     }
+    const image = parseImage(config.image);
     const cached = await this.#cached(image, request.task.owner.namespace);
     if (cached !== undefined && !config.force_pull && !isMutableTag(image))
       return await this.#used(cached, image.name);
@@ -106,7 +115,7 @@ export class ImageProvider {
     const id = (await this.store.find(image.name))?.Id;
     if (id === undefined || isIdPrefix(image, id)) return undefined;
     const pulls = [...this.#privatePulls];
-    const owners = (await this.#owners.all()).get(id);
+    const owners = (await this.#owners.all()).get(id) ?? (await this.#owners.elsewhere(id));
     if (owners !== undefined) return owners === 'all' || owners.includes(namespace) ? id : undefined;
     for (const { name, preloaded } of pulls)
       if (!preloaded.has(id) && (await this.store.find(name))?.Id === id) return undefined;
@@ -133,6 +142,7 @@ export class ImageProvider {
       await this.#puller.pull({
         image,
         login,
+        skipsTlsVerification: config.skipsTlsVerification === true,
         timeoutMs: config.image_pull_timeout,
         stallTimeoutMs: this.#plugin.pull_activity_timeout,
         signal: context.signal,
@@ -149,17 +159,19 @@ export class ImageProvider {
   }
 
   /** Returns the image's ID. The path begins in the task's `local`; tasks may have put links there. */
-  async #load(image: ImageReference, { task, config, context }: ImageRequest): Promise<string> {
-    const path = config.load.replace(/^\/?local\//, '');
+  async #load(image: ImageReference | undefined, { task, config, context }: ImageRequest): Promise<string> {
+    const archive = config.load || (podmanArchivePath(config.image) ?? '');
     const allocDir = dirname(task.paths.sharedDir);
+    const [root, path] =
+      config.load === ''
+        ? ['/', relative('/', await realpath(archive))]
+        : [allocDir, `${relative(allocDir, task.paths.localDir)}/${archive.replace(/^\/?local\//, '')}`];
     const preloaded = await this.#preloaded();
-    await using file = await new SafeDir(allocDir).openRead(
-      `${relative(allocDir, task.paths.localDir)}/${path}`,
-    );
-    context.report('Loading image', { archive: config.load });
-    const what = `the archive ${JSON.stringify(config.load)}`;
+    await using file = await new SafeDir(root).openRead(path);
+    context.report('Loading image', { archive });
+    const what = `the archive ${JSON.stringify(archive)}`;
     const id = await loadImage(this.#engine, untaggedArchive(file, { image, what }), {
-      what: `loading the image from ${JSON.stringify(config.load)}`,
+      what: `loading the image from ${JSON.stringify(archive)}`,
       signal: context.signal,
     });
     if (!preloaded.has(id)) await this.#owners.add(id, [task.owner.namespace]);

@@ -5,7 +5,7 @@ import { AppError, type Clock } from '#base';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { jsonLines } from '../engine/frames.ts';
 import { authHeader, type RegistryLogin } from './credential-helper.ts';
-import type { ImageReference } from './image-reference.ts';
+import { dockerHubHost, type ImageReference } from './image-reference.ts';
 import { PullProgress } from './pull-progress.ts';
 
 /** Interval in milliseconds between progress events of a pull. It is long because a task keeps only ten events. */
@@ -17,6 +17,8 @@ const stallCheckIntervalMs = 10_000;
 export interface PullRequest {
   readonly image: ImageReference;
   readonly login: RegistryLogin | undefined;
+  /** Only Podman can do this for a single pull. */
+  readonly skipsTlsVerification?: boolean;
   readonly timeoutMs: number;
   /** Longest time without progress while downloading, or 0 for no limit. */
   readonly stallTimeoutMs: number;
@@ -44,7 +46,7 @@ export class ImagePuller {
   /** Pulls an image. @throws AppError with the registry's message, or `canceled` if the signal is aborted */
   async pull(request: PullRequest): Promise<void> {
     const { signal } = request;
-    const key = JSON.stringify([request.image.name, request.login ?? null]);
+    const key = JSON.stringify([request.image.name, request.login ?? null, request.skipsTlsVerification]);
     const pull = this.#running.get(key) ?? this.#begin(key, request);
     const report = (message: string): void => request.report(message);
     pull.listeners.add(report);
@@ -83,12 +85,10 @@ export class ImagePuller {
     const progress = new PullProgress();
     const limits = this.#limits(request, { progress, abort });
     try {
-      const stream = await this.#engine.open('POST', '/images/create', {
+      const { route, query } = pullRoute(request);
+      const stream = await this.#engine.open('POST', route, {
         what: `pulling ${image.name}`,
-        query:
-          image.digest === ''
-            ? { fromImage: image.repository, tag: image.tag }
-            : { fromImage: `${image.repository}@${image.digest}` },
+        query,
         headers: authHeader(login),
         signal: abort.signal,
       });
@@ -135,6 +135,21 @@ export class ImagePuller {
       },
     };
   }
+}
+
+function pullRoute({ image, skipsTlsVerification }: PullRequest): {
+  route: string;
+  query: Record<string, string>;
+} {
+  const { repository, tag, digest } = image;
+  if (skipsTlsVerification) {
+    // Podman's own route would look for a name without a registry in other registries than Docker Hub.
+    const isShort = image.registry === dockerHubHost && !/^[^/]*\.[^/]*\//.test(repository);
+    const reference = `${isShort ? `${dockerHubHost}/` : ''}${image.name}`;
+    return { route: '/libpod/images/pull', query: { reference, tlsVerify: 'false' } };
+  }
+  const query = digest === '' ? { fromImage: repository, tag } : { fromImage: `${repository}@${digest}` };
+  return { route: '/images/create', query };
 }
 
 function pullError(name: string, error: string): AppError {

@@ -56,9 +56,11 @@ export class ImageStore {
       readonly owners: ImageOwners;
       /** Without it, pending removals are lost when the agent restarts. */
       readonly stateDir?: string | undefined;
+      readonly statePrefix?: string;
     },
   ) {
-    this.#unusedPath = deps.stateDir && join(deps.stateDir, 'docker-unused-images.json');
+    this.#unusedPath =
+      deps.stateDir && join(deps.stateDir, `${deps.statePrefix ?? 'docker'}-unused-images.json`);
     this.#owners = deps.owners;
     this.#options = options;
     this.#engine = deps.engine;

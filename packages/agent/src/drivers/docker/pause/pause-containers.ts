@@ -58,7 +58,7 @@ export class PauseContainers implements NetworkNamespaceManager {
   }
 
   get mayAdopt(): boolean {
-    return this.#mayAdopt && this.#plugin.infra_image === '';
+    return this.#mayAdopt && this.#plugin.infra_image === '' && this.#plugin.driver === 'docker';
   }
 
   /** Starts a pause container that enters the namespace itself. Docker can only join the network of another container. */
@@ -100,13 +100,15 @@ export class PauseContainers implements NetworkNamespaceManager {
       host: { NetworkMode: 'none' },
     });
     const { NetworkSettings, State } = await this.#deps.containers.inspect(id);
-    const path = NetworkSettings?.SandboxKey || `/proc/${State.Pid}/ns/net`;
+    // Only rootless Podman's own mount namespace has the file that it names.
+    const path =
+      (this.#plugin.driver === 'docker' && NetworkSettings?.SandboxKey) || `/proc/${State.Pid}/ns/net`;
     return { path, holder: pauseContainerName(allocId), hostname };
   }
 
   /** Restarts a pause container that has stopped, such as with the daemon. Returns whether it did. */
   async revive(allocId: string, { path, holder, hostname }: NetworkNamespace): Promise<boolean> {
-    if (holder === null || !existsSync(path)) return false;
+    if (holder === null || this.#plugin.driver !== 'docker' || !existsSync(path)) return false;
     const { containers } = this.#deps;
     const isThere = await containers.inspect(holder).then(
       ({ State }) => State.Running,

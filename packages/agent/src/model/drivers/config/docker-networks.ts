@@ -60,7 +60,9 @@ export function dockerNetworkProblems(
     const names = ['hostname', 'extra_hosts', 'dns_servers', 'dns_search_domains', 'dns_options'] as const;
     return [...ignored(config, [...addressing, ...names], where), ...harmless];
   }
-  if (mode === 'host' || mode === 'none') return [...ignored(config, addressing, where), ...harmless];
+  // `task:<name>` is Podman's way to join another task's network.
+  if (mode === 'host' || mode === 'none' || mode.startsWith('task:'))
+    return [...ignored(config, addressing, where), ...harmless];
   return hasRuntimeVariable(mode) ? harmless : ports;
 }
 

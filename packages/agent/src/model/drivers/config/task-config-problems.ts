@@ -2,9 +2,15 @@
 // Finds the mistakes in a task's driver `config` that are known before it is placed. Pure.
 
 import { type ConfigProblem, checkTaskConfig, type TaskConfigSchema } from './config-schema.ts';
-import { dockerTaskSchema } from './docker-config.ts';
+import { type DockerTaskConfig, dockerTaskSchema } from './docker-config.ts';
 import { dockerNetworkProblems } from './docker-networks.ts';
 import { mockTaskSchema } from './mock-config.ts';
+import {
+  networkTaskOf,
+  podmanAsDockerConfig,
+  podmanOptionProblems,
+  podmanTaskSchema,
+} from './podman-config.ts';
 import { execTaskSchema, javaTaskSchema, rawExecTaskSchema } from './process-configs.ts';
 import { qemuTaskSchema } from './qemu-config.ts';
 
@@ -25,13 +31,18 @@ export interface ConfiguredTask {
   readonly Driver?: Maybe<string>;
   readonly Config?: Maybe<Readonly<Record<string, unknown>>>;
   readonly VolumeMounts?: Maybe<readonly unknown[]>;
-  readonly Resources?: Maybe<{ readonly Networks?: Maybe<readonly Network[]> }>;
+  readonly Resources?: Maybe<{
+    readonly Networks?: Maybe<readonly Network[]>;
+    readonly MemoryMB?: Maybe<number>;
+    readonly MemoryMaxMB?: Maybe<number>;
+  }>;
 }
 
-/** The name and networks of a task group, which are needed to validate the driver `config` blocks of its tasks. */
+/** The name, networks and tasks of a task group, which are needed to validate the driver `config` blocks of its tasks. */
 export interface ConfiguredGroup {
   readonly Name?: Maybe<string>;
   readonly Networks?: Maybe<readonly Network[]>;
+  readonly Tasks?: Maybe<readonly Maybe<Pick<ConfiguredTask, 'Name' | 'Driver'>>[]>;
 }
 
 const otherSchemas: readonly TaskConfigSchema[] = [
@@ -71,17 +82,39 @@ function mountProblems({ Driver: driver, VolumeMounts: mounts }: ConfiguredTask)
 
 function problemsOf(task: ConfiguredTask, group: ConfiguredGroup): readonly ConfigProblem[] {
   const config = task.Config ?? {};
+  if (task.Driver === podmanTaskSchema.driver) return podmanProblems(task, group);
   if (task.Driver !== dockerTaskSchema.driver) {
     const schema = otherSchemas.find(({ driver }) => driver === task.Driver);
     return schema ? checkTaskConfig(schema, config).problems : [];
   }
   const { parsed, problems } = checkTaskConfig(dockerTaskSchema, config);
+  return parsed ? [...problems, ...networkProblems(parsed, task, group)] : problems;
+}
+
+function podmanProblems(task: ConfiguredTask, group: ConfiguredGroup): readonly ConfigProblem[] {
+  const { parsed, problems } = checkTaskConfig(podmanTaskSchema, task.Config ?? {});
   if (!parsed) return problems;
+  const siblings = group.Tasks?.flatMap((other) =>
+    other?.Driver === task.Driver && other?.Name !== task.Name ? [other?.Name ?? ''] : [],
+  );
+  const memory = { memoryMb: task.Resources?.MemoryMB ?? 0, memoryMaxMb: task.Resources?.MemoryMaxMB ?? 0 };
+  // The tasks of a group with its own network share it anyway.
+  const isShared = hasGroupNetwork(group) && networkTaskOf(parsed) !== undefined;
+  const docker = { ...podmanAsDockerConfig(parsed), ...(isShared && { network_mode: '' }) };
+  return [
+    ...problems,
+    ...podmanOptionProblems(parsed, { ...memory, ...(siblings && { siblings }) }),
+    ...networkProblems(docker, task, group),
+  ];
+}
+
+function networkProblems(
+  config: DockerTaskConfig,
+  task: ConfiguredTask,
+  group: ConfiguredGroup,
+): ConfigProblem[] {
   const portLabels = [...(group.Networks ?? []), ...(task.Resources?.Networks ?? [])]
     .flatMap(({ ReservedPorts, DynamicPorts }) => [...(ReservedPorts ?? []), ...(DynamicPorts ?? [])])
     .map(({ Label }) => Label ?? '');
-  return [
-    ...problems,
-    ...dockerNetworkProblems(parsed, { hasOwnNetwork: hasGroupNetwork(group), portLabels }),
-  ];
+  return dockerNetworkProblems(config, { hasOwnNetwork: hasGroupNetwork(group), portLabels });
 }

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: MPL-2.0
+// One Podman API service of a client, rootful or rootless, with the Docker driver that runs its containers.
+
+import { statSync } from 'node:fs';
+import { AppError } from '#base';
+import type { TaskStart } from '../contract.ts';
+import type { BindMount } from '../docker/container/mounts.ts';
+import { DockerDriver } from '../docker/docker-driver.ts';
+import { EngineClient } from '../docker/engine/engine-client.ts';
+import type { DriverDependencies } from '../driver-factory.ts';
+import { type PodmanPluginConfig, podmanAsDockerPlugin } from './plugin-config.ts';
+import { PodmanContainers } from './podman-containers.ts';
+import { RootlessMounts } from './rootless-mounts.ts';
+
+/** What a Podman service reports about itself. */
+export interface PodmanHost {
+  readonly version: string;
+  readonly isRootless: boolean;
+  /** `v1` or `v2` */
+  readonly cgroupVersion: string;
+  /** Whether it can limit a container's memory, CPU and processes. */
+  readonly hasLimits: boolean;
+}
+
+/** Podman's response to `GET /libpod/info`. */
+interface InfoResponse {
+  readonly host?: {
+    readonly cgroupVersion?: string;
+    readonly cgroupControllers?: readonly string[] | null;
+    readonly security?: { readonly rootless?: boolean };
+  };
+}
+
+/** The Podman API service behind one socket. */
+export class PodmanService {
+  readonly driver: DockerDriver;
+  readonly mounts: RootlessMounts;
+  readonly #path: string;
+  readonly #engine: EngineClient;
+  #plugin: PodmanPluginConfig;
+  #host: PodmanHost | undefined;
+
+  constructor(
+    {
+      name,
+      path,
+      plugin,
+    }: { readonly name: string; readonly path: string; readonly plugin: PodmanPluginConfig },
+    deps: DriverDependencies,
+  ) {
+    this.#path = path;
+    this.#plugin = plugin;
+    this.#engine = new EngineClient(
+      {
+        endpoint: { text: `unix://${path}`, at: { kind: 'socket', path }, isPodman: true },
+        tls: { cert: '', key: '', ca: '' },
+        responseTimeoutMs: plugin.client_http_timeout,
+      },
+      deps,
+    );
+    this.mounts = new RootlessMounts(`${deps.stateDir}:${name}`);
+    this.driver = new DockerDriver(podmanAsDockerPlugin(plugin), deps, {
+      engine: this.#engine,
+      statePrefix: `podman.${name}`,
+      containers: (...parameters) => new PodmanContainers(this, ...parameters),
+    });
+  }
+
+  get plugin(): PodmanPluginConfig {
+    return this.#plugin;
+  }
+
+  /** Whether the service has ever responded. */
+  get wasReached(): boolean {
+    return this.#host !== undefined;
+  }
+
+  /** The ID of the user who owns the socket, which is 0 for the rootful service and for a missing socket. */
+  get ownerId(): number {
+    try {
+      return statSync(this.#path).uid;
+    } catch {
+      return 0;
+    }
+  }
+
+  /** Applies a reloaded plugin configuration to the tasks that start from now on. */
+  configure(plugin: PodmanPluginConfig): void {
+    this.#plugin = plugin;
+    this.driver.configure(podmanAsDockerPlugin(plugin));
+  }
+
+  /** Requests the service's current properties. @throws AppError if it is unreachable or can't run tasks */
+  async check(signal?: AbortSignal): Promise<PodmanHost> {
+    // It may have been upgraded.
+    this.#engine.forget();
+    const { version, isPodman } = await this.#engine.info();
+    if (!isPodman)
+      throw new AppError('unsupported', `${this.#path} is not a socket of Podman; use the docker driver`);
+    // Describing the host starts several processes, and its cgroups change only with a restart.
+    if (this.#host?.version !== version || !this.#host.hasLimits) {
+      const call = { what: 'reading Podman system information', ...(signal && { signal }) };
+      const { host } = await this.#engine.call<InfoResponse>('GET', '/libpod/info', call);
+      const isRootless = host?.security?.rootless === true;
+      const cgroupVersion = host?.cgroupVersion ?? '';
+      const isDelegated = ['cpu', 'memory', 'pids'].every((name) => host?.cgroupControllers?.includes(name));
+      const hasLimits = !isRootless || (cgroupVersion === 'v2' && isDelegated);
+      this.#host = { version, isRootless, cgroupVersion, hasLimits };
+    }
+    return this.#usable(this.#host);
+  }
+
+  /** Returns the service's last known properties. @throws AppError as `check` does */
+  async usableHost(): Promise<PodmanHost> {
+    return this.#host ? this.#usable(this.#host) : await this.check();
+  }
+
+  /** Returns a task's mounts with sources that the service's user can reach until `mounts.release`. */
+  async reachable(task: TaskStart, binds: readonly BindMount[]): Promise<readonly BindMount[]> {
+    const { ownerId } = this;
+    return ownerId !== 0 && process.getuid?.() === 0 ? await this.mounts.expose(task, binds, ownerId) : binds;
+  }
+
+  #usable(host: PodmanHost): PodmanHost {
+    if (host.hasLimits || this.#plugin.allow_missing_cgroups) return host;
+    throw new AppError(
+      'unsupported',
+      `rootless Podman at ${this.#path} can't limit memory, CPU and processes: use cgroups v2 and delegate the cpu, memory and pids controllers to its user, or set allow_missing_cgroups = true in the config of plugin "podman"`,
+    );
+  }
+}

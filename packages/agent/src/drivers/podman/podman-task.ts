@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MPL-2.0
+// Prepares a Podman task for the code that is shared with the Docker driver, and checks the options that Docker lacks. Pure.
+
+import { AppError } from '#base';
+import {
+  type DockerTaskConfig,
+  groupNetworkProblems,
+  networkTaskOf,
+  type PodmanTaskConfig,
+  podmanAsDockerConfig,
+  podmanOptionProblems,
+  podmanRequests,
+  privatePodmanNetworks,
+  throwConfigProblems,
+} from '#model';
+import type { TaskStart } from '../contract.ts';
+import { containerName } from '../docker/container/labels.ts';
+import type { ImageOptions } from '../docker/image/image-provider.ts';
+import { type PodmanPluginConfig, podmanAllowances } from './plugin-config.ts';
+
+/** A Podman task's options in Docker's terms, together with the original ones. */
+export type TranslatedConfig = DockerTaskConfig & ImageOptions & { readonly podman: PodmanTaskConfig };
+
+/** Labels with which `podman auto-update` would restart a systemd unit of the host or read a file of it. */
+const hostLabel = /^(PODMAN_SYSTEMD_UNIT|io\.containers\.autoupdate.*)$/;
+
+/**
+ * Returns a Podman task with its options in Docker's terms. The Docker driver's checks still have to follow.
+ * @throws AppError `denied` if this client does not allow one of Podman's own options, or `invalid`
+ */
+export function translatePodmanTask(
+  task: TaskStart,
+  client: { readonly plugin: PodmanPluginConfig; readonly sockets: readonly string[] },
+): TaskStart & { readonly config: TranslatedConfig } {
+  const podman = task.config as PodmanTaskConfig;
+  const { MemoryMB: memoryMb, MemoryMaxMB: memoryMaxMb } = task.resources.Memory;
+  throwConfigProblems(podmanOptionProblems(podman, { memoryMb, memoryMaxMb }));
+  const allowances = podmanAllowances(client.plugin, client.sockets);
+  for (const { isAllowed, description, setting } of podmanRequests(podman, Math.max(memoryMb, memoryMaxMb)))
+    if (!isAllowed(allowances))
+      throw new AppError(
+        'denied',
+        `this client does not allow ${description}: its operator can allow it with ${setting} in the config of plugin "podman"`,
+      );
+  const label = Object.keys(podman.labels).find((name) => hostLabel.test(name));
+  if (label !== undefined)
+    throw new AppError(
+      'invalid',
+      `the label ${JSON.stringify(label)} would let Podman restart services of the node; remove it from "labels"`,
+    );
+  const docker = { ...podmanAsDockerConfig(podman), network_mode: networkModeOf(podman, task) };
+  if (task.network) throwConfigProblems(groupNetworkProblems(docker));
+  return { ...task, config: { ...docker, skipsTlsVerification: !podman.auth.tls_verify, podman } };
+}
+
+function networkModeOf(config: PodmanTaskConfig, { network, allocId }: TaskStart): string {
+  const other = networkTaskOf(config);
+  // The tasks of a group with its own network share it anyway.
+  if (other !== undefined) return network ? '' : `container:${containerName(other, allocId)}`;
+  return !network && privatePodmanNetworks.includes(config.network_mode) ? 'bridge' : config.network_mode;
+}

@@ -36,6 +36,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'defaultPidsLimit@isolated',
     'maxDockerLogBytes',
     'maxDockerLogFiles',
+    'maxPodmanLogBytes',
+    'maxUserNamespaceSize',
     'maxTaskEvents',
     'maxExecSessions',
     'maxFileStreams',

@@ -16,7 +16,7 @@ function registry(
   const supervisor = new Supervisor({ cacheDir: '/nonexistent', helperPath }, { clock, log: nullLogger });
   return new DriverRegistry(
     // never the daemon of the machine that tests run on
-    { ...options, plugins: { docker: { endpoint: 'unix:///nonexistent/docker.sock' }, ...options.plugins } },
+    { ...options, plugins: { docker: { endpoint: 'unix:///nonexistent/docker.sock' }, podman: { socket_path: '/nonexistent/podman.sock' }, ...options.plugins } },
     { supervisor, clock, log: nullLogger, coreMhz: 1000 },
   );
 }
@@ -48,7 +48,7 @@ test('a driver is found by name; an unknown one is told with those there are', (
   const here = drivers.names.join(', ');
   assert.equal(drivers.get('raw_exec').name, 'raw_exec');
   for (const [name, message] of [
-    ['podman', `unknown driver "podman": this client has ${here}`],
+    ['containerd', `unknown driver "containerd": this client has ${here}`],
     ['rawexec', `unknown driver "rawexec": this client has ${here}; did you mean "raw_exec"?`],
     ['__proto__', `unknown driver "__proto__": this client has ${here}`],
   ] as const)

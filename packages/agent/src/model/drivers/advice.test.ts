@@ -26,7 +26,7 @@ test('a driver that is not there comes with what to install, and with what the m
   assert.match(advice, /^node "n1" says: no socket; on a client, install Docker/);
   assert.match(driverAdvice('exec', []), /install runc or crun/);
   assert.equal(
-    driverAdvice('podman', [node('docker', {}), node('exec', {})]),
+    driverAdvice('containerd', [node('docker', {}), node('exec', {})]),
     'there is no driver with that name; clients have docker, exec',
   );
   assert.match(driverAdvice('__proto__', []), /no driver at all/);

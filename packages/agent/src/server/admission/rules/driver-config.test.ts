@@ -65,7 +65,13 @@ test("mistakes in a driver's config reject the job, and values with variables ar
     ['docker', { image, hostname: 'db' }, /"hostname" cannot be set in a group with its own network/, bridge],
     ['docker', { image, network_mode: 'bridge' }, undefined, bridge],
     ['docker', { image, network_mode: '${meta.mode}' }, undefined, bridge],
-    ['podman', { anything: true }, undefined],
+    ['containerd', { anything: true }, undefined],
+    ['podman', { image, work_dir: '/' }, /unknown key "work_dir" in config of driver podman/],
+    ['podman', { image, entrypoint: '/start', hostname: 'db', shm_size: '1g' }, undefined, bridge],
+    ['podman', { image, network_mode: 'slirp4netns' }, /"network_mode" cannot be set in a group/, bridge],
+    ['podman', { image, network_mode: 'task:db' }, /names "db", which is not another podman task/],
+    ['podman', { image, ports: ['web'] }, /port "web" is not in the group's/, { Networks: null }],
+    ['podman', { image, memory_swap: '1m' }, /must be at least the task's memory limit/],
   ];
   for (const [Driver, Config, expected, group] of rows) {
     const { errors } = await checkJob(server.context, jobWith({ Driver, Config }, group));

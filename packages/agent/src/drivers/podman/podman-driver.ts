@@ -62,16 +62,16 @@ class PodmanDriver implements TaskDriver {
     };
   }
 
-  async fingerprint(signal: AbortSignal): Promise<DriverFingerprint> {
+  async fingerprint(): Promise<DriverFingerprint> {
     const hosts = new Map<string, PodmanHost>();
     const failures: string[] = [];
-    for (const [name, service] of this.#services) {
-      try {
-        hosts.set(name, await service.check(signal));
-      } catch (error) {
-        failures.push(AppError.from(error).message);
-      }
-    }
+    const checks = [...this.#services].map(async ([name, service]) => ({
+      name,
+      result: await service.check().catch((error: unknown) => AppError.from(error).message),
+    }));
+    for (const { name, result } of await Promise.all(checks))
+      if (typeof result === 'string') failures.push(result);
+      else hosts.set(name, result);
     const host = hosts.get(defaultPodmanSocket) ?? [...hosts.values()][0];
     if (!host) {
       const wasReached = [...this.#services.values()].some((service) => service.wasReached);

@@ -39,6 +39,7 @@ export class PodmanService {
   readonly #engine: EngineClient;
   #plugin: PodmanPluginConfig;
   #host: PodmanHost | undefined;
+  #describing: Promise<PodmanHost> | undefined;
 
   constructor(
     {
@@ -91,23 +92,34 @@ export class PodmanService {
   }
 
   /** Requests the service's current properties. @throws AppError if it is unreachable or can't run tasks */
-  async check(signal?: AbortSignal): Promise<PodmanHost> {
-    // It may have been upgraded.
-    this.#engine.forget();
-    const { version, isPodman } = await this.#engine.info();
-    if (!isPodman)
+  async check(): Promise<PodmanHost> {
+    // Podman's route for its version queries the package manager, but this one does no work.
+    const ping = await this.#engine.open('GET', '/_ping', {
+      what: 'checking Podman',
+      responseTimeoutMs: this.#plugin.client_http_timeout,
+    });
+    ping.destroy();
+    const version = ping.headers['libpod-api-version'];
+    if (typeof version !== 'string')
       throw new AppError('unsupported', `${this.#path} is not a socket of Podman; use the docker driver`);
-    // Describing the host starts several processes, and its cgroups change only with a restart.
-    if (this.#host?.version !== version || !this.#host.hasLimits) {
-      const call = { what: 'reading Podman system information', ...(signal && { signal }) };
-      const { host } = await this.#engine.call<InfoResponse>('GET', '/libpod/info', call);
-      const isRootless = host?.security?.rootless === true;
-      const cgroupVersion = host?.cgroupVersion ?? '';
-      const isDelegated = ['cpu', 'memory', 'pids'].every((name) => host?.cgroupControllers?.includes(name));
-      const hasLimits = !isRootless || (cgroupVersion === 'v2' && isDelegated);
-      this.#host = { version, isRootless, cgroupVersion, hasLimits };
-    }
-    return this.#usable(this.#host);
+    // Describing the host starts several processes, so it is repeated only if the result may have to change.
+    if (this.#host?.version === version && this.#isUsable(this.#host)) return this.#host;
+    // A check that times out leaves the request running for the next one.
+    this.#describing ??= this.#describe(version).finally(() => {
+      this.#describing = undefined;
+    });
+    return this.#usable(await this.#describing);
+  }
+
+  async #describe(version: string): Promise<PodmanHost> {
+    const call = { what: 'reading Podman system information' };
+    const { host } = await this.#engine.call<InfoResponse>('GET', '/libpod/info', call);
+    const isRootless = host?.security?.rootless === true;
+    const cgroupVersion = host?.cgroupVersion ?? '';
+    const isDelegated = ['cpu', 'memory', 'pids'].every((name) => host?.cgroupControllers?.includes(name));
+    const hasLimits = !isRootless || (cgroupVersion === 'v2' && isDelegated);
+    this.#host = { version, isRootless, cgroupVersion, hasLimits };
+    return this.#host;
   }
 
   /** Returns the service's last known properties. @throws AppError as `check` does */
@@ -121,8 +133,12 @@ export class PodmanService {
     return ownerId !== 0 && process.getuid?.() === 0 ? await this.mounts.expose(task, binds, ownerId) : binds;
   }
 
+  #isUsable({ hasLimits }: PodmanHost): boolean {
+    return hasLimits || this.#plugin.allow_missing_cgroups;
+  }
+
   #usable(host: PodmanHost): PodmanHost {
-    if (host.hasLimits || this.#plugin.allow_missing_cgroups) return host;
+    if (this.#isUsable(host)) return host;
     throw new AppError(
       'unsupported',
       `rootless Podman at ${this.#path} can't limit memory, CPU and processes: use cgroups v2 and delegate the cpu, memory and pids controllers to its user, or set allow_missing_cgroups = true in the config of plugin "podman"`,

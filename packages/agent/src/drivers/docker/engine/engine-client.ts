@@ -127,7 +127,10 @@ export class EngineClient {
   }
 
   async #ask(): Promise<EngineInfo & { readonly api: string }> {
-    const call: EngineRequest = { what: 'reading the Docker version', responseTimeoutMs: 10_000 };
+    // Podman starts several processes to respond.
+    const call: EngineRequest = this.endpoint.isPodman
+      ? { what: 'reading the Podman version' }
+      : { what: 'reading the Docker version', responseTimeoutMs: 10_000 };
     const response = await this.#answer('GET', '/version', call, false);
     const answer = JSON.parse(await readAll(response, call.what, this.endpoint)) as VersionResponse;
     return {

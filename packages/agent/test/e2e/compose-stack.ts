@@ -146,6 +146,25 @@ async function servesPage(host: string, expected: string): Promise<void> {
   });
 }
 
+test('compose up fails if a node denies the project, and retries it after a failure', async () => {
+  const project = (more: string): string =>
+    machine.file(
+      'once.yaml',
+      `name: once\nservices:\n  once:\n    image: serai/late:1\n    network_mode: none\n    restart: "no"\n${more}`,
+    );
+  for (const flag of ['', ' -d']) {
+    const { code, stderr } = await machine.serai(`compose up -f ${project('    privileged: true\n')}${flag}`);
+    assert.deepEqual([code, /allow_privileged = true/.test(stderr)], [1, true], stderr);
+  }
+  machine.daemon.import(machine.daemon.imageRoot, 'serai/late:1', ['/missing']);
+  const up = `compose up -f ${project('    deploy: { mode: replicated-job }\n')}`;
+  const { code, stdout, stderr } = await machine.serai(up);
+  assert.deepEqual([code, /failed to start[\s\S]*missing/.test(stderr)], [1, true], stdout + stderr);
+  machine.daemon.import(machine.daemon.imageRoot, 'serai/late:1', ['echo', 'fixed']);
+  await machine.ok(up);
+  await machine.until('job allocs once', / complete /);
+});
+
 test('two tenants run the same project with their own secrets and data', async () => {
   const tenant = async (namespace: string): Promise<{ cwd: string; env: Record<string, string> }> => {
     const env = await machine.tenant(namespace, 'shop');

@@ -78,6 +78,8 @@ export const JobRegisterBody = struct('', {
   PolicyOverride: bool,
   PreserveCounts: bool,
   PreserveResources: bool,
+  /** Serai's own: an unchanged job that has failed gets a new version, and its failed allocations are replaced. */
+  RetryFailed: bool,
   EvalPriority: int,
   Region: str,
   Namespace: str,

@@ -329,6 +329,7 @@ async function register(call: RegisterCall, pathId: string | undefined): Promise
       JobModifyIndex: body.JobModifyIndex ?? 0,
       ...(body.PreserveResources ? { PreserveResources: true } : {}),
       PreserveCounts: body.PreserveCounts ?? false,
+      RetryFailed: body.RetryFailed ?? false,
       PolicyOverride: body.PolicyOverride ?? false,
       EvalPriority: body.EvalPriority ?? 0,
     },

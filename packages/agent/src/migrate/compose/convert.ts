@@ -2,7 +2,7 @@
 // The entry point of the Compose converter: from text to a job file. It does no I/O of its own.
 
 import { AppError } from '#base';
-import { type ComposeText, composeNameIn, readCompose } from './document.ts';
+import { type ComposeFile, type ComposeText, composeNameIn, readCompose } from './document.ts';
 import { composeJobName, composeProjectName } from './project.ts';
 import type { ComposeProjectFiles } from './service-context.ts';
 import { type ConvertedStack, convertStack, type StackOptions } from './stack.ts';
@@ -24,6 +24,8 @@ export interface ComposeProject extends Partial<Omit<StackOptions, 'job' | 'proj
   readonly directoryName?: string;
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
+  /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
+  readonly check?: (file: ComposeFile) => void;
 }
 
 /**
@@ -63,6 +65,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       : (source.variables?.['COMPOSE_PROFILES'] ?? '').split(',').map((each) => each.trim()),
     readFile: files.readFile,
   });
+  source.check?.(file);
   const defaults = { hostname: '', secretsFile: `${job}.secrets.json`, allowEgress: false };
   const stack = convertStack(file, { ...defaults, ...source, job, project, files });
   const empty = [...missing].map((name) => `the variable ${name} has no value: it is empty`);

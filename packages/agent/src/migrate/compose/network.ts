@@ -87,8 +87,8 @@ export function hostNamesOf({ name, section }: ComposeService, caller: ComposeSe
 /** The `network` block of a group of Compose services. */
 interface GroupNetwork {
   readonly block: HclNode;
-  /** The label of each service's first port. */
-  readonly firstPorts: ReadonlyMap<string, string>;
+  /** The labels of each service's ports. */
+  readonly portLabels: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Where the conversion of a group's network reports. `hostNetworks` maps names to the CIDR that the node must give them. */
@@ -100,13 +100,13 @@ interface NetworkReport {
 /** Builds the `network` block for Compose services that share a group. */
 export function composeGroupNetwork(group: readonly ComposeService[], report: NetworkReport): GroupNetwork {
   const kind = group[0]?.network ?? 'bridge';
-  const { blocks, firstPorts } = portsOf(group, report);
+  const { blocks, portLabels } = portsOf(group, report);
   const body = [
     ...attribute('mode', kind === 'internal' ? 'none' : kind),
     ...(kind === 'host' ? [] : sharedSettings(group, report.remarks)),
     ...blocks,
   ];
-  return { block: block('network', [], body), firstPorts };
+  return { block: block('network', [], body), portLabels };
 }
 
 /** The tasks of a group have one host name and one resolver. The first service that sets one decides. */
@@ -146,9 +146,9 @@ function hostNetworkOf({ address }: PortMapping, { hostNetworks }: NetworkReport
 function portsOf(
   group: readonly ComposeService[],
   report: NetworkReport,
-): { readonly blocks: readonly HclNode[]; readonly firstPorts: ReadonlyMap<string, string> } {
+): Pick<GroupNetwork, 'portLabels'> & { readonly blocks: readonly HclNode[] } {
   const blocks = new Map<string, HclNode>();
-  const firstPorts = new Map<string, string>();
+  const portLabels = new Map<string, readonly string[]>();
   const targets = new Map<string, number>();
   for (const { name, ports, network } of group)
     for (const port of ports) {
@@ -168,7 +168,7 @@ function portsOf(
       const base = `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');
       let label = base;
       for (let count = 2; blocks.has(label); count++) label = `${base}_${count}`;
-      if (!firstPorts.has(name)) firstPorts.set(name, label);
+      portLabels.set(name, [...(portLabels.get(name) ?? []), label]);
       const body = [
         ...attribute('static', published),
         ...attribute('to', onHost ? undefined : target),
@@ -176,7 +176,7 @@ function portsOf(
       ];
       blocks.set(label, block('port', [label], body));
     }
-  return { blocks: [...blocks.values()], firstPorts };
+  return { blocks: [...blocks.values()], portLabels };
 }
 
 /** Returns the name of the Compose service whose network a service joins with `network_mode: service:NAME`. */

@@ -3,10 +3,8 @@
 // variable of the agent is read, and its size is limited.
 
 import { AppError } from '#base';
-import { readCompose } from './document.ts';
+import { convertCompose } from './convert.ts';
 import { parseEnvFile } from './env-file.ts';
-import { composeJobName, composeProjectName } from './project.ts';
-import { convertStack } from './stack.ts';
 
 /** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
 export const maxPastedComposeSize = 32 * 1024;
@@ -50,31 +48,30 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
       `the input exceeds ${maxPastedComposeSize} characters, or a name 253: ${useCli}`,
     );
   const values = parseEnvFile(env, '.env');
-  const missing = new Set<string>();
-  const scope = { values, onMissing: (variable: string) => void missing.add(variable) };
-  const file = readCompose({ text, filename: 'compose.yaml', scope, profiles: [], readFile: noFile });
-  if (
-    Object.keys(file.services).length > maxPastedComposeServices ||
-    JSON.stringify(file).length > maxPastedComposeExpansion
-  )
-    throw new AppError(
-      'invalid',
-      `it has more than ${maxPastedComposeServices} services, or expands too much: ${useCli}`,
-    );
-  if (name === '' && file.name === '')
-    throw new AppError('invalid', 'the file has no "name": enter a job name');
-  const job = composeJobName(name || file.name);
-  const stack = convertStack(file, {
-    job,
-    project: composeProjectName(file.name, job, values),
+  const stack = convertCompose({
+    text,
+    name,
+    variables: values,
     hostname,
     secretsFile: 'secrets.json',
-    allowEgress: false,
     files: {
+      readFile: noFile,
       envFile: (path) => (/^(\.\/)?\.env$/.test(path) && env !== '' ? values : noFile(path)),
       localFile: noFile,
       absolute: noFile,
       variable: (variable) => (Object.hasOwn(values, variable) ? values[variable] : undefined),
+    },
+    check: (file) => {
+      if (
+        Object.keys(file.services).length > maxPastedComposeServices ||
+        JSON.stringify(file).length > maxPastedComposeExpansion
+      )
+        throw new AppError(
+          'invalid',
+          `it has more than ${maxPastedComposeServices} services, or expands too much: ${useCli}`,
+        );
+      if (name === '' && file.name === '')
+        throw new AppError('invalid', 'the file has no "name": enter a job name');
     },
   });
   if (hostname === '' && stack.usesLocalData)
@@ -84,7 +81,6 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
   );
   if (unset.length > 0) throw new AppError('invalid', `set these secrets in .env: ${unset.join(', ')}`);
   const notes = [
-    ...[...missing].map((variable) => `the variable ${variable} has no value: it is empty`),
     ...stack.remarks,
     ...(stack.usesLocalData
       ? [
@@ -100,5 +96,5 @@ export function convertPastedCompose({ text, name, env, hostname }: PastedCompos
   ];
   const secrets =
     stack.secrets && (JSON.parse(stack.secrets) as { readonly Items: Record<string, string> }).Items;
-  return { job, hcl: stack.hcl, notes, secrets: secrets || undefined };
+  return { job: stack.job, hcl: stack.hcl, notes, secrets: secrets || undefined };
 }

@@ -92,10 +92,8 @@ export interface ServiceContext extends ComposeFileAccess, ComposeVolumeOptions 
   readonly groupVolumes: Map<string, string>;
   /** Records that the task uses a volume or path of this machine. */
   readonly usesLocalData: () => void;
-  /** The task's entry in service discovery. `port` is the label of its first published port. */
-  readonly registration: {
-    readonly name: string;
-    readonly provider: string;
-    readonly port: string | undefined;
-  };
+  /** The labels of its published ports. Its entry in service discovery has the first. */
+  readonly portLabels: readonly string[];
+  /** The task's entry in service discovery. */
+  readonly registration: { readonly name: string; readonly provider: string };
 }

@@ -122,6 +122,7 @@ function containerOf(
     ...attribute('force_pull', pull === 'always' ? true : undefined),
     ...commandOf(service, conversion, environment),
     ...text('working_dir', 'work_dir'),
+    ...attribute('ports', conversion.portLabels),
     // Otherwise the group's network block has the host name and DNS settings.
     ...(conversion.sharesNetwork ? [] : text('hostname')),
     ...attribute('extra_hosts', [...conversion.hosts, ...extraHosts(service['extra_hosts'])]),
@@ -323,8 +324,11 @@ function checkOf(service: YamlMapping, environment: ServiceEnvironment): HclNode
 }
 
 /** Registers a service for discovery if it has a published port or a health check. */
-function registrationOf({ registration }: ServiceContext, check: readonly HclNode[]): HclNode[] {
-  const { name, provider, port } = registration;
+function registrationOf(
+  { registration, portLabels: [port] }: ServiceContext,
+  check: readonly HclNode[],
+): HclNode[] {
+  const { name, provider } = registration;
   if (check.length === 0 && port === undefined) return [];
   const body = [...attribute('name', name), ...attribute('provider', provider), ...attribute('port', port)];
   return [block('service', [], [...body, ...(check.length === 0 ? [] : [block('check', [], check)])])];

@@ -252,8 +252,8 @@ function groupBlock(
         registration: {
           name: links.serviceName(service.name),
           provider: links.isUsedBy(group) ? 'consul' : 'nomad',
-          port: network.firstPorts.get(service.name),
         },
+        portLabels: network.portLabels.get(service.name) ?? [],
         remark: (text) => void remarks.push(`${service.name}: ${text}`),
         usesLocalData: () => void context.local.add(service.name),
         groupVolumes: volumes,

@@ -3,6 +3,7 @@
 
 import {
   anyOf,
+  DesiredTransition,
   type Evaluation,
   type Job,
   Job_BatchDeregister,
@@ -10,6 +11,7 @@ import {
   Job_Register,
   Job_Validate,
   type JobSubmission,
+  make,
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { formatErrors, formatWarnings, isParameterized, isPeriodic, jobSpecChanged } from '#model';
@@ -71,6 +73,7 @@ async function register(
         submission: submission.kept,
         evalPriority: args.EvalPriority,
         preserveCounts: args.PreserveCounts,
+        retryFailed: args.RetryFailed,
         trackedVersions: context.options.jobTrackedVersions,
         ...(args.EnforceIndex ? { enforceIndex: args.JobModifyIndex } : {}),
       },
@@ -116,6 +119,7 @@ interface JobRegistration {
   /** 0 means the job's priority. */
   readonly evalPriority: number;
   readonly preserveCounts: boolean;
+  readonly retryFailed: boolean;
   readonly trackedVersions: number;
   readonly enforceIndex?: number;
 }
@@ -134,8 +138,10 @@ function registerJob(
     : [];
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
+  const isUnchanged = existing !== undefined && indexMatches && !jobSpecChanged(existing, job);
+  const isRetried = isUnchanged && of.retryFailed && prepareRetry(tx, existing, stamp);
   // Resubmitting an unchanged job creates no new version, only a new evaluation.
-  if (existing && indexMatches && !jobSpecChanged(existing, job)) {
+  if (isUnchanged && !isRetried) {
     upsertEvals(
       tx,
       evals.map((evaluation) => ({ ...evaluation, JobModifyIndex: existing.JobModifyIndex })),
@@ -150,6 +156,25 @@ function registerJob(
     ...(of.enforceIndex === undefined ? {} : { enforceIndex: of.enforceIndex }),
   });
   return { job: stored, evalId };
+}
+
+/**
+ * Marks a job's failed and unhealthy allocations for replacement. Returns whether it has failed, and so needs a new
+ * version: the scheduler does not deploy or run a failed one again.
+ */
+function prepareRetry(tx: Tx, job: Job, { nowNs }: Stamp): boolean {
+  const deployment = tx.latestDeployment(job.Namespace, job.ID);
+  const hasFailed = deployment?.Status === 'failed' && deployment.JobVersion === job.Version;
+  const transitions = new Map<string, DesiredTransition>();
+  for (const alloc of tx.allocsByJob(job.Namespace, job.ID)) {
+    if (alloc.DesiredStatus !== 'run' || alloc.NextAllocation !== '') continue;
+    if (alloc.ClientStatus === 'failed')
+      transitions.set(alloc.ID, make(DesiredTransition, { ForceReschedule: true }));
+    else if (hasFailed && alloc.DeploymentStatus?.Healthy === false)
+      transitions.set(alloc.ID, make(DesiredTransition, { Migrate: true }));
+  }
+  updateAllocDesiredTransition(tx, { transitions, nowNs });
+  return hasFailed || transitions.size > 0;
 }
 
 /** Keeps the running counts of groups that exist in both (`job run -preserve-counts`). */

@@ -66,7 +66,8 @@ async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Pro
   const details = isRunning ? await client.value(routes.allocations.get, input) : undefined;
   // The node may be unreachable.
   const checks = isRunning ? await client.value(routes.services.checks, input).catch(() => undefined) : {};
-  const group = job.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
+  // During an update, the allocation may run an older version of the job.
+  const group = (details?.Job ?? job).TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
   const names = alloc.TaskStates
     ? Object.keys(alloc.TaskStates)
     : (group?.Tasks ?? []).map(({ Name }) => Name);
@@ -80,9 +81,10 @@ async function instancesOf({ client }: Api, job: Job, alloc: AllocListStub): Pro
       : statuses.includes('pending')
         ? 'starting'
         : 'healthy';
-    // The converter labels a port like `web_80` or `web_53_udp`.
-    const label = new RegExp(`^${name.replace(/\W/g, '_')}_\\d+(_[a-z]+)?(_\\d)?$`);
-    const ports = (details?.AllocatedResources?.Shared.Ports ?? []).filter(({ Label }) => label.test(Label));
+    const labels = [group?.Tasks?.find(({ Name }) => Name === name)?.Config?.['ports']].flat();
+    const ports = (details?.AllocatedResources?.Shared.Ports ?? []).filter(({ Label }) =>
+      labels.includes(Label),
+    );
     return {
       Service: name,
       Allocation: alloc.ID,

@@ -20,6 +20,7 @@ import {
   readComposeProject,
 } from './project.ts';
 import { prepareComposeSecrets } from './secrets.ts';
+import { awaitComposeStart } from './start.ts';
 import { stopComposeJob } from './stop.ts';
 import { composeHostVolumes, createComposeVolumes } from './volumes.ts';
 
@@ -88,7 +89,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
     await storeSecrets();
-    const run = (): Promise<number> => runJob(api, context, { flags, converted, previous: existing.job });
+    const run = (): Promise<number> => runJob(api, context, { flags, converted });
     if (!flags.bool('migrate') || !existing.local) return await run();
     return await migrate(api, context, { local: existing.local, job: stack.job, run });
   },
@@ -215,22 +216,26 @@ async function prepareCluster(
 async function runJob(
   api: Api,
   context: CommandContext,
-  of: { readonly flags: Flags; readonly converted: ComposeJob; readonly previous: Job | undefined },
+  of: { readonly flags: Flags; readonly converted: ComposeJob },
 ): Promise<number> {
-  const { flags, converted, previous } = of;
+  const { flags, converted } = of;
   const { spec, hcl } = converted;
-  const last = previous && (await api.client.value(routes.jobs.deployment, { params: { id: previous.ID } }));
-  // An unchanged job would not be deployed again after a failure, although a secret or an image may have been fixed.
-  const retry = last?.Status === 'failed' ? last.ID : previous?.Meta?.['compose_retry'];
-  const Job = retry === undefined ? spec : { ...spec, Meta: { ...spec.Meta, compose_retry: retry } };
-  const body = { Job, Submission: { Source: hcl, Format: 'hcl2' } };
+  // A secret or an image may have been fixed since a failure, although the job is unchanged.
+  const body = { Job: spec, Submission: { Source: hcl, Format: 'hcl2' }, RetryFailed: true };
   const { EvalID, Warnings } = await attempting(
     'Error submitting job',
     api.client.value(routes.jobs.register, { body }),
   );
   if (Warnings !== '') context.ui.warn(`Job Warnings:\n${Warnings}\n`);
   const done = `==> Registered job "${converted.job.ID}"`;
-  return await followUnlessDetached(api, context, { flags, evalId: EvalID, printedWarnings: Warnings, done });
+  const code = await followUnlessDetached(api, context, {
+    flags,
+    evalId: EvalID,
+    printedWarnings: Warnings,
+    done,
+  });
+  if (code !== monitorExit.ok || flags.bool('detach')) return code;
+  return await awaitComposeStart(api, context, converted.job.ID);
 }
 
 /** Replaces the containers of Docker Compose with the job, and restores them if it does not become healthy. */

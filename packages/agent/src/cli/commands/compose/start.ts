@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: MPL-2.0
+// Waits for the tasks of a Compose project's job. An evaluation can succeed without a deployment that would report them.
+
+import { type AllocListStub, routes } from '@serai/api';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { monitorExit } from '../../monitor/evaluation-monitor.ts';
+import { taskProblems } from '../../monitor/task-problems.ts';
+
+/** Maximum number of restarts of a task that `compose up` waits for while its allocation is pending. Then it fails. */
+const maxStartRestarts = 3;
+
+/**
+ * Waits until no current allocation of a Compose project's job is pending, and returns the exit code. If one has failed,
+ * as when its node denies an option, it prints why.
+ */
+export async function awaitComposeStart(
+  { client }: Api,
+  { ui, signal }: CommandContext,
+  id: string,
+): Promise<number> {
+  const { Version } = await client.value(routes.jobs.get, { params: { id } });
+  for await (const { value } of client.follow(routes.jobs.allocations, { params: { id }, signal })) {
+    const current = (value ?? []).filter(({ JobVersion }) => JobVersion === Version);
+    const failed = current.filter(hasFailed);
+    if (failed.length > 0) {
+      ui.error([`==> Job "${id}" failed to start`, ...taskProblems(failed)].join('\n    '));
+      return monitorExit.error;
+    }
+    if (!current.some(({ ClientStatus }) => ClientStatus === 'pending')) return monitorExit.ok;
+  }
+  return monitorExit.error;
+}
+
+function hasFailed({ ClientStatus, DesiredStatus, NextAllocation, TaskStates }: AllocListStub): boolean {
+  if (DesiredStatus !== 'run' || NextAllocation) return false;
+  const keepsRestarting = Object.values(TaskStates ?? {}).some(({ Restarts }) => Restarts > maxStartRestarts);
+  return ClientStatus === 'failed' || (ClientStatus === 'pending' && keepsRestarting);
+}

@@ -7,8 +7,6 @@ import { isParameterized, isPeriodic } from '#model';
 import {
   type StateReader,
   setStable,
-  type Tx,
-  updateAllocDesiredTransition,
   upsertEvals,
   upsertJob,
 } from '#state';
@@ -18,11 +16,11 @@ import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
-import { type Stamp, stampFor } from '../core/stamp.ts';
+import { stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
 import { requireJobPermissions, submitterOf } from './job-permissions.ts';
-import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
+import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
 export function jobActionEndpoints(context: JobContext): readonly Endpoint[] {
@@ -55,21 +53,6 @@ async function evaluate(
     return { job, evalId: evaluation.ID };
   });
   return jobRegisterResponse({ ...result, index });
-}
-
-/** Marks failed allocations without a replacement for rescheduling, regardless of their reschedule policy. */
-function forceReschedule(tx: Tx, job: Job, stamp: Stamp): void {
-  const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
-  const failed = tx
-    .allocsByJob(job.Namespace, job.ID)
-    .filter(
-      (alloc) =>
-        alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run' && alloc.NextAllocation === '',
-    );
-  updateAllocDesiredTransition(tx, {
-    transitions: new Map(failed.map((alloc) => [alloc.ID, transition])),
-    nowNs: stamp.nowNs,
-  });
 }
 
 async function revert(

@@ -3,7 +3,6 @@
 
 import {
   anyOf,
-  DesiredTransition,
   type Evaluation,
   type Job,
   Job_BatchDeregister,
@@ -11,7 +10,6 @@ import {
   Job_Register,
   Job_Validate,
   type JobSubmission,
-  make,
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { formatErrors, formatWarnings, isParameterized, isPeriodic, jobSpecChanged } from '#model';
@@ -159,22 +157,29 @@ function registerJob(
 }
 
 /**
- * Marks a job's failed and unhealthy allocations for replacement. Returns whether it has failed, and so needs a new
- * version: the scheduler does not deploy or run a failed one again.
+ * Marks a job's failed allocations for rescheduling. Returns whether the job has failed, and so needs a new version:
+ * the scheduler does not deploy a failed one again.
  */
-function prepareRetry(tx: Tx, job: Job, { nowNs }: Stamp): boolean {
+function prepareRetry(tx: Tx, job: Job, stamp: Stamp): boolean {
   const deployment = tx.latestDeployment(job.Namespace, job.ID);
-  const hasFailed = deployment?.Status === 'failed' && deployment.JobVersion === job.Version;
-  const transitions = new Map<string, DesiredTransition>();
-  for (const alloc of tx.allocsByJob(job.Namespace, job.ID)) {
-    if (alloc.DesiredStatus !== 'run' || alloc.NextAllocation !== '') continue;
-    if (alloc.ClientStatus === 'failed')
-      transitions.set(alloc.ID, make(DesiredTransition, { ForceReschedule: true }));
-    else if (hasFailed && alloc.DeploymentStatus?.Healthy === false)
-      transitions.set(alloc.ID, make(DesiredTransition, { Migrate: true }));
-  }
-  updateAllocDesiredTransition(tx, { transitions, nowNs });
-  return hasFailed || transitions.size > 0;
+  const rescheduled = forceReschedule(tx, job, stamp);
+  return rescheduled > 0 || (deployment?.Status === 'failed' && deployment.JobVersion === job.Version);
+}
+
+/** Marks a job's failed allocations without a replacement for rescheduling, regardless of their reschedule policy. Returns their number. */
+export function forceReschedule(tx: Tx, job: Job, stamp: Stamp): number {
+  const transition = { Migrate: null, Reschedule: null, ForceReschedule: true, NoShutdownDelay: null };
+  const failed = tx
+    .allocsByJob(job.Namespace, job.ID)
+    .filter(
+      (alloc) =>
+        alloc.ClientStatus === 'failed' && alloc.DesiredStatus === 'run' && alloc.NextAllocation === '',
+    );
+  updateAllocDesiredTransition(tx, {
+    transitions: new Map(failed.map((alloc) => [alloc.ID, transition])),
+    nowNs: stamp.nowNs,
+  });
+  return failed.length;
 }
 
 /** Keeps the running counts of groups that exist in both (`job run -preserve-counts`). */

@@ -32,6 +32,7 @@ const containersConf = `[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 init_path = "/usr/bin/tini-static"
 [engine]
+init_path = "/usr/bin/tini-static"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 runtime = "runc"

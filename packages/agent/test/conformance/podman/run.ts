@@ -195,7 +195,7 @@ async function service({ machine, shop, other }: Scene, socket: Socket, t: TestC
 async function options({ shop }: Scene): Promise<void> {
   const config = `hostname = "box"\nworking_dir = "/etc"\nreadonly_rootfs = true\ntmpfs = ["/cache:size=1m"]
     shm_size = "2m"\ninit = true\ncap_drop = ["chown"]\nextra_hosts = ["db:10.0.0.7", "six:[::1]"]
-    sysctl = { "net.core.somaxconn" = "333" }\nulimit { nofile = "100:200" }\npids_limit = 50\noom_score_adj = 900
+    sysctl = { "net.core.somaxconn" = "333" }\nulimit = { nofile = "100:200", nproc = "4096" }\npids_limit = 50\noom_score_adj = 900
     memory_reservation = "32m"\nmemory_swappiness = 10`;
   const script = `busybox hostname; pwd; touch /x 2>&1; grep -E ' /(cache|dev/shm) ' /proc/mounts; echo pid $$; cat /etc/hosts
     grep -E 'CapBnd|NoNewPrivs' /proc/self/status; cat /proc/sys/net/core/somaxconn /proc/self/oom_score_adj; ulimit -n

@@ -96,24 +96,22 @@ test('no progress in time: the deployment fails, and half of the job stays old',
   assert.equal(cluster.state.index, index);
 });
 
-test('RetryFailed deploys an unchanged job again, but only after a failure', async (t) => {
-  let healthy = false;
-  const cluster = await clusterWith(t, () => ({ status: 'running', healthy }));
-  const job = web('a', 1, { ProgressDeadline: 0 });
-  await cluster.run(job);
-  const [first] = cluster.live('web');
-  healthy = true;
-  await cluster.run(job);
-  assert.deepEqual([latest(cluster)[0], cluster.job('web').Version], ['failed', 0]);
-  for (const _ of ['retried', 'left alone']) {
-    await cluster.run(job, { RetryFailed: true });
-    assert.deepEqual([latest(cluster)[0], cluster.job('web').Version], ['successful', 1]);
-    assert.deepEqual(
-      cluster.live('web').map((alloc) => alloc.PreviousAllocation),
-      [first?.ID],
-    );
-  }
-});
+for (const status of ['failed', 'running'] as const)
+  test(`RetryFailed deploys an unchanged job with a ${status} allocation again, but only after a failure`, async (t) => {
+    let outcome: FakeOutcome = { status, healthy: false };
+    const cluster = await clusterWith(t, () => outcome);
+    const job = web('a', 1, { ProgressDeadline: 0 });
+    await cluster.run(job);
+    const [first] = cluster.allocs('web');
+    await cluster.run(job);
+    assert.deepEqual([latest(cluster)[0], cluster.job('web').Version], ['failed', 0]);
+    outcome = { status: 'running', healthy: true };
+    for (const _ of ['retried', 'left alone']) {
+      await cluster.run(job, { RetryFailed: true });
+      assert.deepEqual([latest(cluster)[0], cluster.job('web').Version], ['successful', 1]);
+      assert.deepEqual(cluster.live('web').map(({ ID }) => ID === first?.ID), [status === 'running']);
+    }
+  });
 
 test('auto_revert goes back to the stable version and runs it', async (t) => {
   const cluster = await clusterWith(t, (version) => ({

@@ -14,7 +14,7 @@ const megabyte = 1024 * 1024;
  * Maximum size in bytes of the file in which Podman buffers a container's output until the agent has copied it. Podman
  * then empties it.
  */
-const maxPodmanLogBytes = 40 * megabyte;
+const maxPodmanLogBytes = 40 * 1024 * 1024;
 /** RLIM_INFINITY, which a JavaScript number can't hold. */
 const unlimited = (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON('18446744073709551615');
 

@@ -16,7 +16,14 @@ function registry(
   const supervisor = new Supervisor({ cacheDir: '/nonexistent', helperPath }, { clock, log: nullLogger });
   return new DriverRegistry(
     // never the daemon of the machine that tests run on
-    { ...options, plugins: { docker: { endpoint: 'unix:///nonexistent/docker.sock' }, podman: { socket_path: '/nonexistent/podman.sock' }, ...options.plugins } },
+    {
+      ...options,
+      plugins: {
+        docker: { endpoint: 'unix:///nonexistent/docker.sock' },
+        podman: { socket_path: '/nonexistent/podman.sock' },
+        ...options.plugins,
+      },
+    },
     { supervisor, clock, log: nullLogger, coreMhz: 1000 },
   );
 }

@@ -49,7 +49,7 @@ export const Job_Register = method('Job.Register', writes(anyOf('submit-job', 'r
     PreserveCounts: bool,
     PreserveResources: opt(bool),
     /** Serai's own: an unchanged job that has failed gets a new version, and its failed allocations are replaced. */
-    RetryFailed: bool,
+    RetryFailed: opt(bool),
     PolicyOverride: bool,
     EvalPriority: int,
     ...writeRequest,

@@ -11,7 +11,14 @@ import { containerMounts } from '../docker/container/mounts.ts';
 import { hasErrorCode } from '../docker/engine/engine-error.ts';
 import type { UsedImage } from '../docker/image/image-store.ts';
 import { podmanContainerSpec, type SpecInput } from './container-spec.ts';
-import type { PodmanService } from './podman-service.ts';
+import type { PodmanPluginConfig } from './plugin-config.ts';
+
+/** What creating a container needs from the Podman service that runs it. */
+interface PodmanService {
+  readonly plugin: PodmanPluginConfig;
+  usableHost(): Promise<{ readonly isRootless: boolean }>;
+  reachable(task: TaskStart, binds: SpecInput['binds']): Promise<SpecInput['binds']>;
+}
 
 type Parameters = ConstructorParameters<typeof Containers>;
 

@@ -4,12 +4,7 @@
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
 import { AppError } from '#base';
 import { isParameterized, isPeriodic } from '#model';
-import {
-  type StateReader,
-  setStable,
-  upsertEvals,
-  upsertJob,
-} from '#state';
+import { type StateReader, setStable, upsertEvals, upsertJob } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';

@@ -71,7 +71,7 @@ async function register(
         submission: submission.kept,
         evalPriority: args.EvalPriority,
         preserveCounts: args.PreserveCounts,
-        retryFailed: args.RetryFailed,
+        retryFailed: args.RetryFailed === true,
         trackedVersions: context.options.jobTrackedVersions,
         ...(args.EnforceIndex ? { enforceIndex: args.JobModifyIndex } : {}),
       },

@@ -138,7 +138,10 @@ async function service({ machine, shop, other }: Scene, socket: Socket, t: TestC
     );
     assert.equal((await shop.serai('alloc', 'exec', '-task=web', id, 'sh', '-c', 'exit 3')).code, 3);
     assert.notEqual((await other.serai('alloc', 'exec', '-task=web', id, 'id')).code, 0);
-    assert.match(await machine.podman(socket, `inspect -f '{{.HostConfig.LogConfig.Size}}' web-${id}`), /^41\.9\d*MB$/);
+    assert.match(
+      await machine.podman(socket, `inspect -f '{{.HostConfig.LogConfig.Size}}' web-${id}`),
+      /^41\.9\d*MB$/,
+    );
     assert.equal(await machine.sh('ls -A /run/serai-podman 2>/dev/null || :'), '');
   });
   await t.test('signals and statistics', async () => {

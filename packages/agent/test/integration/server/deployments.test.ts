@@ -109,7 +109,10 @@ for (const status of ['failed', 'running'] as const)
     for (const _ of ['retried', 'left alone']) {
       await cluster.run(job, { RetryFailed: true });
       assert.deepEqual([latest(cluster)[0], cluster.job('web').Version], ['successful', 1]);
-      assert.deepEqual(cluster.live('web').map(({ ID }) => ID === first?.ID), [status === 'running']);
+      assert.deepEqual(
+        cluster.live('web').map(({ ID }) => ID === first?.ID),
+        [status === 'running'],
+      );
     }
   });
 

@@ -417,6 +417,9 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'telemetry.disable_hostname': 'Omit the `host` label.',
   'telemetry.enable_hostname_label': 'Add the `host` label even if `disable_hostname` is set.',
   'telemetry.publish_allocation_metrics': 'Publish task metrics. Enabled by `-dev`.',
+  'telemetry.include_alloc_metadata_in_metrics':
+    "Add a task's `meta` to its metrics as labels: at most 32, of up to 256 characters.",
+  'telemetry.allowed_metadata_keys_in_metrics': 'The `meta` keys that become labels. Default: all.',
   'telemetry.publish_node_metrics': 'Publish node metrics. Enabled by `-dev`.',
   'telemetry.prometheus_metrics': 'Enable `/v1/metrics?format=prometheus`. Enabled by `-dev`.',
   'ui.address':

@@ -129,6 +129,8 @@ export interface ClientOptions {
   readonly collectionIntervalMs: number;
   readonly publishAllocationMetrics: boolean;
   readonly publishNodeMetrics: boolean;
+  /** The `meta` keys that become labels of task metrics: all if the list is empty, and none if it is absent. */
+  readonly metricMetaKeys?: readonly string[] | undefined;
 }
 
 /** A client's task drivers, looked up by name. The drivers module's registry has this shape. */

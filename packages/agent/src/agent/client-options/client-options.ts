@@ -112,13 +112,16 @@ function ingressOptions(block: CompiledConfig['ingress']): Pick<ClientOptions, '
   return enabled ? { ingress: { address, httpPort, httpsPort, trustedProxies, accessLog } } : {};
 }
 
-const publishing = (
-  telemetry: CompiledConfig['telemetry'],
-): Pick<ClientOptions, 'collectionIntervalMs' | 'publishAllocationMetrics' | 'publishNodeMetrics'> => ({
-  collectionIntervalMs: telemetry.collectionIntervalMs,
-  publishAllocationMetrics: telemetry.publishAllocationMetrics,
-  publishNodeMetrics: telemetry.publishNodeMetrics,
-});
+function publishing(telemetry: CompiledConfig['telemetry']) {
+  const { collectionIntervalMs, publishAllocationMetrics, publishNodeMetrics } = telemetry;
+  const { includeAllocMetadataInMetrics: withMeta, allowedMetadataKeysInMetrics: keys } = telemetry;
+  return {
+    collectionIntervalMs,
+    publishAllocationMetrics,
+    publishNodeMetrics,
+    metricMetaKeys: withMeta ? keys : undefined,
+  };
+}
 
 function templateSettings({ client: { template } }: CompiledConfig): ClientOptions['templates'] {
   return {

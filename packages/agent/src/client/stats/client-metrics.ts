@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The nomad.client.* metrics: allocated resources, used resources and allocation counts.
 
-import type { HostStats, Node, TaskResourceUsage } from '@serai/api';
+import type { Allocation, HostStats, Node, TaskResourceUsage } from '@serai/api';
 import type { Labels, Metrics } from '#base';
-import { jobLabels } from '#model';
+import { findTaskGroup, jobLabels } from '#model';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
+import { metaLabels } from './meta-labels.ts';
 
 /** Returns the labels that all of a node's metrics have. */
 export function nodeLabels(node: Node, status: string, eligibility: string): Labels {
@@ -120,14 +121,24 @@ const memoryFields = {
   'Kernel Max Usage': ['kernel_max_usage', 'KernelMaxUsage'],
 } as const;
 
+function taskMeta({ Job: job, TaskGroup }: Allocation, name: string): Readonly<Record<string, string>> {
+  const group = findTaskGroup(job, TaskGroup);
+  return { ...job?.Meta, ...group?.Meta, ...group?.Tasks?.find(({ Name }) => Name === name)?.Meta };
+}
+
 /** Publishes one task's CPU and memory metrics. */
 export function publishTask(
   metrics: Metrics,
   usage: TaskResourceUsage,
-  input: { readonly runner: AllocRunner; readonly task: string },
+  input: {
+    readonly runner: AllocRunner;
+    readonly task: string;
+    readonly metaKeys?: readonly string[] | undefined;
+  },
 ): void {
   const { alloc } = input.runner;
   const labels = {
+    ...(input.metaKeys && metaLabels(taskMeta(alloc, input.task), input.metaKeys)),
     ...jobLabels(alloc),
     task_group: alloc.TaskGroup,
     alloc_id: alloc.ID,

@@ -99,7 +99,8 @@ export class StatsPublisher {
             log.debug('task statistics failed', { alloc_id: runner.id, task: task.name, error });
           return undefined;
         });
-        if (usage) publishTask(metrics, usage, { runner, task: task.name });
+        if (usage)
+          publishTask(metrics, usage, { runner, task: task.name, metaKeys: this.#options.metricMetaKeys });
       }
     }
   }

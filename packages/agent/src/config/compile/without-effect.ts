@@ -102,10 +102,6 @@ const groups: readonly (readonly [string, readonly string[]])[] = [
     ),
   ],
   [
-    'task metrics have no labels from meta',
-    within('telemetry.', 'include_alloc_metadata_in_metrics allowed_metadata_keys_in_metrics'),
-  ],
-  [
     'tasks do not log in to an external Consul; services are registered with consul.token',
     [
       ...within('consul.', 'allow_unauthenticated service_auth_method task_auth_method'),

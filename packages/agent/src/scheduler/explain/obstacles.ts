@@ -139,6 +139,7 @@ export class ObstacleFinder {
     const lacking = this.amounts(row)
       .filter(({ needed, free }) => needed > free)
       .map((amount): Obstacle => ({ kind: 'resource', ...amount }));
+    if (this.#fit.isAtMaxAllocs(row)) lacking.push({ kind: 'resource', text: 'max allocation exceeded' });
     if (!this.#fit.ask.hasPorts) return lacking;
     const ports = this.#fit.exhausted(row);
     return ports?.startsWith('network') ? [...lacking, { kind: 'resource', text: ports }] : lacking;

@@ -53,8 +53,7 @@ export class GroupFit {
   /** The dimension that is exhausted on this row, in Nomad's words; undefined when the allocation fits. */
   exhausted(row: number): string | undefined {
     const { fleet } = this.#proposal;
-    const maxAllocs = fleet.rows[row]?.node.NodeMaxAllocs;
-    if (maxAllocs && this.#proposal.allocsOf(row).length >= maxAllocs) return 'max allocation exceeded';
+    if (this.isAtMaxAllocs(row)) return 'max allocation exceeded';
     if (this.ask.hasPorts) {
       const reason = this.#portsExhausted(row);
       if (reason !== undefined) return reason;
@@ -65,6 +64,12 @@ export class GroupFit {
     if ((this.#proposal.memoryUsed[row] ?? 0) + this.#memory > (fleet.memoryTotal[row] ?? 0)) return 'memory';
     if ((this.#proposal.diskUsed[row] ?? 0) + this.#disk > (fleet.diskTotal[row] ?? 0)) return 'disk';
     return undefined;
+  }
+
+  /** Whether a node runs as many allocations as its `node_max_allocs` allows. */
+  isAtMaxAllocs(row: number): boolean {
+    const most = this.#proposal.fleet.rows[row]?.node.NodeMaxAllocs ?? 0;
+    return most > 0 && this.#proposal.allocsOf(row).length >= most;
   }
 
   /** Assigns the group's requested devices on a node. Returns undefined if they are not available. */

@@ -30,8 +30,8 @@ export function shortageOn(
   const { fleet } = proposal;
   const node = fleet.rows[row];
   if (!node) return undefined;
-  // Allocations are never preempted for devices.
-  if (!fit.devicesOn(row)) return undefined;
+  // Allocations are never preempted for devices or node_max_allocs.
+  if (!fit.devicesOn(row) || fit.isAtMaxAllocs(row)) return undefined;
   const ports = portShortage(row, node, on);
   if (!ports) return undefined;
   const cores = fit.ask.cores > 0 ? fit.ask.cores - proposal.freeCores(row).length : 0;

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 /** Time that `systemd-notify` may take, in milliseconds. */
-const notifyTimeoutMs = 10_000;
+const systemdNotifyTimeoutMs = 10_000;
 
 /**
  * Takes systemd's notification socket out of the environment, so that etcd and container runtimes cannot report in the
@@ -20,7 +20,7 @@ export function takeSystemdNotifier(env: NodeJS.ProcessEnv): () => Promise<void>
     if (NOTIFY_SOCKET)
       await promisify(execFile)('systemd-notify', ['--ready'], {
         env: { NOTIFY_SOCKET, PATH },
-        timeout: notifyTimeoutMs,
+        timeout: systemdNotifyTimeoutMs,
       });
   };
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The nomad.client.* metrics: allocated resources, used resources and allocation counts.
 
-import type { Allocation, HostStats, Node, TaskResourceUsage } from '@serai/api';
+import type { HostStats, Node, TaskResourceUsage } from '@serai/api';
 import type { Labels, Metrics } from '#base';
-import { findTaskGroup, jobLabels } from '#model';
+import { combinedMeta, jobLabels } from '#model';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { metaLabels } from './meta-labels.ts';
 
@@ -121,11 +121,6 @@ const memoryFields = {
   'Kernel Max Usage': ['kernel_max_usage', 'KernelMaxUsage'],
 } as const;
 
-function taskMeta({ Job: job, TaskGroup }: Allocation, name: string): Readonly<Record<string, string>> {
-  const group = findTaskGroup(job, TaskGroup);
-  return { ...job?.Meta, ...group?.Meta, ...group?.Tasks?.find(({ Name }) => Name === name)?.Meta };
-}
-
 /** Publishes one task's CPU and memory metrics. */
 export function publishTask(
   metrics: Metrics,
@@ -138,7 +133,9 @@ export function publishTask(
 ): void {
   const { alloc } = input.runner;
   const labels = {
-    ...(input.metaKeys && metaLabels(taskMeta(alloc, input.task), input.metaKeys)),
+    ...(input.metaKeys &&
+      alloc.Job &&
+      metaLabels(combinedMeta(alloc.Job, alloc.TaskGroup, input.task), input.metaKeys)),
     ...jobLabels(alloc),
     task_group: alloc.TaskGroup,
     alloc_id: alloc.ID,

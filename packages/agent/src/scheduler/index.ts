@@ -37,7 +37,7 @@ export {
 export { type Move, simulateMoves } from './explain/moves.ts';
 export type { ObstacleKind } from './explain/obstacles.ts';
 export { csiRule } from './feasible/csi-volumes.ts';
-export { hasDevices } from './feasible/group-checks.ts';
+export { hasDevices, missingVolumes } from './feasible/group-checks.ts';
 export { hostRequests, hostVolumeError } from './feasible/host-volumes.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';

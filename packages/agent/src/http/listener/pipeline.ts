@@ -8,7 +8,7 @@ import type { PeerIdentity } from '#pki';
 import type { Credentials, HttpDependencies } from '../dependencies.ts';
 import type { HttpApi } from '../dialects/dialect.ts';
 import { maxLargeJobRequests } from '../limits.ts';
-import { createdToken, subjectOf } from '../request/audited.ts';
+import { createdToken, requestSubject } from '../request/audited.ts';
 import {
   BodyRejectedError,
   checkDeclaredLength,
@@ -207,7 +207,11 @@ export class Pipeline {
       const bytes = await this.#readBody(exchange, entry);
       if (bytes && isLargeJob(spec, bytes)) release = await this.#largeJobs.acquire(gone.signal);
       const body = bytes && (await decodeBody(spec, bytes));
-      const subject = body !== undefined && subjectOf(body, requestedNamespace(known.search) || 'default');
+      const subject = requestSubject(
+        entry.route,
+        { body, search: known.search },
+        requestedNamespace(known.search) || 'default',
+      );
       if (subject) known.audit.about(subject);
       const call = new Call({
         params: known.params,
@@ -233,6 +237,9 @@ export class Pipeline {
       const upgrade =
         entry.route.response.kind === 'websocket' ? checkUpgrade(request, exchange.upgrade) : undefined;
       const outcome = await entry.handle(call);
+      // Consul's API reports a failed check-and-set or lock as 200 with the body `false`.
+      if (request.method !== 'GET' && outcome.kind === 'json' && outcome.value === false)
+        known.audit.notApplied();
       const made = createdToken(outcome);
       if (made !== undefined) known.audit.about({ object: made, namespace: known.credentials.namespace });
       if (outcome.kind !== 'websocket' || !upgrade)

@@ -27,6 +27,7 @@ export class RequestAudit {
   #session: Partial<AuditedSubject & Omit<SessionSubject, 'allocId'>> = {};
   #record: AuditRecord | undefined;
   #ended = false;
+  #isApplied = true;
 
   constructor(request: Omit<AuditedRequest, 'identity'>, dependencies: RequestAuditDependencies) {
     this.#request = request;
@@ -46,8 +47,13 @@ export class RequestAudit {
     this.#record?.about(subject);
   }
 
+  /** Records the request as a conflict, although its handler returns a response instead of an error. */
+  notApplied(): void {
+    this.#isApplied = false;
+  }
+
   succeeded(status: number): void {
-    this.#end({ status });
+    this.#end(this.#isApplied && status !== 409 ? { status } : { status, failure: 'conflict' });
   }
 
   failed(error: unknown): AuditedOutcome {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Describes an HTTP request for the audit log. Its query, its body and all headers but one are left out.
+// Describes an HTTP request for the audit log. Of its query, body and headers, only the names of the object
+// and the user agent are kept.
 
 import type { IncomingMessage } from 'node:http';
 import { needsOf, type Route, requirementText } from '@serai/api';
@@ -49,16 +50,39 @@ export function auditedCall(parts: AuditedRequest): AuditedCall {
 const names = ['ID', 'Name', 'AccessorID', 'Path'] as const;
 
 /**
- * Identifies, for the audit log, the job or other object that an HTTP request body refers to. Returns undefined if the
- * body names none.
+ * Identifies, for the audit log, the job or other object that an HTTP request refers to outside its path. Returns
+ * undefined if it names none.
  */
-export function subjectOf(body: unknown, namespace: string): AuditedSubject | undefined {
+export function requestSubject(
+  route: Route,
+  { body, search }: { readonly body: unknown; readonly search: URLSearchParams },
+  namespace: string,
+): AuditedSubject | undefined {
+  if (route.name === 'mesh.delete-intention')
+    return { object: `${search.get('source') ?? ''} → ${search.get('destination') ?? ''}`, namespace };
   const whole = fieldsOf(body);
-  const inner = Object.keys(fieldsOf(whole['Job'])).length > 0 ? fieldsOf(whole['Job']) : whole;
-  const object = names.map((name) => inner[name]).find((value) => typeof value === 'string' && value !== '');
-  if (typeof object !== 'string') return undefined;
+  if (textOf(whole['DestinationName']) !== '') return intentionSubject(whole, namespace);
+  const volume = fieldsOf(whole['Volume']);
+  const inner = [fieldsOf(whole['Job']), volume].find((fields) => Object.keys(fields).length > 0) ?? whole;
+  const object = [volume['Name'], ...names.map((name) => inner[name])]
+    .map(textOf)
+    .find((text) => text !== '');
+  if (object === undefined) return undefined;
   const own = inner['Namespace'];
   return { object, namespace: typeof own === 'string' && own !== '' ? own : namespace };
+}
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
+
+/** Names a service mesh intention, as in `a/web → a/api (allow)`. */
+function intentionSubject(fields: Readonly<Record<string, unknown>>, namespace: string): AuditedSubject {
+  const service = (side: 'Source' | 'Destination'): string =>
+    [textOf(fields[`${side}NS`]), textOf(fields[`${side}Name`])].filter((part) => part !== '').join('/');
+  const action = textOf(fields['Action']);
+  return {
+    object: `${service('Source')} → ${service('Destination')}${action === '' ? '' : ` (${action})`}`,
+    namespace: textOf(fields['DestinationNS']) || namespace,
+  };
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

@@ -91,11 +91,12 @@ export class ObstacleFinder {
   of(row: number): readonly Obstacle[] {
     const node = this.#placer.fleet.rows[row]?.node;
     if (!node) return [];
+    const rules = [...this.#ofClass(row, node), ...refusals(this.#unique, node, this.#of.group)];
     return [
       ...standing(node, this.#of.job),
-      ...this.#ofClass(row, node),
-      ...refusals(this.#unique, node, this.#of.group),
-      ...this.#neighbours(row, node),
+      ...rules,
+      // A missing host volume fails both a node check and the volume rule.
+      ...this.#neighbours(row, node).filter(({ text }) => !rules.some((rule) => rule.text === text)),
       ...this.#resources(row),
     ];
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Writes RPC calls from other machines to the audit log. Local calls were already audited by their listener.
 
-import { requirementText } from '@serai/api';
+import { KVS_Apply, requirementText } from '@serai/api';
 import {
   type AuditedCall,
   type AuditedCaller,
@@ -37,7 +37,7 @@ export async function withAudit<T, G extends { readonly caller: Principal }>(
   try {
     if (record.ready) await record.ready;
     const result = await run(call.guard, running);
-    record.end({ status: 200 });
+    record.end(isFailedCheckAndSet(call, result) ? { status: 200, failure: 'conflict' } : { status: 200 });
     return result;
   } catch (error) {
     // A stream that loses its permission midway was still allowed, and has delivered data.
@@ -46,6 +46,10 @@ export async function withAudit<T, G extends { readonly caller: Principal }>(
     throw error;
   }
 }
+
+/** Whether a KV write was not applied, which its reply reports instead of an error. */
+const isFailedCheckAndSet = ({ method }: IncomingCall, reply: unknown): boolean =>
+  method.name === KVS_Apply.name && (reply as { readonly Done?: boolean }).Done === false;
 
 /** Writes an audit log entry for an RPC that was denied because the peer's TLS certificate does not allow it. */
 export function auditDeniedCall(auditor: Auditor, call: IncomingCall, error: AppError): void {

@@ -61,7 +61,7 @@ function cliCommand(alloc: Allocation, { task, command, action }: Omit<Run, 'num
   const id = alloc.ID.slice(0, 8);
   return action === undefined
     ? `serai alloc exec ${target} ${id} ${command.trim() || 'sh'}`
-    : `serai action ${target} -job ${alloc.JobID} -alloc ${id} ${action}`;
+    : `serai action ${target} -job ${alloc.JobID} -group ${alloc.TaskGroup} -alloc ${id} ${action}`;
 }
 
 function InTask({
@@ -125,7 +125,11 @@ function InTask({
           namespace={alloc.Namespace}
           task={run.task}
           command={run.command}
-          action={run.action === undefined ? undefined : { job: alloc.JobID, name: run.action }}
+          action={
+            run.action === undefined
+              ? undefined
+              : { job: alloc.JobID, group: alloc.TaskGroup, name: run.action }
+          }
         />
       )}
       <p class="muted">

@@ -24,7 +24,7 @@ interface TerminalProps {
   /** '' starts a shell. */
   readonly command: string;
   /** An `action` of the task, which runs instead of the command. */
-  readonly action?: { readonly job: string; readonly name: string } | undefined;
+  readonly action?: { readonly job: string; readonly group: string; readonly name: string } | undefined;
 }
 
 interface End extends ExecResult {
@@ -46,6 +46,7 @@ export function Terminal(props: TerminalProps): JSX.Element {
       ? apiSocketUrl(routes.jobs.action.path.replace(':id', encodeURIComponent(action.job)), {
           ...query,
           allocID: allocation,
+          group: action.group,
           action: action.name,
         })
       : apiSocketUrl(routes.client.allocExec.path.replace(':id', allocation), {
@@ -53,7 +54,7 @@ export function Terminal(props: TerminalProps): JSX.Element {
           command: JSON.stringify(splitCommand(command)),
         });
     return connect(container.current, address, setEnd);
-  }, [allocation, namespace, task, command, action?.job, action?.name, attempt]);
+  }, [allocation, namespace, task, command, action?.job, action?.group, action?.name, attempt]);
   return (
     <>
       {end && (

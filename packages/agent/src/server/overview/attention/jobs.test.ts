@@ -29,3 +29,32 @@ test('crashes of an earlier version are no issue once a later version is healthy
   assert.deepEqual(kinds(2, false), ['task-crashing']);
   assert.deepEqual(kinds(2, true), []);
 });
+
+test('the first crash is an issue only if the group has no other running instance', () => {
+  const job = mockJob();
+  const Events = [make(TaskEvent, { Type: 'Terminated', ExitCode: 3, Time: 1e9 })];
+  const alloc = (ClientStatus: string, web: Partial<TaskState>) => ({
+    ...mockAlloc(),
+    Job: job,
+    ClientStatus,
+    TaskStates: { web: make(TaskState, { State: ClientStatus, ...web }) },
+  });
+  const issues = (...allocs: readonly unknown[]): unknown[] => {
+    const state = {
+      allocsByJob: () => allocs,
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      get: () => undefined,
+      servicesByAlloc: () => [],
+    };
+    return jobIssues(state as unknown as StateReader, job).map(({ kind, severity, goneMs }) => [
+      kind,
+      severity,
+      goneMs,
+    ]);
+  };
+  const waiting = alloc('pending', { Restarts: 1, Events });
+  assert.deepEqual(issues(waiting), [['task-crashing', 'high', undefined]]);
+  assert.deepEqual(issues(alloc('running', { Restarts: 1, Events })), [['task-crashing', 'medium', 121_000]]);
+  assert.deepEqual(issues(waiting, alloc('running', {})), []);
+});

@@ -15,6 +15,8 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 /** A task that stays up this long after a restart is no longer reported, in milliseconds. */
 const calmMs = 15 * minuteMs;
+/** How long a single crash that took a whole group down is reported, in milliseconds. */
+const singleCrashMs = 2 * minuteMs;
 /** Time allowed for downloading images and artifacts before a start counts as slow, in milliseconds. */
 const slowStartMs = 2 * minuteMs;
 /** How long a failed batch job is reported, in milliseconds. */
@@ -35,7 +37,7 @@ export function jobIssues(state: StateReader, job: Job): readonly Issue[] {
   const unplaced = unplacedIssue(view);
   const found = [
     unplaced,
-    crashIssue(view),
+    crashIssue(view) ?? outageIssue(view),
     unplaced ? undefined : failedAllocIssue(view),
     failingCheckIssue(view),
     slowStartIssue(view),
@@ -129,6 +131,43 @@ function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
     sinceMs: first,
     count: crashes.length,
     ...(waits ? {} : { goneMs: last.atMs + calmMs }),
+  };
+}
+
+/** Reports the first crash in a group of a service that has no other instance to take over. */
+function outageIssue({ job, live }: JobView): Issue | undefined {
+  if (job.Type !== 'service') return undefined;
+  const isWaiting = ({ TaskStates }: Allocation): boolean =>
+    Object.values(TaskStates ?? {}).some(({ State, Restarts }) => State === 'pending' && Restarts > 0);
+  const crashes = [...Map.groupBy(live, ({ TaskGroup }) => TaskGroup).values()].flatMap((group) => {
+    const started = group.filter((alloc) => alloc.ClientStatus === 'running' || isWaiting(alloc));
+    const failed = started.flatMap((alloc) => {
+      const failure = lastFailure(alloc);
+      return failure ? [{ failure, waits: isWaiting(alloc) }] : [];
+    });
+    if (failed.length < started.length) return [];
+    // The group is down until its first instance is back.
+    const back = failed.filter(({ waits }) => !waits);
+    return (back.length > 0 ? back : failed).toSorted((a, b) => a.failure.atMs - b.failure.atMs).slice(0, 1);
+  });
+  const [crash] = crashes.toSorted(
+    (a, b) => Number(b.waits) - Number(a.waits) || b.failure.atMs - a.failure.atMs,
+  );
+  if (!crash) return undefined;
+  const { failure, waits } = crash;
+  return {
+    ...jobIssueSubject(job),
+    kind: 'task-crashing',
+    severity: waits ? 'high' : 'medium',
+    what: `Task ${failure.task} of ${job.ID} ${failure.isStartFailure ? 'failed to start' : 'crashed'}`,
+    why: `${failure.text}; ${waits ? 'its group has no other running instance' : 'it was restarted'}`,
+    next: failure.isStartFailure ? 'fix the error' : 'check its logs',
+    command: jobCommand(
+      failure.isStartFailure ? 'job status' : `alloc logs -stderr -task=${shellQuote(failure.task)} -job`,
+      job,
+    ),
+    sinceMs: failure.atMs,
+    ...(waits ? {} : { goneMs: failure.atMs + singleCrashMs }),
   };
 }
 

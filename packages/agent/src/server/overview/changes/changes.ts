@@ -143,7 +143,7 @@ function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
 function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
   const found: Change[] = [];
   for (const { Name, Events, LastDrain } of state.nodes())
-    for (const { Timestamp, Message, Subsystem } of Events ?? []) {
+    for (const { Timestamp, Message, Subsystem, Details } of Events ?? []) {
       if (!(Date.parse(Timestamp) >= sinceMs)) continue;
       const isDrain = Subsystem === 'Drain';
       found.push({
@@ -152,7 +152,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
         Operation: isDrain ? 'node.drain' : 'node',
         Namespace: '',
         Object: Name,
-        What: Message,
+        What: Details?.['driver'] ? `driver ${Details['driver']}: ${Message}` : Message,
         Why: isDrain ? (LastDrain?.Meta?.['message'] ?? '') : '',
         Who: '',
         AccessorID: isDrain ? (LastDrain?.AccessorID ?? '') : '',
@@ -186,6 +186,12 @@ const verbs: Readonly<Record<string, string>> = {
   stop: 'stopped',
   dispatch: 'dispatched',
   promote: 'promoted',
+  fail: 'marked as failed',
+  signal: 'signaled',
+  claim: 'token used by a machine',
+  'periodic-force': 'launched manually',
+  'create-join-token': 'join token created',
+  'delete-join-token': 'join token deleted',
   cli: 'CLI certificate issued',
 };
 
@@ -225,8 +231,9 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
     });
 }
 
-/** Returns a token's or role's name if it still exists, and otherwise the ID. */
+/** Returns a token's, role's or host volume's name if it still exists, and otherwise the ID. */
 function nameOf(state: StateReader, kind: string, id: string): string {
+  if (kind === 'volume') return state.get('hostVolumes', id)?.Name || id;
   const found =
     kind === 'token' ? state.get('aclTokens', id) : kind === 'role' ? state.get('aclRoles', id) : undefined;
   return found?.Name || id;

@@ -2,7 +2,7 @@
 // Messages that explain a placement failure and suggest fixes.
 
 import { isVaultConstraintText, vaultConstraintAdvice } from '#model';
-import type { CapacityReport, PlacementRemedy, Shortage } from '#scheduler';
+import { type CapacityReport, missingVolumes, type PlacementRemedy, type Shortage } from '#scheduler';
 
 /** Maximum number of constraints named in a placement explanation. */
 const maxRules = 3;
@@ -74,6 +74,7 @@ function obstacleText(kind: PlacementRemedy['kind'], text: string, count: number
       return text.startsWith('driver ') ? `${nodes}: ${text}` : `${nodes} ${has} no driver ${text}`;
     default:
       if (isVaultConstraintText(text)) return `${nodes} ${has} no connection to Vault`;
+      if (text === missingVolumes) return `${nodes} ${has} no compatible host volume`;
       return `${nodes} ${is} ruled out by \`${text}\``;
   }
 }

@@ -67,7 +67,7 @@ export function Page({ query }: PageProps): JSX.Element {
 }
 
 /** Jobs in different namespaces can have the same name. */
-const labelOf = ({ Name, Namespace }: JobLaunchTimes): string =>
+const labelOf = ({ Name, Namespace }: Pick<JobLaunchTimes, 'Name' | 'Namespace'>): string =>
   Namespace === 'default' ? Name : `${Name} (${Namespace})`;
 
 function MonthTable(props: {

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Route, routes } from '@serai/api';
+import { requestSubject } from './audited.ts';
+
+test('the audit log names the volume or intention of a request', () => {
+  const subject = (route: Route, body: unknown, query = ''): unknown =>
+    requestSubject(route, { body, search: new URLSearchParams(query) }, 'default');
+  assert.deepEqual(subject(routes.volumes.createHost, { Volume: { ID: '', Name: 'data', Namespace: 'a' } }), {
+    object: 'data',
+    namespace: 'a',
+  });
+  const intention = {
+    SourceNS: 'a',
+    SourceName: 'web',
+    DestinationNS: 'b',
+    DestinationName: 'api',
+    Action: 'deny',
+  };
+  assert.deepEqual(subject(routes.mesh.putIntention, intention), {
+    object: 'a/web → b/api (deny)',
+    namespace: 'b',
+  });
+  assert.deepEqual(subject(routes.mesh.deleteIntention, undefined, 'source=a/web&destination=b/api'), {
+    object: 'a/web → b/api',
+    namespace: 'default',
+  });
+  assert.equal(subject(routes.jobs.list, undefined), undefined);
+});

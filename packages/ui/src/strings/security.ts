@@ -183,6 +183,7 @@ export const joinStrings = {
   },
   pool: 'Node pool',
   uses: 'Number of machines',
+  invalidUses: 'The number of machines must be a whole number, 1 or more.',
   validFor: 'Valid for',
   durations: { '15m': '15 minutes', '1h': '1 hour', '24h': '1 day' },
   create: 'Create a join token',

@@ -50,7 +50,7 @@ export function AllocationFrame({ id, view, children }: FrameProps): JSX.Element
             </span>
           </>
         }
-        actions={<Actions alloc={alloc} />}
+        actions={<Actions key={ID} alloc={alloc} />}
       >
         <code>{ID}</code> <CopyButton text={ID} />
       </PageHeader>

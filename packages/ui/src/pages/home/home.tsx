@@ -32,7 +32,7 @@ export function Page(): JSX.Element {
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
   const soon = total > 0 && total === (attention?.Totals?.['low'] ?? 0);
   const headline =
-    attention === undefined
+    attention === undefined || error !== undefined
       ? strings.title
       : total === 0
         ? strings.healthy
@@ -42,7 +42,7 @@ export function Page(): JSX.Element {
   return (
     <>
       <PageHeader title={headline}>
-        {total === 0 && quiet !== undefined && (
+        {total === 0 && error === undefined && quiet !== undefined && (
           <>
             {strings.healthySince} <Time at={quiet} exact />
           </>

@@ -63,12 +63,13 @@ function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Elem
   const { act } = useClusterActions();
   const create = (): Promise<void> =>
     act(async () => {
+      if (!/^[1-9]\d*$/.test(uses)) throw new Error(strings.invalidUses);
       const body = {
         Role: role,
         NodePool: role === 'client' ? pool.trim() : '',
         NodeName: '',
         TTL: parseDuration(span) ?? 0,
-        Uses: Number(uses) || 1,
+        Uses: Number(uses),
       };
       setToken((await client().value(routes.pki.createJoinToken, { body })).Token);
       onCreated();

@@ -48,12 +48,18 @@ function Secret({ secret }: { readonly secret: string }): JSX.Element {
   );
 }
 
+const tokenTypes = [
+  { value: 'client', text: strings.client },
+  { value: 'management', text: strings.managementLong },
+];
+
 function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void }): JSX.Element {
   const [name, setName] = useState('');
   const [type, setType] = useState('client');
   const [span, setSpan] = useState('8h');
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [failure, setFailure] = useState('');
+  const [busy, setBusy] = useState(false);
   const policies = useLive(routes.aclPolicies.list, {}).value ?? [];
   const roles = useLive(routes.aclRoles.list, {}).value ?? [];
   const { change } = useClusterActions();
@@ -76,11 +82,14 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
         : null,
       ExpirationTTL: parseDuration(span) ?? 0,
     });
+    setBusy(true);
     try {
       const made = await change(() => client().value(routes.aclTokens.create, { body }), '');
       onCreated(made.SecretID);
     } catch (error) {
       setFailure(error instanceof Error ? error.message : String(error));
+    } finally {
+      setBusy(false);
     }
   };
   return (
@@ -88,19 +97,11 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
       class="form"
       onSubmit={(event) => {
         event.preventDefault();
-        if (isReady) void create();
+        if (isReady && !busy) void create();
       }}
     >
       <Field label={strings.name} value={name} onChange={setName} />
-      <Select
-        label={strings.tokenType}
-        value={type}
-        options={[
-          { value: 'client', text: strings.client },
-          { value: 'management', text: strings.managementLong },
-        ]}
-        onChange={setType}
-      />
+      <Select label={strings.tokenType} value={type} options={tokenTypes} onChange={setType} />
       {type === 'client' && (
         <fieldset class="choices">
           <legend>{strings.policies}</legend>
@@ -130,7 +131,12 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
       />
       {failure !== '' && <Notice tone="bad" title={failure} />}
       <div class="actions">
-        <Button type="submit" kind="main" disabledReason={isReady ? undefined : strings.choosePolicies}>
+        <Button
+          type="submit"
+          kind="main"
+          busy={busy}
+          disabledReason={isReady ? undefined : strings.choosePolicies}
+        >
           {strings.create}
         </Button>
       </div>

@@ -3,7 +3,7 @@
 
 import { ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { setQuery } from '../../../app/index.ts';
+import { ProblemNotice, setQuery } from '../../../app/index.ts';
 import {
   CopyButton,
   DescriptionList,
@@ -21,7 +21,7 @@ import { type JobTabProps, jobRouteInput } from './view.ts';
 export function Definition({ job, query }: JobTabProps): JSX.Element {
   const source = useLive(routes.jobs.submission, { ...jobRouteInput(job), query: { version: job.Version } });
   const isMissing = source.error instanceof ApiError && source.error.status === 404;
-  if (source.first) return <Loading lines={10} />;
+  if (source.first || source.old) return <Loading lines={10} />;
   const asJson = query.get('as') === 'json' || !source.value;
   const text = asJson ? JSON.stringify(job, undefined, 2) : (source.value?.Source ?? '');
   const variables = asJson ? '' : (source.value?.Variables ?? '');
@@ -42,6 +42,9 @@ export function Definition({ job, query }: JobTabProps): JSX.Element {
         )}
         <CopyButton text={text} />
       </div>
+      {source.error !== undefined && !isMissing && (
+        <ProblemNotice error={source.error} retry={source.retry} />
+      )}
       {isMissing && <Notice tone="off" title={strings.noSource} />}
       <Editor label={jobStrings.tabs.definition} value={text} />
       {variables !== '' && (

@@ -60,10 +60,15 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
   const { change } = useClusterActions();
   const dispatch = async (event: Event): Promise<void> => {
     event.preventDefault();
+    if (busy) return;
     setBusy(true);
     setFailure('');
     try {
-      const given = Object.fromEntries(Object.entries(meta).filter(([, value]) => value !== ''));
+      // The draft may hold values of fields that a newer job version no longer shows.
+      const shown = [...required, ...optional];
+      const given = Object.fromEntries(
+        Object.entries(meta).filter(([name, value]) => value !== '' && shown.includes(name)),
+      );
       const { DispatchedJobID: ID } = await change(
         () =>
           client().value(routes.jobs.dispatch, {
@@ -72,7 +77,7 @@ function DispatchForm({ job }: { readonly job: Job }): JSX.Element {
             body: {
               JobID: job.ID,
               Meta: given,
-              Payload: payload === '' ? null : toBase64(payload),
+              Payload: payload === '' || Payload === 'forbidden' ? null : toBase64(payload),
               IdPrefixTemplate: '',
               Priority: 0,
             },

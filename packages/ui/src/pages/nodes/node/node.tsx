@@ -96,7 +96,11 @@ function Head({ node }: { readonly node: NodeDetails }): JSX.Element {
             <LinkButton icon="logs" href={to('servers/logs', { agent: `node:${node.ID}` })}>
               {agentLogStrings.title}
             </LinkButton>
-            <NodeActions node={node} disabledReason={permissions.deniedReason('write on node')} />
+            <NodeActions
+              key={node.ID}
+              node={node}
+              disabledReason={permissions.deniedReason('write on node')}
+            />
           </>
         }
       >

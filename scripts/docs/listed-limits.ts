@@ -29,7 +29,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxNotifyListLength',
     'maxNotifyUrlLength',
     'maxQueuedNotifications',
-    'notifyTimeoutMs',
+    'notifyTimeoutMs@send',
   ],
   'Tasks and nodes': [
     'defaultPidsLimit@docker',

@@ -14,6 +14,8 @@ import { Meter, type Sample, spreadOf } from './c2m/meter.ts';
 import { Probes } from './c2m/probes.ts';
 import { BenchServer } from './c2m/server.ts';
 import { challengeJob, scaleOf } from './c2m/world.ts';
+import { recordFigure } from './figures.ts';
+import { percentile } from './submit/dev-agent.ts';
 
 const scale = scaleOf(Number(process.env['SERAI_BENCH_SCALE'] ?? 1));
 /** Allocations after which it ends: a part of the way, with the whole queue behind it. */
@@ -57,6 +59,11 @@ try {
   console.log(`GET /v1/jobs: ${spreadOf(meter.listsMs)}`);
   console.log(`GET /v1/status/leader, which waits for turns of the event loop: ${spreadOf(meter.turnsMs)}`);
   console.log(`nodes that are not ready: ${nodes.filter(({ Status }) => Status !== 'ready').length}`);
+  recordFigure({ what: `${total.toLocaleString('en-US')} allocations stored and running`, value: last.seconds, unit: 's', atMost: 90 });
+  recordFigure({ what: 'Peak memory of the server', value: server.peakBytes / 1e9, unit: 'GB', atMost: 1.5 });
+  const p99 = (timesMs: readonly number[]): number => Number(percentile(timesMs, 0.99));
+  recordFigure({ what: 'Meanwhile, a one-task job from submission to running, p99', value: p99(probes.timesMs), unit: 'ms', atMost: 1_000 });
+  recordFigure({ what: 'Meanwhile, `GET /v1/jobs`, p99', value: p99(meter.listsMs), unit: 'ms', atMost: 100 });
   const chart = process.env['SERAI_BENCH_CHART'];
   if (chart) await writeFile(chart, chartOf(samples));
 } finally {
@@ -66,3 +73,4 @@ const seconds = await server.restart();
 console.log(
   `killed, and leading again after ${seconds.toFixed(1)} s with ${Math.round(server.peakBytes / 1e6)} MB`,
 );
+recordFigure({ what: 'Leading again after `kill -9`', value: seconds, unit: 's', atMost: 10 });

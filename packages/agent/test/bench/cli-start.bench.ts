@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { Agent } from '#agent';
 import { systemClock } from '#base';
 import { testAgentOptions } from '../../src/testing/agent-options.ts';
+import { recordFigure } from './figures.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const runs = 40;
@@ -58,6 +59,7 @@ try {
   const show = (ms: number | undefined): string => (ms ?? 0).toFixed(1).padStart(6);
   for (const { name, times } of programs) {
     times.sort((a, b) => a - b);
+    if (name.startsWith('serai ')) recordFigure({ what: `\`${name}\``, value: times[runs / 2] ?? 0, unit: 'ms' });
     console.log(
       `${name.padEnd(22)} median ${show(times[runs / 2])} ms, fastest ${show(times[0])} ms, slowest ${show(times.at(-1))} ms`,
     );

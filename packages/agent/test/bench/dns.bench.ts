@@ -11,6 +11,7 @@ import { DnsServer, defaultDnsSettings } from '#consul';
 import { freePorts } from '#testing';
 import { MemoryCatalog } from '../../src/consul/dns/fixture.ts';
 import { encodeQuery } from '../../src/consul/dns/wire/encode.ts';
+import { recordFigure } from './figures.ts';
 
 const seconds = 3;
 const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -73,5 +74,6 @@ if (dnsmasq.pid !== undefined) {
   };
   const theirs = await measure(theirPort, theirMs);
   console.log(`dnsmasq ${Math.round(theirs)}: ours are ${((100 * own) / theirs).toFixed(0)} %`);
+  recordFigure({ what: 'DNS answers per CPU second', value: own, unit: '/s', peer: theirs, atLeast: theirs / 2 });
   dnsmasq.kill();
 }

@@ -36,6 +36,7 @@ import {
   keyPairs,
   routesOf,
 } from '../integration/ingress/proxy-fixture.ts';
+import { recordFigure } from './figures.ts';
 
 const [rounds, roundSeconds] = [2, 1.5];
 /** The JIT compiler needs about this many requests. A busy machine may not manage them in time, and its figure is too low. */
@@ -99,6 +100,8 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
       }
     const [seraiUs = 0, caddyUs = 0] = totals.map(({ us, requests }) => Math.round(us / requests));
     const percentOfCaddy = Math.round((100 * caddyUs) / seraiUs);
+    const peer = 1e6 / caddyUs;
+    recordFigure({ what: `${protocol} requests per CPU second`, value: 1e6 / seraiUs, unit: '/s', peer, atLeast: 0.6 * peer });
     print({
       protocol,
       warmUpRequests: warmed,
@@ -178,6 +181,7 @@ async function measureRouteChange(): Promise<void> {
     print({ step, ms });
   }
   print({ step: 'a route change', hosts: View.Routes?.length, ms: totalMs, target: 'at most 1000' });
+  recordFigure({ what: 'A route change with 1,000 hosts', value: totalMs, unit: 'ms', atMost: 1_000 });
   await cluster.stop();
 }
 

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { systemClock } from '#base';
 import { freePorts, until } from '#testing';
 import { at, endpointAt, TestMeshProxy, testMeshCa } from '../integration/mesh/mesh-fixture.ts';
+import { recordFigure } from './figures.ts';
 
 /** Each phase ends after its count or after this many milliseconds, so that a busy machine can't prolong the run. */
 const phaseMs = 5_000;
@@ -25,11 +26,6 @@ async function repeat(count: number, step: () => Promise<unknown>): Promise<numb
   let done = 0;
   for (; done < count && systemClock.monotonicMs() < endMs; done++) await step();
   return done;
-}
-
-function printTarget(what: string, value: number, bound: 'at most' | 'at least', target: number): void {
-  const isMet = bound === 'at most' ? value <= target : value >= target;
-  console.log(`${what}: ${value.toPrecision(2)} (target: ${bound} ${target}, ${isMet ? 'met' : 'MISSED'})`);
 }
 
 const [app = 0, inbound = 0, upstream = 0, theirInbound = 0, theirUpstream = 0] = await freePorts(5);
@@ -135,6 +131,7 @@ const direct = await measure('direct', app, []);
 const serai = await measure('Serai', upstream, [caller.process.pid ?? 0, callee.process.pid ?? 0]);
 await Promise.all([caller.close(), callee.close()]);
 
+let haproxy: { medianMs: number; gbitPerCore: number } | undefined;
 if (spawnSync('haproxy', ['-v']).status === 0) {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'mesh-bench-'));
   const { leaf, keyPem } = await ca.issue('a/db');
@@ -159,7 +156,7 @@ if (spawnSync('haproxy', ['-v']).status === 0) {
     probe.destroy();
     return isUp;
   });
-  await measure(
+  haproxy = await measure(
     'HAProxy',
     theirUpstream,
     pair.map(({ pid }) => pid ?? 0),
@@ -168,7 +165,11 @@ if (spawnSync('haproxy', ['-v']).status === 0) {
 } else console.log('HAProxy: not installed');
 server.close();
 
-printTarget('ms added per request', serai.medianMs - direct.medianMs, 'at most', targets.addedMs);
-printTarget('Gbit/s per core', serai.gbitPerCore, 'at least', targets.gbitPerCore);
-printTarget('MB idle per node', memory.idleMb, 'at most', targets.idleMb);
-printTarget('MB per service', memory.perServiceMb, 'at most', targets.perServiceMb);
+const figures = [
+  { what: 'Time added to a 1 KB request', value: serai.medianMs - direct.medianMs, unit: 'ms', peer: haproxy && haproxy.medianMs - direct.medianMs, atMost: targets.addedMs },
+  { what: 'Throughput per core', value: serai.gbitPerCore, unit: 'Gbit/s', peer: haproxy?.gbitPerCore, atLeast: targets.gbitPerCore },
+  { what: 'Idle memory per node', value: memory.idleMb, unit: 'MB', atMost: targets.idleMb },
+  { what: 'Memory per service', value: memory.perServiceMb, unit: 'MB', atMost: targets.perServiceMb },
+];
+console.table(figures);
+figures.forEach(recordFigure);

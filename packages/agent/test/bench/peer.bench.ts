@@ -14,6 +14,7 @@ import { TestCa } from '#testing';
 import { SimulatedClient } from './c2m/simulated-client.ts';
 import { challengeJob, simulatedNode } from './c2m/world.ts';
 import { type Certificates, Contender } from './peer/contender.ts';
+import { recordFigure } from './figures.ts';
 
 const serai = join(import.meta.dirname, '../../../../serai');
 const insideVariable = 'SERAI_BENCH_INSIDE';
@@ -49,6 +50,7 @@ async function compare(peer: string): Promise<void> {
   console.log('| what | Serai | peer | Serai is better by |\n|---|--:|--:|--:|');
   for (const [name, { value, unit, less }] of ours) {
     const other = theirs.get(name)?.value ?? Number.NaN;
+    if (!name.includes('per CPU second')) recordFigure({ what: name, value, unit, peer: other });
     const factor = less ? other / value : value / other;
     const shown = (figure: number): string =>
       `${figure < 10 ? figure.toFixed(1) : Math.round(figure)} ${unit}`;
@@ -62,22 +64,28 @@ async function measure(program: string, tls: Certificates): Promise<Figures> {
   const less = (name: string, value: number, unit: string) => figures.set(name, { value, unit, less: true });
   const agent = new Contender(program);
   try {
-    less('start to ready node', await agent.ready(), 'ms');
+    less('Agent start, until its node is ready', await agent.ready(), 'ms');
     await sleep(idleMs);
-    less('memory, idle', agent.memoryMb, 'MB');
-    less('submit to running, median', await submitted(agent), 'ms');
+    less('Memory, idle', agent.memoryMb, 'MB');
+    less('Job submission, until its task runs', await submitted(agent), 'ms');
     const world = await simulate();
     try {
       await fill(agent);
       await rates(agent, figures, '');
       const perSecond = await placements(agent);
-      figures.set('allocations of jobs of 1,000 tasks', { value: perSecond, unit: '/s', less: false });
+      figures.set('Placements for jobs of 1,000 tasks', { value: perSecond, unit: '/s', less: false });
     } finally {
       await world();
     }
-    less('memory at the end', agent.memoryMb, 'MB');
   } finally {
     await agent.stop();
+  }
+  const busy = new Contender(program);
+  try {
+    await busy.ready();
+    less('Memory with 100 running tasks', await memoryWithTasks(busy), 'MB');
+  } finally {
+    await busy.stop();
   }
   const secured = new Contender(program, tls);
   try {
@@ -87,7 +95,7 @@ async function measure(program: string, tls: Certificates): Promise<Figures> {
       await fill(secured);
       await rates(secured, figures, ', mTLS');
       const { wall } = await secured.rate('/v1/status/leader', seconds, true);
-      figures.set('new connections, mTLS', { value: wall, unit: '/s', less: false });
+      figures.set('New connections, mTLS', { value: wall, unit: '/s', less: false });
     } finally {
       await world();
     }
@@ -101,7 +109,7 @@ async function rates(agent: Contender, figures: Figures, suffix: string): Promis
   for (const [name, path] of Object.entries(paths)) {
     const { wall, cpu } = await agent.rate(path, seconds);
     figures.set(name + suffix, { value: wall, unit: '/s', less: false });
-    figures.set(`${name + suffix}, per second of its processor`, { value: cpu, unit: '/s', less: false });
+    figures.set(`${name + suffix}, per CPU second`, { value: cpu, unit: '/s', less: false });
   }
 }
 
@@ -127,6 +135,25 @@ async function submitted(agent: Contender): Promise<number> {
     await agent.ask('DELETE', `/v1/job/${ID}?purge=true`);
   }
   return times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
+}
+
+/** Returns the memory of an agent and its helper processes while it runs 100 tasks, without that of the tasks. */
+async function memoryWithTasks(agent: Contender): Promise<number> {
+  const Count = 100;
+  const task = { Name: 't', Driver: 'raw_exec', Config: { command: '/bin/sleep', args: ['600'] } };
+  const Tasks = [{ ...task, Resources: { CPU: 1, MemoryMB: 10 }, LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 } }];
+  const TaskGroups = [{ Name: 'g', Count, Tasks, EphemeralDisk: { SizeMB: 10 } }];
+  await agent.ask('PUT', '/v1/jobs', { Job: { ID: 'many', Datacenters: ['dc1'], TaskGroups } });
+  const running = async (): Promise<number> => {
+    type Summary = { readonly Summary: Record<string, { readonly Running: number }> };
+    return (await agent.ask<Summary>('GET', '/v1/job/many/summary')).Summary['g']?.Running ?? 0;
+  };
+  await agent.until('all tasks run', async () => (await running()) === Count);
+  await sleep(idleMs);
+  const memoryMb = agent.memoryMb;
+  await agent.ask('DELETE', '/v1/job/many');
+  await agent.until('all tasks have stopped', async () => (await running()) === 0);
+  return memoryMb;
 }
 
 /** Clients that make the real calls and run nothing. Returns what ends them. */

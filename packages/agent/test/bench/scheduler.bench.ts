@@ -8,6 +8,7 @@ import { type Job, make, type Node, type NodeResources, SchedulerConfiguration }
 import { seededRandom, systemClock } from '#base';
 import { acceptPlan, newFleet, processEvalSync, type StateView } from '#scheduler';
 import { mockBatchJob, mockEvalOf, mockJob, mockNode, mockNodeResources, mockTaskGroup } from '#testing';
+import { recordFigure } from './figures.ts';
 
 const nodeCount = 5_000;
 const placements = 1_000;
@@ -93,6 +94,7 @@ function measure(bench: BenchCase, nodes: readonly Node[]): Record<string, unkno
     if (run >= warmUps) rates.push(placed / seconds);
   }
   rates.sort((a, b) => a - b);
+  recordFigure({ what: `Placements: ${bench.name}`, value: rates[rates.length >> 1] ?? 0, unit: '/s', atLeast: bench.target });
   return {
     bench: `scheduler: ${bench.name}`,
     unit: 'placements/s',

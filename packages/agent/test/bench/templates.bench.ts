@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { childrenOf } from '../e2e/machines/stage/machine.ts';
 import { type AllocFacts, Stage, type TestAgent } from '../e2e/stage/stage.ts';
+import { recordFigure } from './figures.ts';
 
 const templates = 100;
 const perTemplate = 10;
@@ -71,6 +72,7 @@ async function timeStart(
     console.log(
       `${blocks} templates, ${blocks * perTemplate} variables: running after ${ms} ms; CPU: server ${onServer} ms, client ${onClient} ms`,
     );
+    if (blocks > 0) recordFigure({ what: 'Start of a task with 100 templates over 1,000 variables', value: ms / 1_000, unit: 's', atMost: 2 });
     return alloc.ID;
   }
 }

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '#base';
+import { recordFigure } from './figures.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const runs = 5;
@@ -86,3 +87,5 @@ for (const [name, key] of [
     `${name.padEnd(24)} median ${show(times[Math.floor(runs / 2)])} s, fastest ${show(times[0])} s, slowest ${show(times.at(-1))} s`,
   );
 }
+const jobMs = all.map(({ job }) => job).sort((a, b) => a - b)[Math.floor(runs / 2)] ?? 0;
+recordFigure({ what: '`serai up` on an empty directory, until a first job runs', value: jobMs / 1_000, unit: 's', atMost: 5 });

@@ -11,6 +11,7 @@ import { Stage, type TestAgent } from '../e2e/stage/stage.ts';
 import { TestBrowser } from '../e2e/ui/browser.ts';
 import { type Clients, clientsApart } from './c2m/clients.ts';
 import { challengeJob } from './c2m/world.ts';
+import { recordFigure } from './figures.ts';
 
 const jobCount = Number(process.env['SERAI_BENCH_JOBS'] ?? 10_000);
 const nodeCount = Number(process.env['SERAI_BENCH_NODES'] ?? 5_000);
@@ -136,6 +137,7 @@ async function measurePages(browser: TestBrowser): Promise<void> {
     return ms;
   });
   console.log(`first page, empty cache: ${cold}`);
+  recordFigure({ what: 'First page with 10,000 jobs, empty cache', value: Number.parseFloat(cold), unit: 'ms', atMost: 1_000 });
   const context = await browser.context();
   await firstMs(context);
   console.log(`first page, filled cache: ${await waited(() => firstMs(context))}`);
@@ -160,6 +162,7 @@ async function measurePages(browser: TestBrowser): Promise<void> {
     await page.getByText(name, { exact: true }).waitFor();
   });
   console.log(`filter by name: ${filtered}`);
+  recordFigure({ what: 'Filtering those jobs by name', value: Number.parseFloat(filtered), unit: 'ms', atMost: 300 });
   await context.close();
 }
 
@@ -252,6 +255,7 @@ async function measureLog(browser: TestBrowser, origin: string): Promise<void> {
   const frames = framesOf(page);
   await page.getByText(/^[1-9][\d,]* lines/).waitFor();
   const seen = performance.now() - start;
+  recordFigure({ what: 'First lines of a 100 MB log', value: seen, unit: 'ms', atMost: 500 });
   const { perSecond, longest } = await frames;
   await page.getByText(/^1,000,000 lines/).waitFor({ timeout: 60_000 });
   console.log(
@@ -269,6 +273,7 @@ async function measurePicture(browser: TestBrowser, origin: string): Promise<voi
     await page.getByText(/Memory promised/).waitFor();
   });
   console.log(`picture of the nodes: ${opened}`);
+  recordFigure({ what: 'Map of 5,000 nodes', value: Number.parseFloat(opened), unit: 'ms' });
   const stop = await changing(origin);
   try {
     const { perSecond, longest } = await framesOf(page);

@@ -293,11 +293,12 @@ export class TaskVault {
         return;
       } catch (error) {
         if (signal.aborted || !isVaultRejection(error)) throw error;
+        const hasExpired = this.#isDead;
         this.#isRejected = true;
         this.#deps.metrics.incr('nomad.client.vault.renew_token_failure');
         const { message } = AppError.from(error);
         this.#log.info('replacing Vault token', { reason: message });
-        this.#context.emit(
+        if (!hasExpired) this.#context.emit(
           taskEvents.template(`Vault rejected the task's token: ${message}. ${rejectionAdvice}`),
         );
       }

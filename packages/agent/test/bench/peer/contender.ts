@@ -2,7 +2,7 @@
 // One of the two programs as an agent that is server and client, with the same configuration, and what it is asked.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent as PlainAgent, request as plainRequest } from 'node:http';
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -26,6 +26,11 @@ const pollMs = 20;
 /** Ticks per second of the times in /proc/<pid>/stat. */
 const ticks = 100;
 
+const noCloudMetadata = `client {
+  options = { "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean" }
+}
+`;
+
 export class Contender {
   readonly #directory = mkdtempSync(join(tmpdir(), 'serai-peer-'));
   readonly #process: ChildProcess;
@@ -39,7 +44,7 @@ export class Contender {
       ? new Agent({ keepAlive: true, maxSockets, ca: tls.ca, ...tls.user })
       : new PlainAgent({ keepAlive: true, maxSockets });
     const file = join(this.#directory, 'agent.hcl');
-    writeFileSync(file, tls ? this.#secured(tls) : '');
+    writeFileSync(file, noCloudMetadata + (tls ? this.#secured(tls) : ''));
     const flags = ['agent', '-dev', '-bind=127.0.0.1', '-log-level=error', `-config=${file}`];
     this.#process = spawn(program, flags, { stdio: 'ignore' });
   }
@@ -114,9 +119,24 @@ export class Contender {
     return (Number(fields[11]) + Number(fields[12])) / ticks;
   }
 
+  /**
+   * The agent's resident memory, plus the private memory of its helpers: the other processes in this network namespace,
+   * except for this one and the tasks. So the pages of a program file count once.
+   */
   get memoryMb(): number {
-    const status = readFileSync(`/proc/${this.#process.pid}/status`, 'latin1');
-    return Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1]) / 1024;
+    const network = readlinkSync('/proc/self/ns/net');
+    let kilobytes = 0;
+    for (const directory of globSync('/proc/[0-9]*')) {
+      try {
+        if (directory === `/proc/${process.pid}` || readlinkSync(`${directory}/ns/net`) !== network) continue;
+        if (readFileSync(`${directory}/comm`, 'latin1') === 'sleep\n') continue;
+        const field = directory === `/proc/${this.#process.pid}` ? /^VmRSS:\s+(\d+)/m : /^RssAnon:\s+(\d+)/m;
+        kilobytes += Number(field.exec(readFileSync(`${directory}/status`, 'latin1'))?.[1] ?? 0);
+      } catch {
+        // The process has ended.
+      }
+    }
+    return kilobytes / 1024;
   }
 
   async stop(): Promise<void> {

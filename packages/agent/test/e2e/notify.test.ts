@@ -22,6 +22,8 @@ const job = (command: string): string => `job "web" {
       auto_promote     = true
       auto_revert      = true
       min_healthy_time = "1s"
+
+      progress_deadline = "0s"
     }
     restart {
       attempts = 0

@@ -9,7 +9,7 @@ export const notifyStrings = {
   deleteHint: 'Messages that were not delivered yet are deleted too.',
   url: 'URL',
   urlHint:
-    'https://… or smtp://user:password@host. It is stored encrypted. When editing, leave it empty to keep it.',
+    'An HTTP, HTTPS, SMTP or SMTPS URL. It is stored encrypted. When editing, leave it empty to keep it.',
   format: 'Format',
   formats: {
     '': 'Detect from the URL',

@@ -16,7 +16,9 @@ const directory = 'packages/agent/test/bench';
 function run(name: string, env: Readonly<Record<string, string>> = {}): boolean {
   console.log(`\n## ${name}`);
   const args = ['--expose-gc', `${directory}/${name}.bench.ts`];
-  return spawnSync(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
+  return (
+    spawnSync(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...env } }).status === 0
+  );
 }
 
 const wanted = process.argv.slice(2);

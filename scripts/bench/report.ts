@@ -35,7 +35,11 @@ function table(figures: readonly Figure[], peer: string | undefined): string {
   const used = columns.filter(([, cell]) => figures.some((figure) => cell(figure) !== ''));
   const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`;
   const rule = `|---|${'--:|'.repeat(used.length - 1)}\n`;
-  return [row(used.map(([title]) => title)), rule, ...figures.map((figure) => row(used.map(([, cell]) => cell(figure))))].join('');
+  return [
+    row(used.map(([title]) => title)),
+    rule,
+    ...figures.map((figure) => row(used.map(([, cell]) => cell(figure)))),
+  ].join('');
 }
 
 /**
@@ -43,18 +47,26 @@ function table(figures: readonly Figure[], peer: string | undefined): string {
  * @param run runs one benchmark with additional environment variables, and returns whether it succeeded
  */
 export function writeReport(run: (name: string, env: Readonly<Record<string, string>>) => boolean): void {
-  if (!process.env['PEER_NOMAD']) throw new Error('set PEER_NOMAD to the path of the Nomad program to compare with');
+  if (!process.env['PEER_NOMAD'])
+    throw new Error('set PEER_NOMAD to the path of the Nomad program to compare with');
   const directory = mkdtempSync(join(tmpdir(), 'serai-report-'));
   const measure = (name: string): Figure[] => {
     const file = join(directory, name);
-    if (!run(name, { SERAI_BENCH_FIGURES: file }) || !existsSync(file)) throw new Error(`benchmark ${name} failed`);
-    return readFileSync(file, 'utf8').trim().split('\n').map((line) => JSON.parse(line));
+    if (!run(name, { SERAI_BENCH_FIGURES: file }) || !existsSync(file))
+      throw new Error(`benchmark ${name} failed`);
+    return readFileSync(file, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
   };
   try {
     const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
     const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
     const text = readFileSync(page, 'utf8')
-      .replace(runBlock, `$1Measured on ${new Date().toISOString().slice(0, 10)} at commit \`${commit}\`: ${machine}.\n$2`)
+      .replace(
+        runBlock,
+        `$1Measured on ${new Date().toISOString().slice(0, 10)} at commit \`${commit}\`: ${machine}.\n$2`,
+      )
       .replace(block, (_, start: string, names: string, peer: string | undefined, end: string) =>
         [start, table(names.split(' ').flatMap(measure), peer), end].join('\n'),
       );

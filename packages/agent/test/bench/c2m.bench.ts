@@ -59,11 +59,26 @@ try {
   console.log(`GET /v1/jobs: ${spreadOf(meter.listsMs)}`);
   console.log(`GET /v1/status/leader, which waits for turns of the event loop: ${spreadOf(meter.turnsMs)}`);
   console.log(`nodes that are not ready: ${nodes.filter(({ Status }) => Status !== 'ready').length}`);
-  recordFigure({ what: `${total.toLocaleString('en-US')} allocations stored and running`, value: last.seconds, unit: 's', atMost: 90 });
+  recordFigure({
+    what: `${total.toLocaleString('en-US')} allocations stored and running`,
+    value: last.seconds,
+    unit: 's',
+    atMost: 90,
+  });
   recordFigure({ what: 'Peak memory of the server', value: server.peakBytes / 1e9, unit: 'GB', atMost: 1.5 });
   const p99 = (timesMs: readonly number[]): number => Number(percentile(timesMs, 0.99));
-  recordFigure({ what: 'Meanwhile, a one-task job from submission to running, p99', value: p99(probes.timesMs), unit: 'ms', atMost: 1_000 });
-  recordFigure({ what: 'Meanwhile, `GET /v1/jobs`, p99', value: p99(meter.listsMs), unit: 'ms', atMost: 100 });
+  recordFigure({
+    what: 'Meanwhile, a one-task job from submission to running, p99',
+    value: p99(probes.timesMs),
+    unit: 'ms',
+    atMost: 1_000,
+  });
+  recordFigure({
+    what: 'Meanwhile, `GET /v1/jobs`, p99',
+    value: p99(meter.listsMs),
+    unit: 'ms',
+    atMost: 100,
+  });
   const chart = process.env['SERAI_BENCH_CHART'];
   if (chart) await writeFile(chart, chartOf(samples));
 } finally {

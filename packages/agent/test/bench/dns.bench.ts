@@ -74,6 +74,12 @@ if (dnsmasq.pid !== undefined) {
   };
   const theirs = await measure(theirPort, theirMs);
   console.log(`dnsmasq ${Math.round(theirs)}: ours are ${((100 * own) / theirs).toFixed(0)} %`);
-  recordFigure({ what: 'DNS answers per CPU second', value: own, unit: '/s', peer: theirs, atLeast: theirs / 2 });
+  recordFigure({
+    what: 'DNS answers per CPU second',
+    value: own,
+    unit: '/s',
+    peer: theirs,
+    atLeast: theirs / 2,
+  });
   dnsmasq.kill();
 }

@@ -101,7 +101,13 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
     const [seraiUs = 0, caddyUs = 0] = totals.map(({ us, requests }) => Math.round(us / requests));
     const percentOfCaddy = Math.round((100 * caddyUs) / seraiUs);
     const peer = 1e6 / caddyUs;
-    recordFigure({ what: `${protocol} requests per CPU second`, value: 1e6 / seraiUs, unit: '/s', peer, atLeast: 0.6 * peer });
+    recordFigure({
+      what: `${protocol} requests per CPU second`,
+      value: 1e6 / seraiUs,
+      unit: '/s',
+      peer,
+      atLeast: 0.6 * peer,
+    });
     print({
       protocol,
       warmUpRequests: warmed,

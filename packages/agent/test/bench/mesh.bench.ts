@@ -166,8 +166,20 @@ if (spawnSync('haproxy', ['-v']).status === 0) {
 server.close();
 
 const figures = [
-  { what: 'Time added to a 1 KB request', value: serai.medianMs - direct.medianMs, unit: 'ms', peer: haproxy && haproxy.medianMs - direct.medianMs, atMost: targets.addedMs },
-  { what: 'Throughput per core', value: serai.gbitPerCore, unit: 'Gbit/s', peer: haproxy?.gbitPerCore, atLeast: targets.gbitPerCore },
+  {
+    what: 'Time added to a 1 KB request',
+    value: serai.medianMs - direct.medianMs,
+    unit: 'ms',
+    peer: haproxy && haproxy.medianMs - direct.medianMs,
+    atMost: targets.addedMs,
+  },
+  {
+    what: 'Throughput per core',
+    value: serai.gbitPerCore,
+    unit: 'Gbit/s',
+    peer: haproxy?.gbitPerCore,
+    atLeast: targets.gbitPerCore,
+  },
   { what: 'Idle memory per node', value: memory.idleMb, unit: 'MB', atMost: targets.idleMb },
   { what: 'Memory per service', value: memory.perServiceMb, unit: 'MB', atMost: targets.perServiceMb },
 ];

@@ -13,8 +13,8 @@ import { ConnectionPool, clientPool, Router, ServersCaller, tcpDial } from '#rpc
 import { TestCa } from '#testing';
 import { SimulatedClient } from './c2m/simulated-client.ts';
 import { challengeJob, simulatedNode } from './c2m/world.ts';
-import { type Certificates, Contender } from './peer/contender.ts';
 import { recordFigure } from './figures.ts';
+import { type Certificates, Contender } from './peer/contender.ts';
 
 const serai = join(import.meta.dirname, '../../../../serai');
 const insideVariable = 'SERAI_BENCH_INSIDE';
@@ -141,7 +141,9 @@ async function submitted(agent: Contender): Promise<number> {
 async function memoryWithTasks(agent: Contender): Promise<number> {
   const Count = 100;
   const task = { Name: 't', Driver: 'raw_exec', Config: { command: '/bin/sleep', args: ['600'] } };
-  const Tasks = [{ ...task, Resources: { CPU: 1, MemoryMB: 10 }, LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 } }];
+  const Tasks = [
+    { ...task, Resources: { CPU: 1, MemoryMB: 10 }, LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 } },
+  ];
   const TaskGroups = [{ Name: 'g', Count, Tasks, EphemeralDisk: { SizeMB: 10 } }];
   await agent.ask('PUT', '/v1/jobs', { Job: { ID: 'many', Datacenters: ['dc1'], TaskGroups } });
   const running = async (): Promise<number> => {

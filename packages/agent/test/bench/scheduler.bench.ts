@@ -94,7 +94,12 @@ function measure(bench: BenchCase, nodes: readonly Node[]): Record<string, unkno
     if (run >= warmUps) rates.push(placed / seconds);
   }
   rates.sort((a, b) => a - b);
-  recordFigure({ what: `Placements: ${bench.name}`, value: rates[rates.length >> 1] ?? 0, unit: '/s', atLeast: bench.target });
+  recordFigure({
+    what: `Placements: ${bench.name}`,
+    value: rates[rates.length >> 1] ?? 0,
+    unit: '/s',
+    atLeast: bench.target,
+  });
   return {
     bench: `scheduler: ${bench.name}`,
     unit: 'placements/s',

@@ -72,7 +72,13 @@ async function timeStart(
     console.log(
       `${blocks} templates, ${blocks * perTemplate} variables: running after ${ms} ms; CPU: server ${onServer} ms, client ${onClient} ms`,
     );
-    if (blocks > 0) recordFigure({ what: 'Start of a task with 100 templates over 1,000 variables', value: ms / 1_000, unit: 's', atMost: 2 });
+    if (blocks > 0)
+      recordFigure({
+        what: 'Start of a task with 100 templates over 1,000 variables',
+        value: ms / 1_000,
+        unit: 's',
+        atMost: 2,
+      });
     return alloc.ID;
   }
 }

@@ -88,4 +88,9 @@ for (const [name, key] of [
   );
 }
 const jobMs = all.map(({ job }) => job).sort((a, b) => a - b)[Math.floor(runs / 2)] ?? 0;
-recordFigure({ what: '`serai up` on an empty directory, until a first job runs', value: jobMs / 1_000, unit: 's', atMost: 5 });
+recordFigure({
+  what: '`serai up` on an empty directory, until a first job runs',
+  value: jobMs / 1_000,
+  unit: 's',
+  atMost: 5,
+});

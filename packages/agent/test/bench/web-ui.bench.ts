@@ -137,7 +137,12 @@ async function measurePages(browser: TestBrowser): Promise<void> {
     return ms;
   });
   console.log(`first page, empty cache: ${cold}`);
-  recordFigure({ what: 'First page with 10,000 jobs, empty cache', value: Number.parseFloat(cold), unit: 'ms', atMost: 1_000 });
+  recordFigure({
+    what: 'First page with 10,000 jobs, empty cache',
+    value: Number.parseFloat(cold),
+    unit: 'ms',
+    atMost: 1_000,
+  });
   const context = await browser.context();
   await firstMs(context);
   console.log(`first page, filled cache: ${await waited(() => firstMs(context))}`);
@@ -162,7 +167,12 @@ async function measurePages(browser: TestBrowser): Promise<void> {
     await page.getByText(name, { exact: true }).waitFor();
   });
   console.log(`filter by name: ${filtered}`);
-  recordFigure({ what: 'Filtering those jobs by name', value: Number.parseFloat(filtered), unit: 'ms', atMost: 300 });
+  recordFigure({
+    what: 'Filtering those jobs by name',
+    value: Number.parseFloat(filtered),
+    unit: 'ms',
+    atMost: 300,
+  });
   await context.close();
 }
 

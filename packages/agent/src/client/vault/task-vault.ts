@@ -298,9 +298,10 @@ export class TaskVault {
         this.#deps.metrics.incr('nomad.client.vault.renew_token_failure');
         const { message } = AppError.from(error);
         this.#log.info('replacing Vault token', { reason: message });
-        if (!hasExpired) this.#context.emit(
-          taskEvents.template(`Vault rejected the task's token: ${message}. ${rejectionAdvice}`),
-        );
+        if (!hasExpired)
+          this.#context.emit(
+            taskEvents.template(`Vault rejected the task's token: ${message}. ${rejectionAdvice}`),
+          );
       }
     }
     await this.#hold(await this.#deps.logins.newToken(this.#context, this.#vault, signal), undefined);

@@ -98,7 +98,10 @@ async function apply(
   const reply = await call.services.rpc.call(Variables_Apply, { ...request, Op: change.op, Var }, call);
   const meta = { Index: reply.Index };
   if (reply.Conflict) return { kind: 'json', value: shown(reply.Conflict), meta, status: 409 };
-  return json(reply.Output ? shown(reply.Output) : null, meta);
+  // As in Nomad, releasing a lock returns no items.
+  const output =
+    reply.Output && change.op === 'lock-release' ? { ...reply.Output, Items: null } : reply.Output;
+  return json(output ? shown(output) : null, meta);
 }
 
 /** A body that names no namespace means that of the request. */

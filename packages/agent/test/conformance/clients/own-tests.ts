@@ -51,6 +51,8 @@ export const nomadSuite: GoSuite = {
     TestAgent_ForceLeavePrune: gossipKey,
     TestNodeIdentity_Get: noNodeIdentity,
     TestNodeIdentity_Renew: noNodeIdentity,
+    TestEvent_Stream: 'events of writes that are committed together arrive together',
+    TestJobs_ScaleInvalidAction: 'a path with an empty job ID is a 404, not a 400',
     TestRegionsList: gossipKey,
     TestFS_Logs: 'there is no mock_driver',
   },

@@ -1,5 +1,6 @@
 # A secured server and client on one machine. It opens the cluster that "serai up" created in /var/lib/serai,
-# or creates one. If you passed -region, -datacenter, -name, -bind or ports to "serai up", set them here too.
+# or creates one. If you passed -region, -datacenter, -name, -bind, ports, -node-pool or -no-client to "serai up",
+# set them here too (the last two are node_pool and enabled in the client block).
 #
 #   sudo ./serai agent -config examples/agent/single.hcl
 #   sudo ./serai context create -config examples/agent/single.hcl    # once, for a new cluster

@@ -110,6 +110,7 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
     consul: clientConsulOptions(config),
     discovery: discoveryOptions(config),
     tls,
+    configFiles: config.files.map((file) => resolve(file)),
     allowedDowngrades: config.allowSecurityDowngrade,
     log: {
       level: config.logLevel.toLowerCase() as LogLevel,

@@ -7,7 +7,11 @@ export type { RestartReason } from './build/build-agent.ts';
 export { agentOptions } from './from-config.ts';
 export * from './options.ts';
 export type { PendingChanges } from './pending-config.ts';
-export { checkRecordedProtections } from './protections/directory-record.ts';
+export {
+  checkRecordedProtections,
+  forgetConfigFiles,
+  workloadWarnings,
+} from './protections/directory-record.ts';
 export { pendingChanges } from './reload/reloadable.ts';
 export type { ConfigSource, LoadedConfig } from './reload/running-config.ts';
 export { managedEtcdOptions } from './servers/state-engine.ts';

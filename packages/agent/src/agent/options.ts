@@ -68,6 +68,8 @@ export interface AgentOptions {
   readonly tls: TlsOptions;
   /** Protections that may be off although the stored data had them. Default: none. */
   readonly allowedDowngrades?: readonly string[];
+  /** Absolute paths of the configuration files that these options come from. Default: none. */
+  readonly configFiles?: readonly string[];
   readonly log: LogOptions;
   /** Null if the audit log is disabled. */
   readonly audit: AuditOptions | null;

@@ -41,6 +41,7 @@ export { operatorToken } from './operator-token.ts';
 export { type LaunchDependencies, launchInBackground, selfCommand } from './process/launch.ts';
 export { type IdentifiedProcess, removePidFile, runningProcess, writePidFile } from './process/pid-file.ts';
 export { processIdentity } from './process/process-identity.ts';
+export { useStandardUmask } from './process/umask.ts';
 export { rejoinWithToken } from './rejoin.ts';
 export { type BackgroundAgent, startAgent } from './start-agent.ts';
 export { checkNewConfig } from './stored-state.ts';

@@ -3,7 +3,7 @@
 // interruption cannot leave a cluster whose token is unknown.
 
 import { existsSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { readFile, rename, rm } from 'node:fs/promises';
 import { ApiClient, ApiError, type ApiTransport, hasApiReason, routes } from '@serai/api';
 import { AppError, Secret, systemRandom, writeFileAtomic } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
@@ -37,7 +37,11 @@ export async function operatorToken(
     if (resetIndex === undefined) return { token: secret, resetIndex: '' };
     if (!known) await rm(path, { force: true });
     for (const token of known ? [secret, ...others] : others)
-      if (await isKnown(transport.send, token)) return { token, resetIndex };
+      if (await isKnown(transport.send, token)) {
+        // After a restore, the file holds the token of the cluster that the snapshot replaced.
+        if (known && token !== secret) await rename(path, `${path}.rejected`);
+        return { token, resetIndex };
+      }
     return { token: undefined, resetIndex };
   } finally {
     transport.close();

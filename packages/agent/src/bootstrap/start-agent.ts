@@ -7,7 +7,7 @@ import { decode, str, struct } from '@serai/api';
 import type { Clock } from '#base';
 import { AppError } from '#base';
 import type { ConnectToAgent } from './agent-access.ts';
-import { agentProcess } from './agent-status.ts';
+import { agentProcess, readAgentStatus } from './agent-status.ts';
 import type { DataDirLayout } from './layout.ts';
 import { agentEnvironment, type LocalAgent } from './local-agent.ts';
 import { launchInBackground, selfCommand } from './process/launch.ts';
@@ -16,6 +16,8 @@ import { checkReadiness, type Readiness } from './readiness.ts';
 
 /** How long to wait for an agent that may be waiting for other servers, in milliseconds. It is then left running. */
 const readyMs = 10_000;
+/** How long a responding agent has to write its status file, in milliseconds. On a full disk it never does. */
+const statusMs = 5_000;
 /** How long any other agent has to become ready, in milliseconds. A small, busy machine can be slow. */
 const startMs = 120_000;
 /** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */
@@ -40,6 +42,12 @@ export async function startAgent(
   const before = await agentProcess(layout);
   const waitsForOthers = hasEtcdPeers(layout) || isReturningClient(layout, agent);
   if (before) {
+    const files = readAgentStatus(layout)?.config.files;
+    if (files && files.join() !== agent.config.files.join())
+      throw new AppError(
+        'conflict',
+        `an agent with another configuration (pid ${before.pid}) has just started in ${layout.dataDir}: run this command again`,
+      );
     try {
       return { ...running(before, await untilReady(context, agent)), ranBefore: true };
     } catch (error) {
@@ -48,7 +56,7 @@ export async function startAgent(
     }
   }
   const isEtcd = agent.config.server.state.engine === 'etcd';
-  const found: { readiness?: Readiness } = {};
+  const found: { readiness?: Readiness; sinceMs?: number } = {};
   const { process, waitsFor } = await launchInBackground(
     {
       argv: selfCommand(context.program, ['agent', `-config=${layout.configFile}`]),
@@ -56,9 +64,15 @@ export async function startAgent(
       pidFile: layout.pidFile,
       errorFile: layout.errorFile,
       logFile: layout.logFile,
-      ready: async () => {
-        found.readiness = await checkReadiness(agent, context.connect);
-        return true;
+      ready: async (pid) => {
+        const readiness = await checkReadiness(agent, context.connect);
+        // The response may come from an agent that a service manager is starting, to which ours will lose the lock.
+        const owner = readAgentStatus(layout)?.process.pid;
+        found.sinceMs ??= context.clock.monotonicMs();
+        const isOurs =
+          owner === undefined ? context.clock.monotonicMs() - found.sinceMs > statusMs : owner === pid;
+        if (isOurs) found.readiness = readiness;
+        return isOurs;
       },
       timeoutMs: waitsForOthers ? readyMs : isEtcd ? joinReadyMs : startMs,
       mayWait: waitsForOthers,

@@ -32,4 +32,4 @@ export { type LoadOptions, loadConfig, parseConfig, pluginConfigRange, type RawC
 export { hideSecrets } from './load/secret-text.ts';
 export { type AgentSettings, agentShape } from './schema/agent.ts';
 export type { AnyField, Compiled, Shape } from './schema/field.ts';
-export { type Protection, protectionKeys } from './schema/security.ts';
+export { type Protection, protectionKeys, type WorkloadKey } from './schema/security.ts';

@@ -10,7 +10,11 @@ import type { ReloadOverrides } from '#http';
 import type { Server } from '#server';
 import type { RunningCatalog } from '../consul/catalog-agent.ts';
 import type { AgentOptions } from '../options.ts';
-import { checkRecordedProtections, recordProtections } from '../protections/directory-record.ts';
+import {
+  checkRecordedProtections,
+  recordProtections,
+  workloadWarnings,
+} from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkDriverNames } from '../start-check/driver-names.ts';
 import type { AgentBase } from './agent-base.ts';
@@ -68,7 +72,12 @@ async function apply(
 
   // Check everything that can be checked without changing anything.
   checkRecordedProtections({ ...configured, dataDir: options.dataDir });
-  const warnings = [...plan.warnings, ...checkDriverNames(configured), ...unusedDowngrades(configured)];
+  const warnings = [
+    ...plan.warnings,
+    ...checkDriverNames(configured),
+    ...unusedDowngrades(configured),
+    ...workloadWarnings(options),
+  ];
   const commitTls = await tls.prepare(
     overrides.rpcUpgradeMode ? { ...options.tls, rpcUpgradeMode: true } : options.tls,
   );
@@ -92,7 +101,7 @@ async function apply(
   await Promise.all([
     options.client && client?.reloaded(options.client, { changesDrivers }),
     // The settings are in effect by now, so this cannot fail the reload. The next start records them, too.
-    recordProtections(options).catch((error: unknown) =>
+    recordProtections({ ...options, configFiles: configured.configFiles ?? [] }).catch((error: unknown) =>
       log.error('security settings not recorded in the data directory', { error }),
     ),
   ]);

@@ -5,11 +5,10 @@ import { realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/api';
 import type { Clock } from '#base';
-import { nameFilter } from '#client';
 import { parseDockerPlugin, parsePodmanPlugin } from '#drivers';
-import { boolField } from '#model';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
+import { runsRawExec } from '../protections/workload-settings.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** The Linux capabilities that containers get by default. */
@@ -78,10 +77,7 @@ export async function agentFacts(
     Metrics: options.telemetry.prometheus,
     RateLimits: (rates?.perToken ?? 0) > 0 || (rates?.perAddress ?? 0) > 0,
     GossipKeyInFile: options.gossip?.key !== null && options.gossip !== null,
-    RawExec:
-      client !== null &&
-      boolField().read(pluginOf(options, 'raw_exec')['enabled']) === true &&
-      nameFilter(client.options, 'driver')('raw_exec'),
+    RawExec: runsRawExec(options),
     Privileged: docker.allow_privileged || podman.allow_privileged,
     HostPaths: docker.volumes.enabled || podman.volumes.enabled,
     Capabilities: capabilitiesOf(options),

@@ -9,7 +9,12 @@ import { seededRandom } from '#base';
 import { testConfig } from '#testing';
 import { agentOptions } from '../from-config.ts';
 import type { AgentOptions } from '../options.ts';
-import { checkRecordedProtections, recordProtections } from './directory-record.ts';
+import {
+  checkRecordedProtections,
+  forgetConfigFiles,
+  recordProtections,
+  workloadWarnings,
+} from './directory-record.ts';
 
 function setUp(t: TestContext, server = true): { dataDir: string; options: (text: string) => AgentOptions } {
   const dataDir = mkdtempSync(join(tmpdir(), 'serai-protections-'));
@@ -99,5 +104,36 @@ test('a damaged record is an error, not an empty record', (t) => {
   for (const text of ['', '{}', 'null']) {
     writeFileSync(join(dataDir, 'protections.json'), text);
     assert.throws(() => checkRecordedProtections(options('')), /cannot read .*protections\.json/);
+  }
+});
+
+test('other configuration files cannot silently change which tasks a machine accepts', async (t) => {
+  const client = (body: string): string => `client {\n enabled = true\n ${body}\n}\n`;
+  const rawExec = (on: boolean): string =>
+    `${client('')}plugin "raw_exec" {\n config { enabled = ${on} }\n}\n`;
+  for (const [key, before, after] of [
+    ['client.enabled', 'client { enabled = false }\n', client('')],
+    ['client.node_pool', client('node_pool = "team-a"'), client('')],
+    ['plugin.raw_exec.enabled', rawExec(false), rawExec(true)],
+  ] as const) {
+    const { dataDir, options } = setUp(t);
+    const from = (file: string, text: string): AgentOptions => ({ ...options(text), configFiles: [file] });
+    // Earlier releases recorded none of this.
+    checkRecordedProtections(from('/b.hcl', after));
+    await recordProtections(from('/a.hcl', before));
+    checkRecordedProtections(from('/b.hcl', before));
+    const refusal = ({ message }: Error): boolean =>
+      message.includes(`allow_security_downgrade = ["${key}"]`);
+    assert.throws(() => checkRecordedProtections(from('/b.hcl', after)), refusal);
+
+    checkRecordedProtections(from('/a.hcl', after));
+    assert.equal(workloadWarnings(from('/a.hcl', after)).length, 1);
+    await forgetConfigFiles(dataDir);
+    assert.throws(() => checkRecordedProtections(from('/a.hcl', after)), refusal);
+
+    const confirmed = from('/b.hcl', `${after}allow_security_downgrade = ["${key}"]`);
+    checkRecordedProtections(confirmed);
+    await recordProtections(confirmed);
+    checkRecordedProtections(from('/c.hcl', after));
   }
 });

@@ -1,37 +1,92 @@
 // SPDX-License-Identifier: MPL-2.0
-// Records in the data directory which protections it has been served with. The record only grows.
+// Records in the data directory which protections it has been served with. Their list only grows.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { decode, list, str, struct } from '@serai/api';
+import { isDeepStrictEqual } from 'node:util';
+import { decode, list, ptr, str, struct } from '@serai/api';
 import { AppError, makeDirectory, writeFileAtomic } from '#base';
 import { type Protection, protectionKeys } from '#config';
 import type { AgentOptions } from '../options.ts';
 import { activeProtections, lostProtections, requireProtections, tlsProtections } from './protections.ts';
+import {
+  refusedWorkloadChanges,
+  WorkloadSettings,
+  workloadChanges,
+  workloadSettings,
+} from './workload-settings.ts';
 
-const ProtectionsRecord = struct('ProtectionsRecord', { protections: list(str) });
+const ProtectionsRecord = struct('ProtectionsRecord', {
+  protections: list(str),
+  workloads: ptr(WorkloadSettings),
+});
+interface StoredRecord {
+  readonly protections: readonly string[];
+  readonly workloads: WorkloadSettings | null;
+}
+
 const recordFile = 'protections.json';
 
 /**
  * Checks that the agent's options keep the security settings (ACLs, TLS) that its directories record as previously
- * enabled.
+ * enabled, and that other configuration files do not change which tasks it accepts.
  * @throws AppError `invalid` if they drop a required one
  */
 export function checkRecordedProtections(options: AgentOptions): void {
-  for (const directory of directoriesOf(options))
+  for (const directory of directoriesOf(options)) {
     requireProtections(`the data directory "${directory}"`, requiredBy(directory), options);
+    requireWorkloadSettings(directory, options);
+  }
+}
+
+function requireWorkloadSettings(directory: string, options: AgentOptions): void {
+  const before = readRecord(directory)?.workloads;
+  const refused = before ? refusedWorkloadChanges(before, options) : [];
+  if (refused.length === 0) return;
+  const keys = [...(options.allowedDowngrades ?? []), ...refused.map(({ key }) => key)];
+  throw new AppError(
+    'invalid',
+    `the data directory "${directory}" was last used with ${before?.files?.join(', ') || 'another configuration'}, ` +
+      `and this agent's configuration ${refused.map(({ description }) => description).join(' and ')}. ` +
+      `To keep the previous behavior, set ${refused.map(({ previous }) => previous).join(' and ')}. ` +
+      `To confirm the change, start once with allow_security_downgrade = [${keys.map((key) => `"${key}"`).join(', ')}] ` +
+      `or the agent flag -allow-security-downgrade=${keys.join(',')}`,
+  );
+}
+
+/** Returns a warning for each accepted change that makes the agent run tasks that it did not run before. */
+export function workloadWarnings(options: AgentOptions): string[] {
+  const before = readRecord(options.dataDir)?.workloads;
+  return (before ? workloadChanges(before, options) : []).map(
+    ({ description, previous }) =>
+      `the configuration now ${description}: if that is not intended, set ${previous}`,
+  );
+}
+
+/**
+ * Notes in a data directory's security record that its configuration file is being generated anew, so that the new file
+ * does not count as an edit of the one that the agent last used.
+ */
+export async function forgetConfigFiles(dataDir: string): Promise<void> {
+  const record = readRecord(dataDir);
+  if (record?.workloads)
+    await writeRecord(dataDir, { ...record, workloads: { ...record.workloads, files: [] } });
 }
 
 /**
  * Returns the security settings (ACLs, TLS) that the agent's directories record as required and that these options turn
  * off, so that the agent would refuse to start.
  */
-export function refusedDowngrades(options: AgentOptions): Protection[] {
-  return lostProtections(directoriesOf(options).flatMap(requiredBy), options);
+export function refusedDowngrades(options: AgentOptions): string[] {
+  const before = readRecord(options.dataDir)?.workloads;
+  return [
+    ...lostProtections(directoriesOf(options).flatMap(requiredBy), options),
+    ...(before ? refusedWorkloadChanges(before, options) : []).map(({ key }) => key),
+  ];
 }
 
 function requiredBy(directory: string): readonly Protection[] {
-  return (readRecord(directory) ?? inferProtections(directory)) as readonly Protection[];
+  return (readRecord(directory)?.protections ?? inferProtections(directory)) as readonly Protection[];
 }
 
 /**
@@ -42,14 +97,16 @@ export async function recordProtections(options: AgentOptions): Promise<void> {
   for (const directory of directoriesOf(options)) {
     const recorded = readRecord(directory);
     const protections = [
-      ...new Set([...(recorded ?? inferProtections(directory)), ...activeProtections(options)]),
+      ...new Set([...(recorded?.protections ?? inferProtections(directory)), ...activeProtections(options)]),
     ];
-    if (protections.length === recorded?.length) continue;
-    makeDirectory(directory, 0o700);
-    await writeFileAtomic(join(directory, recordFile), `${JSON.stringify({ protections })}\n`, {
-      mode: 0o600,
-    });
+    const record = { protections, workloads: workloadSettings(options, recorded?.workloads ?? null) };
+    if (!isDeepStrictEqual(record, recorded)) await writeRecord(directory, record);
   }
+}
+
+async function writeRecord(directory: string, record: StoredRecord): Promise<void> {
+  makeDirectory(directory, 0o700);
+  await writeFileAtomic(join(directory, recordFile), `${JSON.stringify(record)}\n`, { mode: 0o600 });
 }
 
 /**
@@ -66,11 +123,11 @@ function directoriesOf({ dataDir, client }: AgentOptions): string[] {
 }
 
 /** Names that this version does not know are kept for the version that wrote them. */
-function readRecord(directory: string): readonly string[] | undefined {
+function readRecord(directory: string): StoredRecord | undefined {
   const path = join(directory, recordFile);
   try {
-    const { protections } = decode(ProtectionsRecord, JSON.parse(readFileSync(path, 'utf8')));
-    if (protections) return protections;
+    const { protections, workloads } = decode(ProtectionsRecord, JSON.parse(readFileSync(path, 'utf8')));
+    if (protections) return { protections, workloads };
     throw new Error('it has no list of protections');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { AppError, type Clock, nullLogger, nullMetrics } from '#base';
 import { AgentTls } from '#certs';
 import type { AgentOptions } from '../options.ts';
-import { checkRecordedProtections } from '../protections/directory-record.ts';
+import { checkRecordedProtections, workloadWarnings } from '../protections/directory-record.ts';
 import { unusedDowngrades } from '../protections/protections.ts';
 import { checkPlugins } from '../task-drivers.ts';
 import { checkDriverNames } from './driver-names.ts';
@@ -24,7 +24,10 @@ export async function checkStart(options: AgentOptions, clock: Clock): Promise<S
   const warnings = [...missingVolumes(options), ...unusedDowngrades(options)];
   const errors = [
     directoryProblem(options),
-    failureOf(() => checkRecordedProtections(options)),
+    failureOf(() => {
+      checkRecordedProtections(options);
+      warnings.push(...workloadWarnings(options));
+    }),
     failureOf(() => warnings.push(...checkDriverNames(options))),
     failureOf(() => options.client && checkPlugins(options, clock)),
     regionChangeError(options),

@@ -21,7 +21,7 @@ export interface LaunchOptions {
   /** The process's log, which is searched for the reason of a delay. */
   readonly logFile?: string;
   /** Resolves to true once it is ready. An error gives the reason why it is not. */
-  readonly ready: () => Promise<boolean>;
+  readonly ready: (pid: number) => Promise<boolean>;
   readonly timeoutMs: number;
   /** Leaves the process running after the timeout, because it may be waiting for other servers. */
   readonly mayWait?: boolean;
@@ -60,7 +60,7 @@ export async function launchInBackground(
   try {
     if (identity === undefined) throw await failed(options, ended);
     await writePidFile(options.pidFile, known);
-    const waitsFor = await untilReady(options, ended, { clock, signal });
+    const waitsFor = await untilReady(options, { ended, pid: known.pid }, { clock, signal });
     // Let this process exit without waiting for the child.
     child.unref();
     const problem = waitsFor === undefined ? '' : await lastLoggedProblem(options.logFile, logBefore);
@@ -143,7 +143,7 @@ class Ended {
 /** Returns undefined once it is ready, or the reason why it is not if it may keep waiting. */
 async function untilReady(
   options: LaunchOptions,
-  ended: Ended,
+  { ended, pid }: { readonly ended: Ended; readonly pid: number },
   { clock, signal }: LaunchDependencies,
 ): Promise<string | undefined> {
   const deadlineMs = clock.monotonicMs() + options.timeoutMs;
@@ -152,7 +152,7 @@ async function untilReady(
     if (signal.aborted) throw new AppError('canceled', 'interrupted: the agent was stopped again');
     if (ended.how !== undefined) throw await failed(options, ended);
     try {
-      if (await options.ready()) return undefined;
+      if (await options.ready(pid)) return undefined;
     } catch (error) {
       reason = AppError.from(error).message;
     }

@@ -4,7 +4,13 @@
 import { cpus } from 'node:os';
 import type { Agent, ConfigSource, LoadedConfig, RestartReason } from '#agent';
 import { formatLogText, LogHub, nullMetrics, readBuildInfo, systemClock, systemRandom } from '#base';
-import { AgentStatusFile, type ConfigOrigin, takeSystemdNotifier, withoutBootstrapWarning } from '#bootstrap';
+import {
+  AgentStatusFile,
+  type ConfigOrigin,
+  takeSystemdNotifier,
+  useStandardUmask,
+  withoutBootstrapWarning,
+} from '#bootstrap';
 import type { CompiledConfig } from '#config';
 import type { CommandContext } from '../command.ts';
 import type { FlagSpecs } from '../flags.ts';
@@ -40,6 +46,7 @@ export async function runAgent(
   config: CompiledConfig,
   run: RunAgentOptions,
 ): Promise<number> {
+  useStandardUmask();
   const end = await oneAgent(context, config, run);
   if (end !== 'move' && end !== 'removed') return end === 'alone' ? 1 : 0;
   if (end === 'move') {

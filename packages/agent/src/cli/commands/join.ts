@@ -17,6 +17,7 @@ import {
   rejoinWithToken,
   startAgent,
   systemdUnit,
+  useStandardUmask,
 } from '#bootstrap';
 import { joinHostPort, systemNetwork } from '#config';
 import { parseJoinToken } from '#pki';
@@ -68,6 +69,7 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     ...newConfigFlag,
   },
   run: async (context, flags, args) => {
+    useStandardUmask();
     const [input, ...rest] = args;
     if (input === undefined || rest.length > 0)
       throw new UsageError(`this command takes one argument: ${form}`);
@@ -91,6 +93,7 @@ A client that was offline during a CA rotation can rejoin with a new token and k
       role === 'server'
         ? joinedServerConfigHcl({ ...file, client: !flags.bool('no-client') }, layout)
         : clientConfigHcl(file, layout);
+    if (flags.bool('new-config')) await (await import('#agent')).forgetConfigFiles(layout.dataDir);
     await writeFileAtomic(layout.configFile, text);
     return await start(context, flags, { layout, forget });
   },

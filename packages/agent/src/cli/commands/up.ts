@@ -17,6 +17,7 @@ import {
   serviceUserDirectory,
   startAgent,
   systemdUnit,
+  useStandardUmask,
 } from '#bootstrap';
 import { systemNetwork } from '#config';
 import { runInForeground } from '../agent/foreground.ts';
@@ -70,6 +71,7 @@ given.`,
   },
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
+    useStandardUmask();
     const isRoot = process.getuid?.() === 0;
     const saved = readContextIfValid(context.env)?.dataDir;
     const layout = chooseLayout(
@@ -137,6 +139,7 @@ async function prepare(
     uiAddress: uiAddressOf(flags, place),
     catalog: await canEnableCatalog(place),
   };
+  if (flags.bool('new-config')) await (await import('#agent')).forgetConfigFiles(layout.dataDir);
   await writeFileAtomic(layout.configFile, serverConfigHcl(file, layout));
   return forget;
 }

@@ -4,7 +4,7 @@
 import { isAbsolute } from 'node:path';
 import { parseCidr, splitHostPort } from '#base';
 import type { AgentSettings } from '../schema/agent.ts';
-import { protectionKeys } from '../schema/security.ts';
+import { protectionKeys, workloadKeys } from '../schema/security.ts';
 import { parsePorts } from './port-ranges.ts';
 import type { ConfigProblems } from './problems.ts';
 import { checkTls, type TlsCheckOptions } from './tls-check.ts';
@@ -53,11 +53,12 @@ function checkMode(settings: AgentSettings, problems: ConfigProblems): void {
 }
 
 function checkDowngrades({ allowSecurityDowngrade }: AgentSettings, problems: ConfigProblems): void {
+  const keys: readonly string[] = [...protectionKeys, ...workloadKeys];
   for (const name of allowSecurityDowngrade) {
-    if (protectionKeys.some((key) => key === name)) continue;
+    if (keys.includes(name)) continue;
     problems.error(
       'allow_security_downgrade',
-      `allow_security_downgrade does not accept ${JSON.stringify(name)}; valid values are ${protectionKeys.join(', ')}`,
+      `allow_security_downgrade does not accept ${JSON.stringify(name)}; valid values are ${keys.join(', ')}`,
     );
   }
 }

@@ -20,7 +20,7 @@ const hour = 60 * minute;
 
 /**
  * The agent's security settings, such as `acl.enabled`, that its stored data keeps requiring once they were on. They
- * are the valid values of `allow_security_downgrade`.
+ * are valid values of `allow_security_downgrade`.
  */
 export const protectionKeys = [
   'acl.enabled',
@@ -33,6 +33,14 @@ export const protectionKeys = [
 ] as const;
 /** A security setting that can only be turned off again with `allow_security_downgrade`. */
 export type Protection = (typeof protectionKeys)[number];
+
+/**
+ * The agent settings that decide which tasks a machine accepts. `allow_security_downgrade` confirms a change to one that
+ * comes with other configuration files.
+ */
+export const workloadKeys = ['client.enabled', 'client.node_pool', 'plugin.raw_exec.enabled'] as const;
+/** An agent setting that decides which tasks a machine accepts. */
+export type WorkloadKey = (typeof workloadKeys)[number];
 
 /** The schema of the `acl` configuration block. */
 export const acl = {

@@ -3,7 +3,7 @@
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { HostStats, Node } from '@serai/api';
+import type { HostStats, Node, PostureTask } from '@serai/api';
 import { KeyedSemaphore, Lifecycle, type Logger, makeDirectory, must, TaskSet } from '#base';
 import type { NativeMeshTask } from '#mesh';
 import { noDiagnostics, type Router } from '#rpc';
@@ -44,6 +44,7 @@ import { AllocSync } from './sync/alloc-sync.ts';
 import { AllocWatcher } from './sync/alloc-watcher.ts';
 import { diskReader } from './task/disk-reader.ts';
 import { openSecrets } from './task/secrets-mounts.ts';
+import { auditRunningTasks } from './task-audit.ts';
 import { taskHooks } from './task-runner/hooks/list.ts';
 import { clusterSources } from './templates/nomad-source-factory.ts';
 import { noEvaluator } from './templates/settings.ts';
@@ -183,6 +184,10 @@ export class Client {
   }
   get allocationCount(): number {
     return this.#running.allocs.size;
+  }
+  /** Returns the running tasks that this client no longer allows, or that have access to the host. */
+  auditTasks(): PostureTask[] {
+    return auditRunningTasks(this.#running.allocs.runners());
   }
   hostStats(): Promise<HostStats> {
     return this.#running.hostStats.latest();

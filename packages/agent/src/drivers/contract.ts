@@ -263,6 +263,12 @@ export interface TaskDriver {
    * @throws AppError if it can't be started; a retry may succeed after `unavailable`, `timeout` or `limit`
    */
   start(task: TaskStart, context?: StartContext): Promise<StartedTask>;
+  /**
+   * Applies the permission checks of `start` under the current plugin configuration, and changes nothing.
+   * `withoutHostAccess` ignores the settings that give tasks access to the host, such as `allow_privileged`.
+   * @throws AppError if the task would be denied
+   */
+  checkAllowed?(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void;
   /** Downloads what `start` will need, such as an image. The task has no directories, secrets or network yet. */
   prefetch?(task: TaskStart, context: StartContext): Promise<void>;
   /**

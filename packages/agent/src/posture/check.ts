@@ -58,6 +58,10 @@ export interface ClusterFacts {
   readonly identityVaults?: readonly { readonly name: string; readonly address: string }[];
   /** The published ports through which services with a mesh sidecar can be reached directly. */
   readonly meshBypasses?: readonly Readonly<Record<'job' | 'namespace' | 'service' | 'label', string>>[];
+  /** The unfinished allocations on a node outside their job's node pool. */
+  readonly misplacedAllocs?: readonly Readonly<
+    Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>
+  >[];
   readonly rawExecExposures?: readonly RawExecExposure[];
 }
 
@@ -126,6 +130,12 @@ export function agentCheck(
     facts.agents
       .filter((agent) => isWeak(agent, facts))
       .map((agent) => ({ where: `agent ${agent.Name}`, ...what(agent) }));
+}
+
+/** Returns the command with which the security audit tells an operator to stop a job. Tenants choose IDs, so it quotes them. */
+export function stopJobCommand({ ID, Namespace }: Pick<Job, 'ID' | 'Namespace'>): string {
+  const word = /^\w[\w./-]*$/.test(ID) ? ID : `-- '${ID.replaceAll("'", "'\\''")}'`;
+  return `serai job stop -namespace=${Namespace} ${word}`;
 }
 
 /** A task together with its job and group. */

@@ -132,6 +132,9 @@ const binding = (fields: Partial<ACLBindingRule>): Partial<ClusterFacts> => ({
   ],
 });
 
+const runningTask = (fields: { Denied: boolean; JobID?: string }): Partial<ClusterFacts> =>
+  agents({ Tasks: [{ AllocID: 'a1', Namespace: 'b', JobID: 'web', Task: 'web', Reason: 'no', ...fields }] });
+
 /** The fault of each check. */
 const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'tls-http': agents({ HTTPS: false }),
@@ -228,6 +231,15 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'catalog-management-token': catalog({ privilegedTokens: [{ accessorId: 'c3a1b2d4', description: '' }] }),
   'catalog-anonymous': catalog({ anonymousPrivileges: ['key:write'] }),
   'vault-role': { identityVaults: [{ name: 'default', address: 'https://vault.example.com' }] },
+  'catalog-default-token': agents({ CatalogDefaultGrants: ['key:read'] }),
+  'catalog-plaintext': agents({ CatalogPlaintext: ['0.0.0.0:8500'] }),
+  'task-denied': runningTask({ Denied: true }),
+  'task-host-access': runningTask({ Denied: false }),
+  'alloc-node-pool': {
+    misplacedAllocs: [
+      { id: 'a1', job: 'web', namespace: 'a', jobPool: 'team-a', node: 'n', nodePool: 'default' },
+    ],
+  },
   'job-secrets': task({ Env: { DB_PASSWORD: 'hunter2' } }),
   'job-privileged': config({ privileged: 'true' }),
   'job-host-network': config({ network_mode: 'host' }),
@@ -324,5 +336,15 @@ test('rights that nobody needed in 30 days, and management tokens that need none
       ['policy-wider-than-used', 'policy dev', 'no token used node in 30 days'],
       ['management-token-in-use', 'token m', 'what it did in 30 days needs no management token'],
     ],
+  );
+});
+
+test('fixes stop the job, enforce their policy and quote job IDs', () => {
+  const fix = (facts: Partial<ClusterFacts>): string =>
+    postureReport({ ...serialized, ...facts }).Findings?.[0]?.Fix ?? '';
+  assert.match(fix(config({ privileged: true })), /-level hard-mandatory .* && serai job stop -namespace=/);
+  assert.equal(
+    fix(runningTask({ Denied: true, JobID: "a;b'c" })),
+    `serai job stop -namespace=b -- 'a;b'\\''c'`,
   );
 });

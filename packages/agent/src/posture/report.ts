@@ -7,6 +7,7 @@ import { accessChecks } from './checks/access.ts';
 import { jobChecks } from './checks/jobs.ts';
 import { machineChecks } from './checks/machines.ts';
 import { meshChecks } from './checks/mesh.ts';
+import { runningTaskChecks } from './checks/running-tasks.ts';
 import { sandboxChecks } from './checks/sandbox.ts';
 import { tenantChecks } from './checks/tenants.ts';
 import { transportChecks } from './checks/transport.ts';
@@ -18,6 +19,7 @@ export const postureChecks: readonly SecurityCheck[] = [
   ...tenantChecks,
   ...machineChecks,
   ...sandboxChecks,
+  ...runningTaskChecks,
   ...jobChecks,
   ...meshChecks,
 ];

@@ -22,6 +22,20 @@ export interface PostureFile extends Static<typeof PostureFile> {}
 /** One of an agent's host volumes, as the agent reports it for the cluster's security posture assessment. */
 export const PostureVolume = struct('PostureVolume', { Name: str, Path: str, ReadOnly: bool });
 
+/** A running task that its node no longer allows or that has access to the host, as reported for the security audit. */
+export const PostureTask = struct('PostureTask', {
+  AllocID: str,
+  Namespace: str,
+  JobID: str,
+  Task: str,
+  /** The node would refuse to start it now. Otherwise only a node that grants no host access would. */
+  Denied: bool,
+  /** The error with which the start would fail. */
+  Reason: str,
+});
+/** A running task that its node no longer allows or that has access to the host. */
+export interface PostureTask extends Static<typeof PostureTask> {}
+
 /**
  * The security-relevant configuration that an agent reports so that the cluster can be checked for insecure settings.
  */
@@ -51,6 +65,11 @@ export const AgentFacts = struct('AgentFacts', {
   CatalogOpen: bool,
   /** Writes and sensitive reads of the agent's default catalog token: `key:write`, `keyring:read`, `management`. */
   CatalogDefaultPrivileges: list(str),
+  /** Everything that the agent's default catalog token grants, including plain reads: `service:read`. */
+  CatalogDefaultGrants: list(str),
+  /** The addresses other than loopback on which the catalog serves HTTP without TLS. */
+  CatalogPlaintext: list(str),
+  Tasks: list(PostureTask),
   TokenMaxTTL: duration,
   TokenSecretsReadable: bool,
   Audit: bool,

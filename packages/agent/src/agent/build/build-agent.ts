@@ -208,12 +208,13 @@ function selfReports(
         pending: base.config.pending(),
         nodeId: late.client?.nodeId ?? '',
         learnedAcl: late.authenticator?.enabled === true,
-        defaultPrivileges: late.rpc
+        tasks: late.client?.auditTasks() ?? [],
+        defaultToken: late.rpc
           ? await defaultTokenPrivileges(
               { region: options.region, token: late.catalog?.defaultToken() ?? '' },
               { rpc: late.rpc, signal },
             )
-          : [],
+          : undefined,
         clock,
       },
       await tlsStatus(signal),

@@ -3,12 +3,14 @@
 
 import { realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { AgentFacts, type AgentTlsStatus, make, type PostureFile } from '@serai/api';
+import { AgentFacts, type AgentTlsStatus, make, type PostureFile, type PostureTask } from '@serai/api';
 import type { Clock } from '#base';
+import { joinHostPort } from '#config';
 import { parseDockerPlugin, parsePodmanPlugin } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { runsRawExec } from '../protections/workload-settings.ts';
+import type { DefaultTokenRights } from './default-token.ts';
 import { changedSandboxSettings } from './sandbox-settings.ts';
 
 /** The Linux capabilities that containers get by default. */
@@ -18,6 +20,9 @@ const defaultCapabilities = new Set(
   ),
 );
 const dangerousTemplateFunctions = ['plugin', 'writeToFile'];
+
+const isOffLoopback = ({ host }: { readonly host: string }): boolean =>
+  !/^(127\.|::1$|localhost$)/.test(host);
 
 type Plugin = Readonly<Record<string, unknown>>;
 
@@ -29,7 +34,8 @@ export async function agentFacts(
     nodeId,
     clock,
     learnedAcl = false,
-    defaultPrivileges = [],
+    defaultToken,
+    tasks = [],
   }: {
     readonly options: AgentOptions;
     readonly pending: PendingConfig | 'invalid';
@@ -37,8 +43,8 @@ export async function agentFacts(
     readonly clock: Clock;
     /** A client enforces ACLs if its servers do, whatever its own configuration says. */
     readonly learnedAcl?: boolean;
-    /** Writes and sensitive reads of the default catalog token. */
-    readonly defaultPrivileges?: readonly string[];
+    readonly defaultToken?: DefaultTokenRights | undefined;
+    readonly tasks?: readonly PostureTask[];
   },
   tls: AgentTlsStatus,
 ): Promise<AgentFacts> {
@@ -57,7 +63,7 @@ export async function agentFacts(
     UserID: process.getuid?.() ?? -1,
     LogLevel: options.log.level,
     Debug: options.debug,
-    HTTPOpen: http.addresses.some(({ host }) => !/^(127\.|::1$|localhost$)/.test(host)),
+    HTTPOpen: http.addresses.some(isOffLoopback),
     HTTPS: options.tls.http,
     HTTPSClientCertificates: options.tls.verifyHttpsClient,
     RPCTls: options.tls.rpc,
@@ -68,7 +74,12 @@ export async function agentFacts(
     CatalogOpen:
       server?.catalog === true &&
       (server.catalogAcl?.enabled === false || server.catalogAcl?.allowByDefault === true),
-    CatalogDefaultPrivileges: [...defaultPrivileges],
+    CatalogDefaultPrivileges: [...(defaultToken?.privileges ?? [])],
+    CatalogDefaultGrants: [...(defaultToken?.grants ?? [])],
+    CatalogPlaintext: (options.catalog?.http ?? [])
+      .filter(isOffLoopback)
+      .map(({ host, port }) => joinHostPort(host, port)),
+    Tasks: [...tasks],
     TokenMaxTTL: (server?.acl.maxTokenTtlMs ?? 0) * 1e6,
     TokenSecretsReadable: server?.acl.readableSecrets === true,
     Audit: audit !== null,
@@ -94,12 +105,18 @@ export async function agentFacts(
     ...(await volumeFacts(options)),
     Files: await filesOf(options),
     TLS: tls,
+    ...pendingFacts(pending),
+    AllowedDowngrades: [...(options.allowedDowngrades ?? [])],
+  });
+}
+
+function pendingFacts(pending: PendingConfig | 'invalid'): Partial<AgentFacts> {
+  return {
     ConfigInvalid: pending === 'invalid',
     PendingReload: pending === 'invalid' ? [] : [...pending.reload],
     PendingRestart: pending === 'invalid' ? [] : [...pending.restart],
     RefusedDowngrades: pending === 'invalid' ? [] : [...pending.refused],
-    AllowedDowngrades: [...(options.allowedDowngrades ?? [])],
-  });
+  };
 }
 
 /** Returns the Vault clusters that are reached without verified TLS, except over loopback. */

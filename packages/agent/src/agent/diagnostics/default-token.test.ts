@@ -15,7 +15,8 @@ test('writes and reads of the keyring, ACLs and operator routes are privileges; 
 
 test('a management token as the default token is privileged; an unknown token is not', async (t) => {
   const { cluster, root } = await aclCluster(t);
-  const of = (token: string): Promise<string[]> =>
-    defaultTokenPrivileges({ region: 'global', token }, { rpc: cluster.rpc, signal: t.signal });
+  const of = async (token: string): Promise<readonly string[]> =>
+    (await defaultTokenPrivileges({ region: 'global', token }, { rpc: cluster.rpc, signal: t.signal }))
+      .privileges;
   assert.deepEqual([await of(root), await of('unknown'), await of('')], [['management'], [], []]);
 });

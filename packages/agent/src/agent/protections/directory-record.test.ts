@@ -108,16 +108,22 @@ test('a damaged record is an error, not an empty record', (t) => {
 });
 
 test('other configuration files cannot silently change which tasks a machine accepts', async (t) => {
+  const serverOnly = '';
   const client = (body: string): string => `client {\n enabled = true\n ${body}\n}\n`;
   const rawExec = (on: boolean): string =>
     `${client('')}plugin "raw_exec" {\n config { enabled = ${on} }\n}\n`;
   for (const [key, before, after] of [
-    ['client.enabled', 'client { enabled = false }\n', client('')],
+    ['client.enabled', serverOnly, client('')],
     ['client.node_pool', client('node_pool = "team-a"'), client('')],
     ['plugin.raw_exec.enabled', rawExec(false), rawExec(true)],
   ] as const) {
     const { dataDir, options } = setUp(t);
-    const from = (file: string, text: string): AgentOptions => ({ ...options(text), configFiles: [file] });
+    const from = (file: string, text: string): AgentOptions => ({
+      ...options(text),
+      configFiles: [file],
+      // The test configuration always enables the client.
+      ...(text === serverOnly && { client: null }),
+    });
     // Earlier releases recorded none of this.
     checkRecordedProtections(from('/b.hcl', after));
     await recordProtections(from('/a.hcl', before));

@@ -67,6 +67,8 @@ export interface TaskHook {
    * @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
+  /** Repeats the permission checks of `prestart` for a running task, and changes nothing. @throws AppError */
+  checkAllowed?(context: TaskContext, setup: TaskSetup): void;
   /** Runs once the process has started or been recovered. The context's signal is aborted when it exits. */
   whileRunning?(context: TaskContext, run: TaskRun): Promise<void>;
   /** Runs once the task is dead and will not restart. */

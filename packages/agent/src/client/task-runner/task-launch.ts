@@ -61,6 +61,26 @@ export class TaskLaunch {
     await process.start(context.driver, { request, setup, context: { signal, report } });
   }
 
+  /**
+   * Returns why the client would refuse to start the running process now, or undefined if it would not.
+   * `withoutHostAccess` ignores the driver's settings that give tasks access to the host.
+   */
+  denial(options: { readonly withoutHostAccess: boolean }): string | undefined {
+    const { process, hooks, random, redactor } = this.#deps;
+    if (!process.attached || !process.record) return undefined;
+    const { driver: name, setup = emptyTaskSetup } = process.record;
+    try {
+      // Not the process's own driver, which a reload may have replaced.
+      const context = this.#context(findDriver(this.#deps, name));
+      if (!context) return undefined;
+      for (const hook of hooks) hook.checkAllowed?.(context, setup);
+      context.driver.checkAllowed?.(startRequest(context, setup, random), options);
+      return undefined;
+    } catch (error) {
+      return redactor.text(AppError.from(error).message);
+    }
+  }
+
   /** Returns the task's driver if it is usable and can download ahead of a start. */
   prefetchingDriver(): TaskDriver | undefined {
     const { task } = taskDefinition(this.#deps.alloc(), this.#deps.taskName);

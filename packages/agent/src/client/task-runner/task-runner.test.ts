@@ -145,6 +145,22 @@ test('nothing starts before it is its turn; a kill before that ends it quietly',
   assert.deepEqual(events(), ['Received']);
 });
 
+test('a running task is checked again with the interpolated configuration that it was started with', async (t) => {
+  const task = { Env: { MODE: 'host' }, Config: { pid_mode: `\${MODE}` } };
+  const { runner, driver, until, running } = await setUp({ dir: await tempDir(t), task });
+  runner.release();
+  await until(() => runner.isRunning);
+  assert.equal(runner.denial({ withoutHostAccess: false }), undefined);
+  Object.assign(driver, {
+    checkAllowed: ({ config }: { config: unknown }) => {
+      throw new AppError('denied', JSON.stringify(config));
+    },
+  });
+  assert.match(runner.denial({ withoutHostAccess: false }) ?? '', /"pid_mode":"host"/);
+  runner.detach();
+  await running;
+});
+
 test('a record with a handle is taken back without a new event or start time', async (t) => {
   const dir = await tempDir(t);
   const first = await setUp({ dir });

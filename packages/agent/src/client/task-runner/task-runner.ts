@@ -151,6 +151,11 @@ export class TaskRunner {
     this.#deps.requestRestart?.(exited);
   }
 
+  /** Returns why the client would refuse to start this running task now, or undefined if it would not. */
+  denial(options: { readonly withoutHostAccess: boolean }): string | undefined {
+    return this.#launch.denial(options);
+  }
+
   /** Whether its driver downloads something, such as an image, that `prefetch` can get ahead of the start. */
   get canPrefetch(): boolean {
     return this.#launch.prefetchingDriver() !== undefined;

@@ -20,7 +20,8 @@ import type {
   TaskStart,
 } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
-import { checkDockerPermissions } from './config/permissions.ts';
+import { containerCapabilities } from './config/capabilities.ts';
+import { checkDockerPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
 import { ContainerWatcher } from './container/container-watch.ts';
 import { Containers } from './container/containers.ts';
@@ -188,6 +189,15 @@ export class DockerDriver implements TaskDriver {
     } finally {
       this.#starting.delete(task.id);
     }
+  }
+
+  checkAllowed(task: TaskStart, { withoutHostAccess }: { readonly withoutHostAccess: boolean }): void {
+    const config = task.config as DockerTaskConfig;
+    const plugin = withoutHostAccess ? pluginWithoutHostAccess(this.#plugin) : this.#plugin;
+    checkDockerPermissions({ config, plugin, task });
+    containerMounts(config, { task, plugin });
+    if (!config.privileged)
+      containerCapabilities({ allowed: plugin.allow_caps, add: config.cap_add, drop: config.cap_drop });
   }
 
   async prefetch(task: TaskStart, context: StartContext): Promise<void> {

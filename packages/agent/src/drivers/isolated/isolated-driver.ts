@@ -86,6 +86,15 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     await this.#sandbox.prove();
   }
 
+  override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {
+    super.checkAllowed(task, options);
+    const config = task.config as IsolationConfig;
+    if (task.user) checkDeniedIds(this.#plugin, task.user);
+    this.#privileges(config, { isRoot: task.user?.uid === 0 });
+    if (options.withoutHostAccess)
+      taskIsolation(this.name, config, { ...this.#plugin, allow_host_namespaces: false });
+  }
+
   override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
     const { mounts: host } = hostMounts(this.deps.chroot ?? {});
     const { hidden } = await planLayers({ paths: task.paths, host, mounts: task.mounts });

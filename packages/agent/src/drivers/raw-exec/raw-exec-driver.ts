@@ -52,6 +52,11 @@ export class RawExecDriver extends SupervisedDriver {
     return parseTaskConfig(rawExecTaskSchema, config);
   }
 
+  override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {
+    super.checkAllowed(task, options);
+    if (this.#denied) checkDeniedIds(this.#denied, task.user ?? agentUser());
+  }
+
   protected override async processOf(task: TaskStart, cgroup: string): Promise<TaskProcess> {
     if (this.#denied) checkDeniedIds(this.#denied, task.user ?? agentUser());
     const program = await super.processOf(task, cgroup);

@@ -162,6 +162,10 @@ export abstract class SupervisedDriver implements TaskDriver {
     };
   }
 
+  checkAllowed(_task: TaskStart, _options: { readonly withoutHostAccess: boolean }): void {
+    this.#checkEnabled();
+  }
+
   async start(task: TaskStart): Promise<StartedTask> {
     this.#checkEnabled();
     if (this.#tasks.has(task.id)) throw new AppError('conflict', `task ${task.id} was already started`);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import { driverOption, type SecurityCheck, taskCheck } from '../check.ts';
+import { driverOption, type SecurityCheck, stopJobCommand, taskCheck } from '../check.ts';
 
 const secretName = /(passw(or)?d|secret|token|api_?key|private_?key|credential)/i;
 const isSecret = ([name, value]: readonly [string, string]): boolean =>
   secretName.test(name) && !/_(file|path|url)$/i.test(name) && value !== '' && !value.startsWith('${');
-const builtin = (name: string): string => `serai sentinel apply -builtin ${name}`;
+const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
 
 /** The security checks of jobs and of the separation between teams. */
 export const jobChecks: readonly SecurityCheck[] = [
@@ -19,7 +19,7 @@ export const jobChecks: readonly SecurityCheck[] = [
       ({ task }) => Object.entries(task.Env ?? {}).some(isSecret),
       ({ task }) => ({
         what: `${Object.entries(task.Env ?? {}).find(isSecret)?.[0]} is in its env block`,
-        fix: 'serai var put, and a template with env = true',
+        fix: 'remove it from env; use serai var put, and a template with env = true',
       }),
     ),
   },
@@ -30,7 +30,10 @@ export const jobChecks: readonly SecurityCheck[] = [
     why: 'it is root on its machine',
     find: taskCheck(
       (placed) => /^(true|1|t)$/i.test(driverOption(placed, 'privileged')),
-      () => ({ what: 'it runs a privileged container', fix: builtin('no-privileged') }),
+      ({ job }) => ({
+        what: 'it runs a privileged container',
+        fix: `${builtin('no-privileged')} && ${stopJobCommand(job)}`,
+      }),
     ),
   },
   {
@@ -40,7 +43,10 @@ export const jobChecks: readonly SecurityCheck[] = [
     why: "they can reach services on the host's loopback interface",
     find: taskCheck(
       (placed) => driverOption(placed, 'network_mode') === 'host',
-      () => ({ what: 'its container uses the host network', fix: 'network { mode = "bridge" }' }),
+      () => ({
+        what: 'its container uses the host network',
+        fix: 'remove network_mode, and use network { mode = "bridge" }',
+      }),
     ),
   },
   {
@@ -81,7 +87,7 @@ export const jobChecks: readonly SecurityCheck[] = [
       },
       (placed) => ({
         what: `its image ${driverOption(placed, 'image')} has no version`,
-        fix: builtin('image-digests'),
+        fix: `name a version or digest and run the job again; to require digests: ${builtin('image-digests')}`,
       }),
     ),
   },
@@ -117,7 +123,7 @@ export const jobChecks: readonly SecurityCheck[] = [
             {
               where: `region ${region}`,
               what: 'no Sentinel policy can reject a job',
-              fix: 'serai sentinel apply -level hard-mandatory -builtin no-privileged',
+              fix: builtin('no-privileged'),
             },
           ],
   },
@@ -150,7 +156,7 @@ export const jobChecks: readonly SecurityCheck[] = [
             {
               where: `region ${region}`,
               what: `${nodes.length} machines are in one pool`,
-              fix: 'serai node pool apply <file>',
+              fix: 'serai node pool apply <file>, then client { node_pool = "<pool>" } on its nodes',
             },
           ],
   },

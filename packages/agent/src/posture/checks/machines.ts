@@ -35,7 +35,7 @@ function pendingChanges(agent: AgentFacts): CheckFinding[] {
   if (ConfigInvalid)
     return [{ where, what: 'its configuration files have errors', fix: 'serai config validate <path>' }];
   if (RefusedDowngrades?.length) {
-    const what = `its files turn off ${RefusedDowngrades.join(', ')}, so it would refuse to reload or restart`;
+    const what = `its files weaken ${RefusedDowngrades.join(', ')}, so it would refuse to reload or restart`;
     return [{ where, what, fix: 'restore the settings, or list them in allow_security_downgrade' }];
   }
   return [
@@ -74,7 +74,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       ({ AllowedDowngrades }) => (AllowedDowngrades?.length ?? 0) > 0,
       ({ AllowedDowngrades }) => ({
         what: `it may run without ${AllowedDowngrades?.join(', ')}`,
-        fix: 'turn these settings on and remove allow_security_downgrade',
+        fix: 'remove allow_security_downgrade, after turning on any ACL or TLS setting that it lists',
       }),
     ),
   },

@@ -157,5 +157,36 @@ export const tenantChecks: readonly SecurityCheck[] = [
     why: "every local user and every task on the host's network can reach the catalog's port",
     find: (facts) => [...openServers(facts), ...privilegedAnonymous(facts), ...privilegedDefaults(facts)],
   },
+  {
+    id: 'catalog-default-token',
+    severity: 'low',
+    title: 'Reading the catalog requires a token',
+    why: "every local user and every task on the host's network has the rights of the agent's default token",
+    find: agentCheck(
+      ({ CatalogDefaultGrants, CatalogDefaultPrivileges }) =>
+        !!CatalogDefaultGrants?.length && !CatalogDefaultPrivileges?.length,
+      ({ CatalogDefaultGrants }) => ({
+        what: `its default catalog token grants ${abbreviateNames(CatalogDefaultGrants ?? [])} to requests without a token`,
+        fix: 'unless DNS queries need it, on that agent: serai consul acl set-agent-token default ""; and remove catalog.acl.tokens.default from its configuration',
+        // DNS needs to read only nodes and services. Keys often hold secrets.
+        ...(CatalogDefaultGrants?.some((grant) => grant.startsWith('key:')) && {
+          severity: 'medium' as const,
+        }),
+      }),
+    ),
+  },
+  {
+    id: 'catalog-plaintext',
+    severity: 'high',
+    title: "The catalog's port without TLS is on loopback only",
+    why: 'tokens and values cross the network unencrypted',
+    find: agentCheck(
+      ({ CatalogPlaintext }) => !!CatalogPlaintext?.length,
+      ({ CatalogPlaintext }) => ({
+        what: `its catalog serves HTTP without TLS on ${CatalogPlaintext?.join(', ')}`,
+        fix: 'set catalog { addresses { http = "127.0.0.1" } } and send the agent SIGHUP; other machines can use the HTTPS port',
+      }),
+    ),
+  },
   vaultRoleCheck,
 ];

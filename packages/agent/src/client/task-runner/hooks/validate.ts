@@ -2,9 +2,10 @@
 // Task hook that rejects tasks that this client must not run, as a last line of defense whatever the servers placed.
 
 import { AppError } from '#base';
+import type { TaskSetup } from '#drivers';
 import { optionDenyingUser, userPolicy } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
-import type { TaskHook } from '../task-hook.ts';
+import type { TaskContext, TaskHook } from '../task-hook.ts';
 import { resolveTaskUser } from './task-user.ts';
 
 /** Creates the task hook that resolves the task's user and checks it against the client's user policy. */
@@ -15,20 +16,29 @@ export const validateHook = ({
 }): TaskHook => ({
   name: 'validate',
   prestart: async (context, { env }) => {
-    const { task, driver } = context;
-    // QEMU confines its guest even where it has no sandbox of its own.
-    const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
-    const policy = userPolicy(options, { driver: task.Driver, isSandboxed });
-    const name = taskEnv(env, context).replace(task.User);
     const user = await resolveTaskUser(context, env);
-    const option = optionDenyingUser(policy, name, user ?? undefined);
-    if (option !== undefined)
-      throw new AppError(
-        'denied',
-        `running as user "${name}" is disallowed: this client allows it ` +
-          `${option === 'user.denylist' ? 'without' : 'with'} that name in its option "${option}"`,
-      );
+    checkUser(options, context, { env, user });
     // Resolved only here: later hooks add variables, with which `user` could name another account.
     return { user };
   },
+  checkAllowed: (context, setup) => checkUser(options, context, setup),
 });
+
+function checkUser(
+  options: Readonly<Record<string, string>>,
+  context: TaskContext,
+  { env, user }: Pick<TaskSetup, 'env' | 'user'>,
+): void {
+  const { task, driver } = context;
+  // QEMU confines its guest even where it has no sandbox of its own.
+  const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
+  const policy = userPolicy(options, { driver: task.Driver, isSandboxed });
+  const name = taskEnv(env, context).replace(task.User);
+  const option = optionDenyingUser(policy, name, user ?? undefined);
+  if (option !== undefined)
+    throw new AppError(
+      'denied',
+      `running as user "${name}" is disallowed: this client allows it ` +
+        `${option === 'user.denylist' ? 'without' : 'with'} that name in its option "${option}"`,
+    );
+}

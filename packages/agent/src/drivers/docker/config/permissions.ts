@@ -43,6 +43,19 @@ export function checkDockerPermissions(request: Request): void {
   checkKernelSettings(request);
 }
 
+/**
+ * Returns a Docker plugin configuration that allows neither privileged containers nor host paths. The host network, which
+ * `allow_privileged` implies, stays as it is.
+ */
+export function pluginWithoutHostAccess(plugin: DockerPluginConfig): DockerPluginConfig {
+  return {
+    ...plugin,
+    allow_privileged: false,
+    allow_host_network: plugin.allow_host_network || plugin.allow_privileged,
+    volumes: { ...plugin.volumes, enabled: false },
+  };
+}
+
 function deny({ driver }: DockerPluginConfig, asked: string, setting: string): never {
   throw new AppError(
     'denied',

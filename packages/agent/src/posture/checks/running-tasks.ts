@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: MPL-2.0
+// Security checks of what is running, which may differ from what nodes would accept now.
+
+import { type SecurityCheck, stopJobCommand } from '../check.ts';
+
+function reportedTasks(isDenied: boolean, prefix: string): SecurityCheck['find'] {
+  return ({ agents }) =>
+    agents.flatMap(({ Name, Tasks }) =>
+      (Tasks ?? [])
+        .filter(({ Denied }) => Denied === isDenied)
+        .map(({ AllocID, Namespace, JobID, Task, Reason }) => ({
+          where: `job ${JobID} (${Namespace}), task ${Task} of allocation ${AllocID.slice(0, 8)} on ${Name}`,
+          what: `${prefix}: ${Reason}`,
+          fix: stopJobCommand({ ID: JobID, Namespace }),
+        })),
+    );
+}
+
+/** The security checks of running tasks and their placement. */
+export const runningTaskChecks: readonly SecurityCheck[] = [
+  {
+    id: 'task-denied',
+    severity: 'high',
+    title: 'Running tasks use only what their node allows',
+    why: 'a task keeps the access that it was started with until it stops',
+    find: reportedTasks(true, 'it is running, but its node would now refuse to start it'),
+  },
+  {
+    id: 'task-host-access',
+    severity: 'medium',
+    title: 'Running tasks are isolated from their host',
+    why: "a task with host access can reach the agent's files or other tenants' tasks",
+    find: reportedTasks(false, 'it uses host access, without which its start would fail'),
+  },
+  {
+    id: 'alloc-node-pool',
+    severity: 'high',
+    title: "Allocations run in their job's node pool",
+    why: 'they share a machine with the jobs that the pool should keep away from them',
+    find: ({ misplacedAllocs = [] }) =>
+      misplacedAllocs.map(({ id, job, namespace, jobPool, node, nodePool }) => ({
+        where: `job ${job} (${namespace}), allocation ${id.slice(0, 8)}`,
+        what: `its job belongs in the pool ${jobPool}, but its node ${node} is in ${nodePool}`,
+        fix: `serai alloc stop -namespace=${namespace} ${id}; or set client { node_pool = "${jobPool}" } on that node and restart it`,
+      })),
+  },
+];

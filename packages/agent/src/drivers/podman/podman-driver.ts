@@ -124,6 +124,11 @@ class PodmanDriver implements TaskDriver {
     }
   }
 
+  checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {
+    const { service, translated } = this.#prepare(task);
+    service.driver.checkAllowed(translated, options);
+  }
+
   async prefetch(task: TaskStart, context: StartContext): Promise<void> {
     const { service, translated } = this.#prepare(task);
     await service.driver.prefetch(translated, context);

@@ -46,6 +46,7 @@ test('the first crash is an issue only if the group has no other running instanc
       latestDeployment: () => undefined,
       get: () => undefined,
       servicesByAlloc: () => [],
+      deploymentsByJob: () => [],
     };
     return jobIssues(state as unknown as StateReader, job).map(({ kind, severity, goneMs }) => [
       kind,

@@ -83,7 +83,7 @@ test('two years that only the clock has seen make nothing old, and end no token'
   const { clock } = cluster;
   await put(cluster, { evals: [mockEvalOf(mockJob({ ID: 'gone' }), { ID: 'e1', ...done })] });
   const { SecretID: _, CreateIndex: _c, ModifyIndex: _m, ...empty } = make(ACLToken, {});
-  const ExpirationTime = new Date(clock.nowMs() + 90 * minute).toISOString();
+  const ExpirationTime = new Date(clock.nowMs() + 30 * minute).toISOString();
   await cluster.server.context.writes.write('test', (tx) =>
     upsertAclTokens(tx, [{ ...empty, AccessorID: 'token', SecretHash: 'hash', ExpirationTime }]),
   );
@@ -95,8 +95,8 @@ test('two years that only the clock has seen make nothing old, and end no token'
   clock.set(-twoYears);
   await clock.advance(11 * minute);
   assert.equal(cluster.state.evaluation('e1'), undefined, '26 minutes old');
-  assert.ok(cluster.state.get('aclTokens', 'token'), 'good for another hour');
-  await clock.advance(130 * minute);
+  assert.ok(cluster.state.get('aclTokens', 'token'), 'good for a few more minutes');
+  await clock.advance(70 * minute);
   assert.equal(cluster.state.get('aclTokens', 'token'), undefined, 'it ended an hour ago');
 });
 

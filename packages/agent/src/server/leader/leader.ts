@@ -201,10 +201,11 @@ export class Leader {
   };
 
   #startTimers(term: Term): void {
-    const { clock, blocked, options } = this.#context;
+    const { clock, blocked, engine, options } = this.#context;
     const housekeeping = new Housekeeping(this.#context);
     let tidying = false;
     const tidy = async (): Promise<void> => {
+      this.#notifications.tick(term.tasks);
       if (tidying) return;
       tidying = true;
       await housekeeping.run().finally(() => {
@@ -215,11 +216,11 @@ export class Leader {
       term.timers.push(clock.every(intervalMs, callback, { unref: true }));
     };
     every(housekeepingMs, () => term.tasks.run('housekeeping', tidy));
-    every(housekeepingMs, () =>
-      term.tasks.run('notifications', async () => this.#notifications.tick(term.tasks)),
-    );
     const handOver = new LeadershipTransfer(this.#context);
-    every(selfCheckIntervalMs, () => term.tasks.run('hand over', (signal) => handOver.check(signal)));
+    // A single server has nobody to hand over to, and only logs its condition.
+    every(engine.shared ? selfCheckIntervalMs : serversMs, () =>
+      term.tasks.run('hand over', (signal) => handOver.check(signal)),
+    );
     every(silenceMs, () => term.tasks.run('silent nodes', () => this.#recordSilence()));
     every(serversMs, () => term.tasks.run('dead servers', () => cleanUpDeadServers(this.#context)));
     every(serversMs, () => term.tasks.run('catalog', () => term.catalog.tick()));

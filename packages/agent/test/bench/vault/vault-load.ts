@@ -68,7 +68,7 @@ function cluster(clock: Clock, vault: FakeVault, stopping: AbortSignal): TaskVau
     rpc,
     identities,
   });
-  const records = { store: async () => {}, load: async () => undefined };
+  const records = { store: async () => {}, load: async () => undefined, remove: async () => {} };
   return new TaskVaults({ logins, clock, random: seededRandom(1), metrics: nullMetrics, records, stopping });
 }
 

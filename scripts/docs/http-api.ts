@@ -18,6 +18,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   catalog: 'Catalog services and KV store',
   ingress: 'Ingress',
   notify: 'Notifications',
+  apply: 'Declarative configuration',
   client: 'Clients',
   fs: 'Files and logs',
   agent: 'Agent',

@@ -24,6 +24,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxPastedComposeSize',
     'maxPastedComposeServices',
   ],
+  'Declarative configuration': ['maxApplyObjects', 'maxApplyBytes', 'maxApplyEntries'],
   Notifications: [
     'maxNotifyTargets',
     'maxNotifyListLength',

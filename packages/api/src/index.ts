@@ -10,6 +10,7 @@ export * from './objects/acl.ts';
 export * from './objects/acl-session.ts';
 export * from './objects/agent-tls.ts';
 export * from './objects/allocation.ts';
+export * from './objects/apply.ts';
 export * from './objects/attention.ts';
 export * from './objects/autopilot.ts';
 export * from './objects/catalog.ts';

@@ -45,6 +45,8 @@ export interface AuditedCall extends AuditedSubject {
   readonly program?: string;
   /** ID of the job in which an exec session runs. */
   readonly job?: string;
+  /** The Git commit that a Git source applied with this call. */
+  readonly commit?: string;
   /** HTTP method, or RPC */
   readonly verb: string;
   /** The path without its query, or the RPC method. */

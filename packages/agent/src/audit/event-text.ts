@@ -44,7 +44,7 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
     `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}}`;
   const action =
     `"action":{"name":${quoted(call.operation)},"entry":"${call.entry}"` +
-    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}`;
+    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}`;
   return { id, middle: `${auth}},${request}},${action}}` };
 }
 

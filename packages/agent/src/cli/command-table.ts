@@ -254,6 +254,11 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/alloc/stop.ts')).command,
   ),
   entry(
+    'apply',
+    'Make the cluster match a directory of files',
+    async () => (await import('./commands/apply/apply.ts')).command,
+  ),
+  entry(
     'attention',
     'List issues that need attention, most severe first',
     async () => (await import('./commands/attention.ts')).command,

@@ -6,6 +6,7 @@
 
 export { toApiJob } from './api-job.ts';
 export * from './csi-volume-file.ts';
+export * from './directory.ts';
 export { formatHcl } from './format/format.ts';
 export * from './init.ts';
 export {

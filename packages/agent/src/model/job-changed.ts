@@ -11,6 +11,7 @@ const bookkeeping: ReadonlySet<string> = new Set([
   'Stable',
   'Version',
   'VersionTag',
+  'Origin',
   'SubmitTime',
   'CreateIndex',
   'ModifyIndex',

@@ -4,6 +4,7 @@
 import type { Auditor } from '#audit';
 import type { AclContext } from './acl/context.ts';
 import type { AllocContext } from './allocs/context.ts';
+import type { ApplyContext } from './apply/context.ts';
 import type { Reauthorizer } from './authz/reauthorizer.ts';
 import type { TokenRateLimiter } from './authz/token-rates.ts';
 import type { ClusterContext } from './cluster/context.ts';
@@ -29,6 +30,7 @@ import type { VolumeContext } from './volumes/context.ts';
 export interface ServerContext
   extends AclContext,
     AllocContext,
+    ApplyContext,
     CatalogContext,
     ClusterContext,
     EventContext,

@@ -10,6 +10,7 @@ import { aclEndpoints } from './acl/acl-endpoints.ts';
 import { allocEndpoints } from './allocs/alloc-endpoints.ts';
 import { clientForwardEndpoints, clientForwardStreams } from './allocs/client-forward.ts';
 import { dependencyEndpoint } from './allocs/dependency-endpoint.ts';
+import { applyEndpoint } from './apply/run.ts';
 import { auditDeniedCall, withAudit } from './authz/audit-calls.ts';
 import { AccessGuard } from './authz/guard.ts';
 import type { IncomingCall } from './authz/incoming-call.ts';
@@ -116,6 +117,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...meshEndpoints(context),
     ...ingressEndpoints(context),
     ...notifyEndpoints(context),
+    applyEndpoint(context),
   ];
 }
 

@@ -257,16 +257,17 @@ export class Server {
       rpcAddress: () => this.#rpcAddress(),
       verifyNames: () => this.#deps.tls?.current?.rules.verifyServerHostname ?? false,
       isLeader,
-      stateMembers: this.#deps.stateMembers,
-      gossip: this.#deps.gossip,
-      tlsStatus: this.#deps.tlsStatus,
-      agentFacts: this.#deps.agentFacts,
-      checkState: this.#deps.checkState,
-      recentCalls: this.#deps.recentCalls,
-      diagnostics: this.#deps.diagnostics,
+      ...this.#agentServices(),
       stopping: this.#stopping.signal,
       collectAll: () => this.#leader.collectAll(),
+      self: () => this.localCaller(),
     };
+  }
+
+  /** Returns the agent's services that the context passes on unchanged. */
+  #agentServices() {
+    const { stateMembers, gossip, tlsStatus, agentFacts, checkState, recentCalls, diagnostics } = this.#deps;
+    return { stateMembers, gossip, tlsStatus, agentFacts, checkState, recentCalls, diagnostics };
   }
 
   #makeBroker(store: StateStore): EvalBroker {

@@ -85,6 +85,7 @@ export type * from './state-engine.ts';
 export * from './store.ts';
 export { storedRows } from './stored-rows.ts';
 export type * from './tables/acl-rows.ts';
+export * from './tables/apply-rows.ts';
 export type * from './tables/consul-acl-rows.ts';
 export type * from './tables/consul-rows.ts';
 export type { IndexName } from './tables/definitions.ts';

@@ -660,6 +660,9 @@ export const JobUIConfig = struct('JobUIConfig', { Description: str, Links: list
 export const JobVersionTag = struct('JobVersionTag', { Name: str, Description: str, TaggedTime: int });
 export interface JobVersionTag extends Static<typeof JobVersionTag> {}
 
+/** The source, file and Git commit that a job version was applied from. Commit is '' for a local directory. */
+export const JobOrigin = struct('JobOrigin', { Source: str, Path: str, Commit: str });
+
 /** A registered job. Status is pending, running or dead. SubmitTime is in Unix nanoseconds. */
 export const Job = struct('Job', {
   Stop: bool,
@@ -701,6 +704,8 @@ export const Job = struct('Job', {
   /** IDs of the jobs in the same namespace that must be healthy or complete before this one starts. */
   DependsOn: opt(list(str)),
   UI: opt(ptr(JobUIConfig)),
+  /** Where this version came from, if `serai apply` or a Git source submitted it. Set by the servers. */
+  Origin: opt(ptr(JobOrigin)),
   VersionTag: opt(ptr(JobVersionTag)),
 });
 export interface Job extends Static<typeof Job> {}

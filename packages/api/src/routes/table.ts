@@ -6,6 +6,7 @@ import { aclAuthMethodRoutes, aclBindingRuleRoutes, loginRoutes } from './acl-lo
 import { aclSessionRoutes } from './acl-sessions.ts';
 import { agentRoutes, statusRoutes, systemRoutes } from './agent.ts';
 import { allocationRoutes, deploymentRoutes, evaluationRoutes } from './allocations.ts';
+import { applyRoutes } from './apply.ts';
 import { catalogRoutes } from './catalog.ts';
 import { clientRoutes, fsRoutes } from './client.ts';
 import { csiRoutes } from './csi-volumes.ts';
@@ -55,6 +56,7 @@ export const routes = {
   catalog: catalogRoutes,
   ingress: ingressRoutes,
   notify: notifyRoutes,
+  apply: applyRoutes,
   volumes: volumeRoutes,
   csi: csiRoutes,
   pki: pkiRoutes,

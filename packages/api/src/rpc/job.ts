@@ -5,7 +5,15 @@ import { AllocListStub } from '../objects/allocation.ts';
 import { Deployment } from '../objects/deployment.ts';
 import { JobDiff, JobPlanResult } from '../objects/diff.ts';
 import { Evaluation } from '../objects/evaluation.ts';
-import { Job, JobAction, JobListStub, JobSubmission, JobSummary, JobVersionTag } from '../objects/job.ts';
+import {
+  Job,
+  JobAction,
+  JobListStub,
+  JobOrigin,
+  JobSubmission,
+  JobSummary,
+  JobVersionTag,
+} from '../objects/job.ts';
 import { lists, reads, writes, writesFromServers } from '../permissions/access.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
 import { bool, bytes, int, list, map, opt, ptr, type Static, str, struct, uint } from '../schema.ts';
@@ -52,6 +60,8 @@ export const Job_Register = method('Job.Register', writes(anyOf('submit-job', 'r
     RetryFailed: opt(bool),
     PolicyOverride: bool,
     EvalPriority: int,
+    /** Accepted only from the server's own process. */
+    Origin: opt(ptr(JobOrigin)),
     ...writeRequest,
   }),
   reply: JobRegisterResponse,

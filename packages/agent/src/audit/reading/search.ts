@@ -21,6 +21,8 @@ export interface LoggedCall {
   /** Job and command, without arguments, of an exec session; '' for other calls. */
   readonly job: string;
   readonly program: string;
+  /** The commit that a Git source applied with this call. */
+  readonly commit?: string;
   readonly namespace: string;
   /** 0 while the call is not complete */
   readonly status: number;
@@ -91,6 +93,7 @@ export function readCall(line: string): LoggedCall | undefined {
     object: textOf(action['object']),
     job: textOf(action['job']),
     program: textOf(action['program']),
+    ...(action['commit'] === undefined ? {} : { commit: textOf(action['commit']) }),
     namespace: textOf(request.namespace?.id),
     status: Number(response['status_code'] ?? 0),
     error: textOf(response['error']),
@@ -103,8 +106,10 @@ export function readCall(line: string): LoggedCall | undefined {
  * Formats the object that a call in the audit log acted on, for display. An exec session also shows its job and
  * command.
  */
-export function objectText({ object, job, program }: LoggedCall): string {
-  const details = [job && `job ${job}`, program].filter(Boolean).join(': ');
+export function objectText({ object, job, program, commit }: LoggedCall): string {
+  const details = [job && `job ${job}`, program, commit && `commit ${commit.slice(0, 12)}`]
+    .filter(Boolean)
+    .join(': ');
   return details === '' ? object : `${object} (${details})`;
 }
 

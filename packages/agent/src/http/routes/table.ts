@@ -15,6 +15,7 @@ import { sessionHandlers } from './acl/sessions.ts';
 import { aclTokenHandlers } from './acl/tokens.ts';
 import { agentHandlers, statusHandlers, systemHandlers } from './agent.ts';
 import { allocationHandlers } from './allocations.ts';
+import { applyHandlers } from './apply.ts';
 import { catalogHandlers } from './catalog.ts';
 import { clientHandlers } from './client.ts';
 import { csiHandlers } from './csi-volumes.ts';
@@ -58,6 +59,7 @@ export const nomadApi: HttpApi = {
     ...entriesOf(routes.catalog, catalogHandlers),
     ...entriesOf(routes.ingress, ingressHandlers),
     ...entriesOf(routes.notify, notifyHandlers),
+    ...entriesOf(routes.apply, applyHandlers),
     ...entriesOf(routes.sentinel, sentinelHandlers),
     ...entriesOf(routes.client, clientHandlers),
     ...entriesOf(routes.fs, fsHandlers),

@@ -64,6 +64,7 @@ const notWritten: Readonly<Record<string, readonly string[]>> = {
     'ModifyIndex',
     'JobModifyIndex',
     'VersionTag',
+    'Origin',
   ],
   Task: ['Identity'],
   Service: ['Namespace'],

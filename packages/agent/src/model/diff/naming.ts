@@ -62,6 +62,7 @@ const ignored: Readonly<Record<string, ReadonlySet<string>>> = {
     'StatusDescription',
     'Version',
     'VersionTag',
+    'Origin',
     'Stable',
     'CreateIndex',
     'ModifyIndex',

@@ -21,7 +21,8 @@ import type { AdmissionResult, Submitter } from './rule.ts';
 import { admissionRules } from './rules.ts';
 import { lookUpVaultTokens, type VaultTokenLookups } from './vault-token-lookup.ts';
 
-interface AdmissionContext extends Pick<CoreContext, 'store' | 'options' | 'log' | 'clock'> {
+interface AdmissionContext extends Pick<CoreContext, 'options' | 'log' | 'clock'> {
+  readonly store: Pick<CoreContext['store'], 'snapshot'>;
   readonly vaults: VaultClusters;
 }
 

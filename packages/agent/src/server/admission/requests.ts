@@ -19,7 +19,7 @@ export function checkEvalPriority(priority: number): void {
 }
 
 /** Replaces the server-controlled fields of a submitted job with the stored job's values or their defaults. */
-export function withServerFields(job: Job, existing: Job | undefined): Job {
+export function withServerFields({ Origin: _, ...job }: Job, existing: Job | undefined): Job {
   return {
     ...job,
     ParentID: existing?.ParentID ?? '',

@@ -23,11 +23,16 @@ interface AuditSources {
 /** Runs an RPC on a server, and writes its arrival and then its outcome to the audit log. */
 export async function withAudit<T, G extends { readonly caller: Principal }>(
   auditor: Auditor,
-  call: IncomingCall & { readonly guard: G; readonly sources?: AuditSources },
+  call: IncomingCall & {
+    readonly guard: G;
+    readonly sources?: AuditSources;
+    /** Describes a call that the server makes on a caller's behalf, which no listener has audited. */
+    readonly about?: Pick<AuditedCall, 'object' | 'namespace' | 'commit'>;
+  },
   run: (guard: G, running?: () => void) => Promise<T>,
 ): Promise<T> {
-  if (call.rpc.origin === 'local') return await run(call.guard);
-  const record = auditor.begin(auditedCall(call, callerOf(call.guard), call.sources));
+  if (call.rpc.origin === 'local' && !call.about) return await run(call.guard);
+  const record = auditor.begin({ ...auditedCall(call, callerOf(call.guard), call.sources), ...call.about });
   let isRunning = false;
   // Called for each frame of a stream.
   const running = (): void => {

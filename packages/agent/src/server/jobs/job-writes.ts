@@ -27,9 +27,10 @@ import { requireJobPermissions, submitterOf } from './job-permissions.ts';
 /** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
   return [
-    endpoint(Job_Register, (args, { guard }) => {
+    endpoint(Job_Register, (args, { guard, origin }) => {
       requireJobPermissions(guard, { job: args.Job, override: args.PolicyOverride });
-      return register(context, args, submitterOf(guard, args.PolicyOverride));
+      const Origin = origin === 'local' ? (args.Origin ?? null) : null;
+      return register(context, { ...args, Origin }, submitterOf(guard, args.PolicyOverride));
     }),
     endpoint(Job_Validate, (args, { guard }) => validate(context, args, submitterOf(guard))),
     endpoint(Job_Deregister, (args, { guard }) => {
@@ -69,6 +70,7 @@ async function register(
       {
         job,
         submission: submission.kept,
+        origin: args.Origin,
         evalPriority: args.EvalPriority,
         preserveCounts: args.PreserveCounts,
         retryFailed: args.RetryFailed === true,
@@ -114,6 +116,7 @@ interface JobRegistration {
   /** A job that has passed admission. */
   readonly job: Job;
   readonly submission: JobSubmission | null;
+  readonly origin: Job['Origin'];
   /** 0 means the job's priority. */
   readonly evalPriority: number;
   readonly preserveCounts: boolean;
@@ -129,7 +132,11 @@ function registerJob(
   stamp: Stamp,
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
-  const own = { ...withServerFields(of.job, existing), SubmitTime: stamp.nowNs };
+  const own = {
+    ...withServerFields(of.job, existing),
+    SubmitTime: stamp.nowNs,
+    ...(of.origin && { Origin: of.origin }),
+  };
   const job = of.preserveCounts ? withCountsOf(existing, own) : own;
   const evals = jobNeedsEvaluation(job)
     ? [jobEvaluation(job, { triggeredBy: 'job-register', priority: of.evalPriority }, stamp)]

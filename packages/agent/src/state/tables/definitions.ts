@@ -25,6 +25,7 @@ import {
 import { type CsiClaimRow, type CsiVolumeRow, hasCsiPlugin, runsCsiPlugins } from '#model';
 import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
+import { type AppliedObjectRow, appliedObjectId, appliedObjectKey } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
@@ -346,6 +347,10 @@ const tableDefinitions = {
   ingressHosts: named,
   ingressPorts: { key: ingressPortKey, indexes: { address: (row: IngressPortRow) => row.Address } },
   ingressSecrets: named,
+  appliedObjects: {
+    key: appliedObjectKey,
+    indexes: { owner: (row: AppliedObjectRow) => row.Owner, object: appliedObjectId },
+  },
   notifyTargets: named,
   notifyMessages: { key: notifyMessageKey, indexes: {} },
   ingressCertificates: { key: (row) => row.ID, indexes: {} },

@@ -34,6 +34,7 @@ import type {
 } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow, QuotaUsage } from '#model';
 import type { AclBootstrap, AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
+import type { AppliedObjectRow } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
@@ -199,6 +200,7 @@ export interface TableRows {
   ingressCertificates: IngressCertificateRow;
   notifyTargets: NotifyTargetRow;
   notifyMessages: NotifyMessageRow;
+  appliedObjects: AppliedObjectRow;
 }
 
 /** The name of a state table. */
@@ -270,6 +272,7 @@ export const tableNames = [
   'ingressCertificates',
   'notifyTargets',
   'notifyMessages',
+  'appliedObjects',
 ] as const satisfies readonly TableName[];
 
 /** Whether a string names a state table. */

@@ -133,6 +133,8 @@ const ours = new Set([
   'DELETE /v1/notify/target/:x',
   'PUT /v1/notify/test/:x',
   'POST /v1/notify/test/:x',
+  'PUT /v1/apply',
+  'POST /v1/apply',
   'GET /v1/mesh/graph',
   'GET /v1/mesh/explain',
   'GET /v1/mesh/intentions',

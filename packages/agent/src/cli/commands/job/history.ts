@@ -74,15 +74,17 @@ function text({ job, diff }: Version, { ui }: CommandContext, flags: Flags): str
     ['Version', String(job.Version)],
     ['Stable', formatBool(job.Stable)],
     ['Submit Date', formatUnixNano(job.SubmitTime)],
-    ...tagRows(job),
+    ...provenanceRows(job),
   ]);
   if (!diff) return basics;
   return `${basics}\nDiff        =\n${formatJobDiff(diff, { ui, verbose: false })}`;
 }
 
-function tagRows({ VersionTag: tag }: Job): readonly [string, string][] {
-  if (!tag) return [];
-  const rows: [string, string][] = [['Tag Name', tag.Name]];
+function provenanceRows({ VersionTag: tag, Origin: origin }: Job): readonly [string, string][] {
+  const rows: [string, string][] = origin ? [['Applied From', `${origin.Source} (${origin.Path})`]] : [];
+  if (origin?.Commit) rows.push(['Commit', origin.Commit]);
+  if (!tag) return rows;
+  rows.push(['Tag Name', tag.Name]);
   if (tag.Description !== '') rows.push(['Tag Description', tag.Description]);
   return rows;
 }

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: MPL-2.0
+import { realpathSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { type ApplyChange, type ApplyResult, routes } from '@serai/api';
+import { systemRandom, UsageError } from '#base';
+import { localFiles, readDeclaredObjects } from '#jobspec';
+import type { Command } from '../../command.ts';
+import { exactArgs, verboseFlag } from '../../common-flags.ts';
+import { connect } from '../../connection/api.ts';
+import { formatJobDiff } from '../../output/job-diff.ts';
+import { type Color, paint, type Ui } from '../../output/ui.ts';
+import { waitForAppliedJobs } from './wait.ts';
+
+/** The exit code of `apply -check` if the cluster differs from the directory. */
+const driftExitCode = 2;
+
+/** The `serai apply` command. */
+export const command: Command = {
+  usage: 'apply [options] <directory>',
+  help: `
+Makes the cluster match the files below a directory: jobs (*.nomad.hcl, with variables in *.vars.hcl), namespaces
+(*.namespace.hcl), ACL policies (*.policy.hcl), volumes (*.volume.hcl) and mesh intentions (*.intentions.hcl). -namespace
+applies to objects that name none.
+
+It shows one plan, asks for confirmation on a terminal, applies the changes in dependency order and waits for the
+deployments. If any file has an error, nothing is changed.
+
+Exits with 0 on success and 1 on an error or a failed deployment. With -check, exits with 2 if the cluster differs.`,
+  flags: {
+    check: { kind: 'bool', help: 'Show the plan and change nothing.' },
+    detach: { kind: 'bool', help: 'Do not wait for deployments.' },
+    prune: {
+      kind: 'bool',
+      help: 'Remove what this source created and no longer declares. Volumes are never removed.',
+    },
+    source: {
+      kind: 'text',
+      hint: 'name',
+      help: "Name under which created objects are recorded for -prune. Defaults to this machine's name and the directory's path.",
+    },
+    yes: { kind: 'bool', help: 'Do not ask for confirmation.' },
+    ...verboseFlag,
+  },
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 1, 'the path of the directory');
+    const { ui, ask, env, signal } = context;
+    const root = resolve(context.cwd, args[0] ?? '');
+    if (!statSync(root, { throwIfNoEntry: false })?.isDirectory())
+      throw new UsageError(`${JSON.stringify(args[0])} is not a directory`);
+    const { objects, warnings } = readDeclaredObjects(root, {
+      random: systemRandom,
+      filesAt: localFiles,
+      env,
+    });
+    const api = connect(context, flags);
+    const request = {
+      Source: flags.text('source') || `${hostname()}:${realpathSync(root)}`,
+      Prune: flags.bool('prune'),
+    };
+    const Objects = objects.map((object) => ({ ...object, Submission: null }));
+    const plan = await api.client.value(routes.apply.run, {
+      body: { ...request, Objects, DryRun: true, PlanID: '' },
+      signal,
+    });
+    for (const warning of [...warnings, ...(plan.Warnings ?? [])]) ui.warn(`Warning: ${warning}`);
+    printPlan(ui, plan, flags.bool('verbose'));
+    if (!plan.Changes?.length) return 0;
+    if (flags.bool('check')) return driftExitCode;
+    if (ask && !flags.bool('yes') && !/^y(es)?$/i.test((await ask('Apply these changes? [y/N] ')).trim()))
+      return 1;
+    const result = await api.client.value(routes.apply.run, {
+      body: { ...request, Objects: objects, DryRun: false, PlanID: plan.PlanID },
+      signal,
+    });
+    for (const warning of result.Warnings ?? [])
+      if (!plan.Warnings?.includes(warning)) ui.warn(`Warning: ${warning}`);
+    const done = (result.Changes ?? []).filter(({ Done }) => Done);
+    ui.output(`Applied ${done.length} of ${plan.Changes.length} changes.`);
+    if (result.Error !== '') throw new Error(result.Error);
+    return flags.bool('detach') || (await waitForAppliedJobs(api, context, done)) ? 0 : 1;
+  },
+};
+
+const colors: Readonly<Record<string, Color>> = { create: 'green', update: 'yellow', remove: 'red' };
+
+function printPlan(ui: Ui, { Changes, Unchanged }: ApplyResult, verbose: boolean): void {
+  const changes = Changes ?? [];
+  for (const { Action, Kind, Namespace, ID, Path, Details, Diff } of changes) {
+    const name = `${Kind} ${Namespace === '' ? '' : `${Namespace}/`}${ID}`;
+    ui.output(
+      `${paint(ui, colors[Action] ?? 'cyan', Action.padEnd(6))} ${name}${Path === '' ? '' : ` (${Path})`}`,
+    );
+    const lines = Diff ? formatJobDiff(Diff, { ui, verbose }).split('\n').slice(1) : (Details ?? []);
+    for (const line of lines) ui.output(`       ${line}`.trimEnd());
+  }
+  const count = (action: ApplyChange['Action']): number =>
+    changes.filter(({ Action }) => Action === action).length;
+  ui.output(
+    `Plan: ${count('create')} to create, ${count('update')} to update, ${count('remove')} to remove, ${Unchanged} unchanged.`,
+  );
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MPL-2.0
+// Waits for the jobs that `serai apply` submitted. They deploy at the same time, and are followed in dependency order.
+
+import { type ApplyChange, type Evaluation, routes } from '@serai/api';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { undefinedIfNotFound } from '../../connection/find.ts';
+import { DeploymentMonitor } from '../../monitor/deployment-monitor.ts';
+import { EvaluationMonitor } from '../../monitor/evaluation-monitor.ts';
+import { hintIfInterrupted } from '../../monitor/interrupted.ts';
+
+/** Interval for checking a job that waits for the scheduler or for another job, in milliseconds. */
+const pollMs = 500;
+/** Number of checks in a row that must find a dependency dead or absent before the job that waits for it is given up. */
+const maxHopelessPolls = 20;
+
+/** Waits until the jobs that `serai apply` registered are placed and deployed. Returns whether all succeeded. */
+export async function waitForAppliedJobs(
+  api: Api,
+  context: CommandContext,
+  changes: readonly ApplyChange[],
+): Promise<boolean> {
+  const failed = new Set<string>();
+  for (const change of changes.filter(({ EvalID }) => EvalID !== '')) {
+    context.signal.throwIfAborted();
+    const name = `${change.Namespace}/${change.ID}`;
+    context.ui.output(`\n==> Waiting for job ${name}`);
+    const waiting = waitForJob(api, context, { change, failed }).then((isDeployed) => (isDeployed ? 0 : 1));
+    if ((await hintIfInterrupted(context, 'the deployments continue. See "serai status".', waiting)) !== 0)
+      failed.add(name);
+  }
+  if (failed.size > 0) context.ui.error(`Not deployed: ${[...failed].join(', ')}`);
+  return failed.size === 0;
+}
+
+const failuresOf = (evaluation: Evaluation) => Object.values(evaluation.FailedTGAllocs ?? {});
+
+async function waitForJob(
+  api: Api,
+  context: CommandContext,
+  { change, failed }: { readonly change: ApplyChange; readonly failed: ReadonlySet<string> },
+): Promise<boolean> {
+  const { client } = api;
+  const { signal } = context;
+  const of = (id: string) => ({ params: { id }, options: { namespace: change.Namespace }, signal });
+  const { DependsOn } = await client.value(routes.jobs.get, of(change.ID));
+  const explain = async (id: string): Promise<boolean> =>
+    (await new EvaluationMonitor(api, context, { verbose: false }).follow(id)) === 0;
+  if (!DependsOn?.length) return await explain(change.EvalID);
+  for (let hopeless = 0; ; await context.clock.sleep(pollMs, signal)) {
+    const evaluations = ((await client.value(routes.jobs.evaluations, of(change.ID))) ?? [])
+      .filter(({ CreateIndex }) => CreateIndex >= change.JobModifyIndex)
+      .toSorted((a, b) => b.ModifyIndex - a.ModifyIndex);
+    const latest = evaluations.find(({ Status }) => Status === 'complete' || Status === 'failed');
+    if (!latest) continue;
+    if (!failuresOf(latest).some(({ WaitingFor }) => WaitingFor)) {
+      const deployments = (await client.value(routes.jobs.deployments, of(change.ID))) ?? [];
+      const own = deployments.find(({ JobSpecModifyIndex }) => JobSpecModifyIndex === change.JobModifyIndex);
+      if (!own || failuresOf(latest).length > 0) return await explain(latest.ID);
+      return await new DeploymentMonitor(api, context, { verbose: false }).follow(own.ID);
+    }
+    const others = await Promise.all(
+      DependsOn.map((id) => undefinedIfNotFound(client.value(routes.jobs.get, of(id)))),
+    );
+    const awaited = failuresOf(latest).map(({ WaitingFor }) => WaitingFor?.JobID);
+    const isStuck = DependsOn.some(
+      (id, at) => awaited.includes(id) && (others[at]?.Status ?? 'dead') === 'dead',
+    );
+    hopeless = isStuck ? hopeless + 1 : 0;
+    if (hopeless >= maxHopelessPolls || DependsOn.some((id) => failed.has(`${change.Namespace}/${id}`)))
+      return await explain(latest.ID);
+  }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reads the directory of `serai apply` or of a Git source. The ending of a file's name says what it declares.
+
+import { readdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { type ApplyObject, JobSubmission, make, maxApplyBytes } from '@serai/api';
+import { AppError, decodeTextFile, type Random } from '#base';
+import type { FileAccess } from '#hcl';
+import { isCsiVolumeFile, parseCsiVolume } from './csi-volume-file.ts';
+import { parseIntentions } from './intention-file.ts';
+import { parseJob } from './parse.ts';
+import { parseNamespace } from './spec-file.ts';
+import { parseVolume } from './volume-file.ts';
+
+/** Maximum number of files and directories below the directory of `serai apply` or a Git source. */
+const maxApplyEntries = 20_000;
+/** Maximum size in bytes of one file that declares objects. */
+const maxFileBytes = 4 * 1024 * 1024;
+/** Number of files with errors after which the rest is not read. */
+const maxErrors = 20;
+
+const jobName = /\.nomad(\.hcl|\.json)?$/;
+const otherName = /(?:^|\.)(namespace|policy|volume|intentions)\.(?:hcl|json)$/;
+
+/** The objects that a directory's files declare, and warnings about those files. */
+export interface DeclaredObjects {
+  readonly objects: readonly ApplyObject[];
+  readonly warnings: readonly string[];
+}
+
+/** What reading a directory of specifications may use. */
+interface DirectoryAccess {
+  readonly random: Random;
+  /** Returns the file access for paths that are relative to a directory. */
+  readonly filesAt: (directory: string) => FileAccess;
+  /** The environment for `NOMAD_VAR_*`. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * Parses all specification files below a directory, except hidden ones.
+ * @throws AppError `invalid` with the errors of all files, or if no file declares anything
+ */
+export function readDeclaredObjects(root: string, access: DirectoryAccess): DeclaredObjects {
+  const objects: ApplyObject[] = [];
+  const warnings: string[] = [];
+  const errors: string[] = [];
+  const paths = listFiles(root, warnings);
+  const varFiles = new Set(paths.filter((path) => jobName.test(path)).map(varFileOf));
+  let bytes = 0;
+  for (const path of paths) {
+    if (errors.length >= maxErrors) break;
+    if (!jobName.test(path) && !otherName.test(basename(path))) {
+      if (path.endsWith('.hcl') && !varFiles.has(path))
+        warnings.push(
+          `${path} is ignored: its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl`,
+        );
+      continue;
+    }
+    try {
+      const found = parseFile({ root, path, warnings }, access);
+      bytes += Buffer.byteLength(JSON.stringify(found));
+      objects.push(...found);
+    } catch (error) {
+      const { message } = AppError.from(error);
+      errors.push(message.includes(path) ? message : `${path}: ${message}`);
+    }
+    if (bytes > maxApplyBytes)
+      throw new AppError('invalid', `the files declare more than ${maxApplyBytes} bytes`);
+  }
+  if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
+  if (objects.length === 0)
+    throw new AppError(
+      'invalid',
+      ['the directory declares no objects, such as jobs in *.nomad.hcl', ...warnings].join('\n'),
+    );
+  return { objects, warnings };
+}
+
+const varFileOf = (jobPath: string): string => jobPath.replace(jobName, '.vars.hcl');
+
+function listFiles(root: string, warnings: string[]): string[] {
+  const files: string[] = [];
+  const directories = [''];
+  for (const directory of directories) {
+    for (const entry of readdirSync(join(root, directory), { withFileTypes: true })) {
+      if (entry.name.startsWith('.')) continue;
+      const path = join(directory, entry.name);
+      (entry.isDirectory() ? directories : files).push(path);
+      if (entry.isSymbolicLink() && !entry.name.includes('.'))
+        warnings.push(`${path} is ignored: links to directories are not followed`);
+    }
+    if (files.length + directories.length > maxApplyEntries)
+      throw new AppError('invalid', `the directory has more than ${maxApplyEntries} files`);
+  }
+  return files.sort();
+}
+
+function parseFile(
+  { root, path, warnings }: { readonly root: string; readonly path: string; readonly warnings: string[] },
+  { random, filesAt, env = {} }: DirectoryAccess,
+): ApplyObject[] {
+  const files = filesAt(join(root, dirname(path)));
+  const read = (name: string): string => decodeTextFile(files.read(`./${basename(name)}`, maxFileBytes));
+  const source = read(path);
+  const object = (Kind: string, Spec: unknown): ApplyObject => ({ Kind, Path: path, Spec, Submission: null });
+  if (jobName.test(path)) {
+    const name = varFileOf(path);
+    const varFiles = files.exists(`./${basename(name)}`) ? [{ name, text: read(name) }] : [];
+    const parsed = parseJob({ source, filename: path, varFiles, env }, { random, files });
+    warnings.push(...parsed.warnings, ...(parsed.leftOut ?? []));
+    const Submission = make(JobSubmission, {
+      Source: source,
+      Format: parsed.format,
+      Variables: varFiles[0]?.text ?? '',
+    });
+    return [{ ...object('job', parsed.job), Submission }];
+  }
+  const input = { source, filename: path, json: false, warn: (text: string) => warnings.push(text) };
+  switch (otherName.exec(basename(path))?.[1]) {
+    case 'namespace':
+      return [object('namespace', parseNamespace(input, random))];
+    case 'policy':
+      return [object('policy', { Name: basename(path).replace(otherName, ''), Rules: source })];
+    case 'intentions':
+      return parseIntentions(input, random).map((intention) => object('intention', intention));
+    default:
+      return isCsiVolumeFile(source)
+        ? [object('csi-volume', parseCsiVolume(input, random))]
+        : [object('host-volume', parseVolume(input, random))];
+  }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: MPL-2.0
+// How `serai apply` manages namespaces, ACL policies and mesh intentions.
+
+import {
+  ACL_DeletePolicies,
+  ACL_UpsertPolicies,
+  ACLPolicy,
+  decode,
+  Mesh_WriteIntentions,
+  MeshIntention,
+  make,
+  Namespace,
+  Namespace_DeleteNamespaces,
+  Namespace_UpsertNamespaces,
+} from '@serai/api';
+import { parsePolicy } from '#acl';
+import { intentionBetween, meshKey, parseMeshIdentity } from '#mesh';
+import { validateAclPolicy, validateNamespace } from '#model';
+import { aclPolicy, intentionOfPair } from '#state';
+import {
+  fieldDifference,
+  type ObjectKind,
+  type ObjectName,
+  rejectInvalidObject,
+  requireForApply,
+  requirePlannedNamespace,
+} from './kind.ts';
+
+/** Namespaces as objects of `serai apply`. */
+export const namespaceKind: ObjectKind = {
+  reads: 'management',
+  find: (state, { ID }) => state.namespace(ID),
+  declare: ({ Spec }, { state, namespaces }) => {
+    const wanted = decode(Namespace, Spec);
+    return {
+      Namespace: '',
+      ID: wanted.Name,
+      compare: () => {
+        rejectInvalidObject(validateNamespace(wanted));
+        if (wanted.Quota !== '' && !state.get('quotaSpecs', wanted.Quota))
+          rejectInvalidObject([`quota ${JSON.stringify(wanted.Quota)} does not exist`]);
+        namespaces.set(wanted.Name, wanted);
+        const fields = ['Description', 'Quota', 'Capabilities', 'NodePoolConfiguration', 'Meta'] as const;
+        return fieldDifference(
+          { stored: state.namespace(wanted.Name), wanted, fields },
+          { run: (call) => call(Namespace_UpsertNamespaces, { Namespaces: [wanted] }).then(() => ({})) },
+        );
+      },
+    };
+  },
+  remove: ({ ID }) => ({
+    run: (call) => call(Namespace_DeleteNamespaces, { Namespaces: [ID] }).then(() => ({})),
+  }),
+};
+
+/** ACL policies as objects of `serai apply`. A file holds only the rules, so the other fields are kept. */
+export const policyKind: ObjectKind = {
+  reads: 'management',
+  find: (state, { ID }) => aclPolicy(state, ID),
+  declare: ({ Spec }, { state, context }) => {
+    const { Name, Rules } = decode(ACLPolicy, Spec);
+    return {
+      Namespace: '',
+      ID: Name,
+      compare: () => {
+        const stored = aclPolicy(state, Name);
+        if (stored?.Rules === Rules) return undefined;
+        const wanted = make(ACLPolicy, { ...stored, Name, Rules });
+        rejectInvalidObject(context.options.acl.enabled ? validateAclPolicy(wanted) : ['ACLs are disabled']);
+        parsePolicy(Rules, { name: Name });
+        return {
+          Action: stored ? 'update' : 'create',
+          Details: stored
+            ? [...linesOnlyIn(stored.Rules, Rules, '-'), ...linesOnlyIn(Rules, stored.Rules, '+')]
+            : null,
+          run: async (call) => ({
+            warnings: (await call(ACL_UpsertPolicies, { Policies: [wanted] })).Warnings ?? [],
+          }),
+        };
+      },
+    };
+  },
+  remove: ({ ID }) => ({ run: (call) => call(ACL_DeletePolicies, { Names: [ID] }).then(() => ({})) }),
+};
+
+/** Returns the lines of a text between the beginning and the end that it shares with another. */
+function linesOnlyIn(text: string, other: string, mark: string): string[] {
+  const [lines, others] = [text.split('\n'), other.split('\n')];
+  const shortest = Math.min(lines.length, others.length);
+  let [head, tail] = [0, 0];
+  while (head < shortest && lines[head] === others[head]) head += 1;
+  while (head + tail < shortest && lines.at(-1 - tail) === others.at(-1 - tail)) tail += 1;
+  return lines.slice(head, lines.length - tail).map((line) => `${mark} ${line}`);
+}
+
+/** An intention belongs to its destination's namespace, and its ID is `destination from namespace/source`. */
+function pairOf({ Namespace: namespace, ID }: Omit<ObjectName, 'Kind'>): MeshIntention {
+  const [name = '', source = ''] = ID.split(' from ');
+  return make(
+    MeshIntention,
+    intentionBetween(parseMeshIdentity(source, namespace, { wildcards: true }), { namespace, name }),
+  );
+}
+
+/** Service mesh intentions as objects of `serai apply`. */
+export const intentionKind: ObjectKind = {
+  reads: 'read-job',
+  find: (state, name) => intentionOfPair(state, pairOf(name)),
+  declare: ({ Spec }, planning) => {
+    const { SourceNS, SourceName, DestinationNS, DestinationName, Action, Description, Meta } = decode(
+      MeshIntention,
+      Spec,
+    );
+    const service = (namespace: string, name: string) =>
+      parseMeshIdentity(name, namespace || planning.namespace, { wildcards: true });
+    const { namespace, name } = service(DestinationNS, DestinationName);
+    const named = { Namespace: namespace, ID: `${name} from ${meshKey(service(SourceNS, SourceName))}` };
+    const wanted = { ...pairOf(named), Action, Description, Meta };
+    return {
+      ...named,
+      compare: () => {
+        if (Action !== 'allow' && Action !== 'deny')
+          rejectInvalidObject(['action must be "allow" or "deny"']);
+        if (namespace !== '*') requirePlannedNamespace(planning, namespace);
+        return fieldDifference(
+          {
+            stored: intentionOfPair(planning.state, wanted),
+            wanted,
+            fields: ['Action', 'Description', 'Meta'],
+          },
+          {
+            authorize: () =>
+              requireForApply(planning.guard, namespace === '*' ? 'management' : 'submit-job', namespace),
+            run: (call) =>
+              call(Mesh_WriteIntentions, { Mode: 'upsert', Intentions: [wanted] }).then(() => ({})),
+          },
+        );
+      },
+    };
+  },
+  remove: (name, { guard }) => ({
+    authorize: () => requireForApply(guard, 'submit-job', name.Namespace),
+    run: (call) =>
+      call(Mesh_WriteIntentions, { Mode: 'delete', Intentions: [pairOf(name)] }).then(() => ({})),
+  }),
+};

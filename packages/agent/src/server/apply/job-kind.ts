@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: MPL-2.0
+// How `serai apply` manages jobs.
+
+import { type ApplyObject, type Job, Job_Deregister, Job_Register } from '@serai/api';
+import { runCooperatively } from '#base';
+import { canonicalizeSubmitted, checkJobSize, decodeApiJob, diffInSlices, jobSpecChanged } from '#model';
+import type { AppliedObjectRow, StateSnapshot } from '#state';
+import { admitSpecification, withJobDefaults } from '../admission/admission.ts';
+import { checkRegistrationAllowed, withServerFields } from '../admission/requests.ts';
+import { contentHash } from '../core/content-hash.ts';
+import { requireJobPermissions, submitterOf } from '../jobs/job-permissions.ts';
+import { jobNeedsEvaluation } from '../jobs/job-writes.ts';
+import {
+  type Difference,
+  type ObjectKind,
+  type Planning,
+  rejectInvalidObject,
+  requireForApply,
+} from './kind.ts';
+
+/** Jobs as objects of `serai apply`. Pruning stops a job and keeps its history. */
+export const jobKind: ObjectKind = {
+  reads: 'read-job',
+  find: (state, { Namespace, ID }) => {
+    const job = state.job(Namespace, ID);
+    return job && !job.Stop ? { CreateIndex: job.CreateIndex, ModifyIndex: job.JobModifyIndex } : undefined;
+  },
+  declare: async (object, planning) => {
+    const { region } = planning.context.options;
+    const spec = decodeApiJob({ Job: object.Spec });
+    if (![region, 'global', ''].includes(spec.Region ?? ''))
+      rejectInvalidObject([
+        `the job is for region ${JSON.stringify(spec.Region)}, but this is ${JSON.stringify(region)}`,
+      ]);
+    const given = {
+      ...spec,
+      Namespace: spec.Namespace || planning.namespace,
+      Region: spec.Multiregion ? 'global' : region,
+    };
+    const job = await runCooperatively(canonicalizeSubmitted(given, { nodePool: '' }));
+    const endsByItself = job.Stop || (job.Type.endsWith('batch') && jobNeedsEvaluation(job));
+    const ranDigest = endsByItself ? contentHash(job) : '';
+    return {
+      Namespace: job.Namespace,
+      ID: job.ID,
+      after: job.DependsOn ?? [],
+      ranDigest,
+      compare: (record) => compareJob({ job, object, record, ranDigest }, planning),
+    };
+  },
+  remove: ({ Namespace, ID }, { guard }) => ({
+    authorize: () => requireForApply(guard, Job_Deregister.access.capability, Namespace),
+    run: (call) => call(Job_Deregister, { Namespace, JobID: ID }).then(() => ({})),
+  }),
+};
+
+interface DeclaredJob {
+  readonly job: Job;
+  readonly object: ApplyObject;
+  readonly record: AppliedObjectRow | undefined;
+  readonly ranDigest: string;
+}
+
+async function compareJob(
+  { job, object, record, ranDigest }: DeclaredJob,
+  planning: Planning,
+): Promise<Difference | undefined> {
+  const { state, guard, source, commit } = planning;
+  const { Namespace, ID } = job;
+  const stored = state.job(Namespace, ID);
+  // It has run and was garbage collected.
+  if (!stored && ranDigest !== '' && record?.RanDigest === ranDigest) return undefined;
+  const context = afterEarlierSteps(planning);
+  await runCooperatively(checkJobSize(job));
+  const wanted = withScaledCounts(job, stored);
+  if (stored && !jobSpecChanged(stored, withServerFields(await withJobDefaults(context, wanted), stored)))
+    return undefined;
+  if (record?.RolledBack.includes(commit))
+    return {
+      Action: 'hold',
+      Details: ['its deployment failed and was rolled back; the next commit submits it again'],
+    };
+  const admitted = await admitSpecification(context, wanted, {
+    namespace: Namespace,
+    submitter: submitterOf(guard),
+  });
+  planning.jobs.set(`${Namespace}/${ID}`, admitted.job);
+  const isRunning = stored !== undefined && !stored.Stop;
+  return {
+    Action: isRunning ? 'update' : 'create',
+    Diff: isRunning
+      ? await runCooperatively(diffInSlices(stored, withServerFields(admitted.job, stored), false))
+      : null,
+    warnings: admitted.warnings,
+    authorize: () => {
+      requireForApply(guard, Job_Register.access.capability, Namespace);
+      requireJobPermissions(guard, { job: wanted, override: false });
+      checkRegistrationAllowed(state);
+    },
+    run: async (call) => {
+      const { EvalID, JobModifyIndex } = await call(Job_Register, {
+        Namespace,
+        Job: wanted,
+        Submission: object.Submission,
+        Origin: { Source: source, Path: object.Path, Commit: commit },
+        EnforceIndex: true,
+        JobModifyIndex: stored?.JobModifyIndex ?? 0,
+      });
+      return { EvalID, JobModifyIndex };
+    },
+  };
+}
+
+/** The count of a group with an enabled scaling policy belongs to whoever scales it, within the policy's bounds. */
+function withScaledCounts(job: Job, stored: Job | undefined): Job {
+  const counts = new Map(stored?.TaskGroups?.map(({ Name, Count }) => [Name, Count]));
+  const TaskGroups = job.TaskGroups?.map((group) => {
+    const [count, policy] = [counts.get(group.Name), group.Scaling];
+    return count === undefined || !policy?.Enabled
+      ? group
+      : { ...group, Count: Math.min(Math.max(count, policy.Min), policy.Max) };
+  });
+  return { ...job, TaskGroups: TaskGroups ?? null };
+}
+
+/** Returns a context whose state has the namespaces and jobs that earlier steps of the plan write. */
+function afterEarlierSteps({
+  context,
+  namespaces,
+  jobs,
+}: Planning): Parameters<typeof admitSpecification>[0] {
+  const state = context.store.snapshot();
+  const planned: Pick<StateSnapshot, 'namespace' | 'job'> = {
+    namespace: (name) => namespaces.get(name) ?? state.namespace(name),
+    job: (namespace, id) => jobs.get(`${namespace}/${id}`) ?? state.job(namespace, id),
+  };
+  const view = new Proxy(state, {
+    get: (target, key) => {
+      const value: unknown = Reflect.get(key === 'namespace' || key === 'job' ? planned : target, key);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+  const { options, log, clock, vaults } = context;
+  return { options, log, clock, vaults, store: { snapshot: () => view } };
+}

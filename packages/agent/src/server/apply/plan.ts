@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compares a source's objects with the state, and returns the steps that make them match. It changes nothing.
+
+import type { ApplyObject, ApplyRequest } from '@serai/api';
+import { AppError } from '#base';
+import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
+import { intentionKind, namespaceKind, policyKind } from './access-kinds.ts';
+import { jobKind } from './job-kind.ts';
+import {
+  type Declaration,
+  type Difference,
+  type ObjectKind,
+  type ObjectName,
+  type Planning,
+  rejectInvalidObject,
+  requireForApply,
+} from './kind.ts';
+import { csiVolumeKind, hostVolumeKind } from './volume-kinds.ts';
+
+/** Maximum number of objects in one `serai apply` or Git source. */
+const maxApplyObjects = 2_000;
+/** Maximum number of errors that a rejected plan lists. */
+const maxErrorsShown = 20;
+
+/** The kinds in the order in which they are written. They are removed in the opposite order. */
+const kinds: ReadonlyMap<string, ObjectKind> = new Map([
+  ['namespace', namespaceKind],
+  ['policy', policyKind],
+  ['host-volume', hostVolumeKind],
+  ['csi-volume', csiVolumeKind],
+  ['intention', intentionKind],
+  ['job', jobKind],
+]);
+const rankOf = ({ Kind }: { readonly Kind: string }): number => [...kinds.keys()].indexOf(Kind);
+
+/** Returns the stored object that `serai apply` knows by a name, if it exists. */
+export const findAppliedObject = (state: StateReader, name: ObjectName): ReturnType<ObjectKind['find']> =>
+  kinds.get(name.Kind)?.find(state, name);
+
+/** Whether the owner of applied objects is a Git source. */
+export const isGitOwner = (owner: string): boolean => /^[^/]*\/git:/.test(owner);
+
+/** A decoded object with the file that declares it. */
+export type DeclaredObject = Declaration & ObjectName & { readonly Path: string };
+
+/** One step of a plan of `serai apply`. */
+export type PlanStep = Difference & ObjectName & Pick<DeclaredObject, 'Path' | 'ranDigest'>;
+
+/** The steps that make the cluster match a source. */
+export interface ApplyPlan {
+  readonly owner: string;
+  readonly declared: readonly DeclaredObject[];
+  readonly steps: readonly PlanStep[];
+  readonly warnings: readonly string[];
+}
+
+/** Collects the errors of all files. A denial ends the plan at once. */
+class Problems {
+  readonly #errors: string[] = [];
+
+  async attempt(path: string, work: () => unknown): Promise<void> {
+    // A large directory must not hold up other requests.
+    await new Promise<void>((resolve) => setImmediate(resolve));
+    try {
+      await work();
+    } catch (error) {
+      const { code, message, context } = AppError.from(error);
+      if (code === 'denied')
+        throw new AppError(
+          code,
+          `Permission denied: ${path}: ${message.replace(/^Permission denied$/, 'needs permissions for its volumes or plugin')}`,
+          { cause: error, context },
+        );
+      this.#errors.push(`${path}: ${message.trim()}`);
+      if (this.#errors.length >= maxErrorsShown) this.throwIfAny();
+    }
+  }
+
+  throwIfAny(): void {
+    if (this.#errors.length > 0) throw new AppError('invalid', this.#errors.join('\n'));
+  }
+}
+
+/** Validates and authorizes all objects of a source, and returns its plan. @throws AppError if any has an error */
+export async function planApply(request: ApplyRequest, planning: Planning): Promise<ApplyPlan> {
+  const { state, guard } = planning;
+  const owner = `${planning.namespace}/${planning.source}`;
+  const problems = new Problems();
+  const declared = await declareAll(request.Objects ?? [], planning, problems);
+  const steps: PlanStep[] = [];
+  const warnings: string[] = [];
+  // A CSI volume is compared after the job that may run its plugin.
+  for (const object of declared.toSorted(
+    (a, b) => Number(a.Kind === 'csi-volume') - Number(b.Kind === 'csi-volume'),
+  )) {
+    await problems.attempt(object.Path, async () => {
+      const { Kind, Namespace, ID, Path, ranDigest = '' } = object;
+      const rival = gitSourceOf(state, object, owner);
+      if (rival && isGitOwner(owner))
+        rejectInvalidObject([`${rival} already manages ${appliedObjectId(object)}`]);
+      const difference = await object.compare(
+        state.get('appliedObjects', appliedObjectKey({ ...object, Owner: owner })),
+      );
+      if (!difference) return;
+      if (!request.DryRun) difference.authorize?.();
+      steps.push({ ...difference, Kind, Namespace, ID, Path, ranDigest });
+      const undone = rival ? [`${rival} manages ${appliedObjectId(object)} and will undo this change`] : [];
+      warnings.push(...[...(difference.warnings ?? []), ...undone].map((text) => `${Path}: ${text}`));
+    });
+  }
+  steps.sort((a, b) => rankOf(a) - rankOf(b));
+  const ids = new Set(declared.map(appliedObjectId));
+  const undeclared = state
+    .byIndex('appliedObjects', 'owner', owner)
+    .filter((row) => !ids.has(appliedObjectId(row)));
+  for (const row of undeclared.toSorted((a, b) => rankOf(b) - rankOf(a))) {
+    const { Kind, Namespace, ID } = row;
+    const kind = kinds.get(Kind);
+    if (
+      !kind ||
+      !guard.has(kind.reads, Namespace) ||
+      !isCreatedBy(state, row) ||
+      gitSourceOf(state, row, owner)
+    )
+      continue;
+    const id = appliedObjectId(row);
+    if (!kind.remove)
+      warnings.push(`${id} is no longer declared; volumes are only deleted by "serai volume delete"`);
+    else if (!request.Prune) warnings.push(`${id} is no longer declared; -prune removes it`);
+    else {
+      const step = kind.remove(row, planning);
+      if (!request.DryRun) await problems.attempt(id, () => step.authorize?.());
+      steps.push({ ...step, Action: 'remove', Kind, Namespace, ID, Path: '' });
+    }
+  }
+  problems.throwIfAny();
+  return { owner, declared, steps, warnings };
+}
+
+/** Whether the object that exists under a record's name is the one that the record's source created. */
+export function isCreatedBy(state: StateReader, row: AppliedObjectRow): boolean {
+  return findAppliedObject(state, row)?.CreateIndex === row.CreatedAt;
+}
+
+/** Names the Git source, other than `owner`, that declares an object. */
+function gitSourceOf(state: StateReader, name: ObjectName, owner: string): string | undefined {
+  const row = state
+    .byIndex('appliedObjects', 'object', appliedObjectId(name))
+    .find(({ Owner, Declared }) => Declared && Owner !== owner && isGitOwner(Owner));
+  return row && `Git source "${row.Owner.replace(/^.*git:/, '')}"`;
+}
+
+async function declareAll(
+  objects: readonly ApplyObject[],
+  planning: Planning,
+  problems: Problems,
+): Promise<DeclaredObject[]> {
+  if (objects.length > maxApplyObjects)
+    throw new AppError('invalid', `a source may declare at most ${maxApplyObjects} objects`);
+  const declared = new Map<string, DeclaredObject>();
+  for (const object of objects) {
+    const { Kind, Path } = object;
+    await problems.attempt(Path, async () => {
+      const kind = kinds.get(Kind);
+      if (!kind) throw new AppError('invalid', `unknown kind ${JSON.stringify(Kind)}`);
+      const found = { ...(await kind.declare(object, planning)), Kind, Path };
+      // `*` would be authorized by a permission in any namespace.
+      requireForApply(planning.guard, found.Namespace === '*' ? 'management' : kind.reads, found.Namespace);
+      const id = appliedObjectId(found);
+      const other = declared.get(id);
+      if (other) throw new AppError('invalid', `${id} is also declared in ${other.Path}`);
+      declared.set(id, found);
+    });
+  }
+  problems.throwIfAny();
+  return inDependencyOrder(declared);
+}
+
+/** Sorts objects by kind, and each job after those that it depends on. */
+function inDependencyOrder(declared: ReadonlyMap<string, DeclaredObject>): DeclaredObject[] {
+  const ordered = new Set<DeclaredObject>();
+  const open = new Set<DeclaredObject>();
+  const visit = (object: DeclaredObject | undefined): void => {
+    if (!object || ordered.has(object)) return;
+    if (open.has(object)) {
+      const chain = [...open, object].slice([...open].indexOf(object)).map(({ ID }) => JSON.stringify(ID));
+      throw new AppError('invalid', `${object.Path}: depends_on forms a cycle: ${chain.join(' -> ')}`);
+    }
+    open.add(object);
+    for (const ID of object.after ?? []) visit(declared.get(appliedObjectId({ ...object, ID })));
+    open.delete(object);
+    ordered.add(object);
+  };
+  for (const object of [...declared.values()].sort((a, b) => rankOf(a) - rankOf(b))) visit(object);
+  return [...ordered];
+}

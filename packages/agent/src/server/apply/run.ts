@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: MPL-2.0
+// Apply.Run: plans a source's objects, then writes each through its own RPC method and records who created it.
+
+import { Apply_Run, ApplyChange, type ApplyResult, make } from '@serai/api';
+import { AppError, KeyedSemaphore } from '#base';
+import { equalObjects } from '#model';
+import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader, type Tx } from '#state';
+import { withAudit } from '../authz/audit-calls.ts';
+import { contentHash } from '../core/content-hash.ts';
+import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
+import type { ApplyContext } from './context.ts';
+import type { ApplyCall, ObjectName } from './kind.ts';
+import {
+  type ApplyPlan,
+  findAppliedObject,
+  isCreatedBy,
+  isGitOwner,
+  type PlanStep,
+  planApply,
+} from './plan.ts';
+
+/** Maximum length in characters of a source's name and of a file's path. */
+const maxNameLength = 512;
+/** Maximum number of applies that run at once, one per token. Others wait. */
+const maxConcurrentApplies = 16;
+/** Number of ownership records from which those of directories' deleted objects are dropped. */
+const recordLimit = 20_000;
+
+/** Returns the RPC endpoint that makes the cluster match a set of objects. */
+export function applyEndpoint(context: ApplyContext): Endpoint {
+  const callers = new KeyedSemaphore({ total: maxConcurrentApplies, perKey: 1 });
+  return endpoint(Apply_Run, async (args, rpc) => {
+    const { Source, Objects } = args.Apply;
+    if (!Objects?.length) {
+      rpc.guard.require('read-job');
+      throw new AppError('invalid', 'the source declares no objects; nothing is applied or pruned');
+    }
+    if (
+      Source === '' ||
+      [Source, ...Objects.map(({ Path }) => Path)].some(({ length }) => length > maxNameLength)
+    )
+      throw new AppError(
+        'invalid',
+        `Source is required, and it and each Path may have ${maxNameLength} characters`,
+      );
+    if (!/^[\w-]{1,128}$/.test(namespaceOf(args)))
+      throw new AppError('invalid', 'apply needs the name of one namespace');
+    const isGit = args.Commit !== '';
+    if (isGit !== Source.startsWith('git:') || (isGit && rpc.origin !== 'local'))
+      throw new AppError('invalid', 'source names that begin with "git:" are reserved for Git sources');
+    const Result = await callers.for(rpc.guard.caller.id).run(rpc.signal, () => apply(context, args, rpc));
+    return { Result, Index: context.store.index };
+  });
+}
+
+async function apply(
+  context: ApplyContext,
+  args: Args<typeof Apply_Run>,
+  rpc: ServerCall,
+): Promise<ApplyResult> {
+  const { Apply: request, Commit: commit } = args;
+  const state = context.store.snapshot();
+  const planning = {
+    context,
+    state,
+    guard: rpc.guard,
+    namespace: namespaceOf(args),
+    source: request.Source,
+    commit,
+  };
+  const plan = await planApply(request, { ...planning, namespaces: new Map(), jobs: new Map() });
+  const { owner, steps, declared } = plan;
+  const PlanID = contentHash(
+    steps.map((step) => [
+      step.Action,
+      appliedObjectId(step),
+      findAppliedObject(state, step)?.ModifyIndex ?? 0,
+    ]),
+  );
+  const Changes = steps.map(({ Action, Kind, Namespace, ID, Path, Details = null, Diff = null }) =>
+    make(ApplyChange, { Action, Kind, Namespace, ID, Path, Details, Diff }),
+  );
+  const Warnings = [...plan.warnings];
+  const Unchanged = declared.length - steps.filter(({ Action }) => Action !== 'remove').length;
+  const result = { PlanID, Changes, Warnings, Unchanged, Error: '' };
+  if (request.DryRun) return result;
+  if (request.PlanID !== '' && request.PlanID !== PlanID)
+    throw new AppError('conflict', 'the cluster has changed since the plan was made; nothing was applied');
+  for (const [at, step] of steps.entries()) {
+    if (!step.run) continue;
+    try {
+      rpc.signal.throwIfAborted();
+      const { warnings = [], ...outcome } = await step.run(callerFor(context, { args, rpc, step }));
+      Changes[at] = make(ApplyChange, { ...Changes[at], ...outcome, Done: true });
+      Warnings.push(...warnings.filter((text) => text !== '').map((text) => `${step.Path}: ${text}`));
+      await context.writes.write('record applied object', (tx) => recordStep(tx, owner, step));
+    } catch (error) {
+      const text = `failed to ${step.Action} ${appliedObjectId(step)}: ${AppError.from(error).message.trim()}`;
+      // A namespace can be deleted only after the allocations of its pruned jobs have stopped.
+      if (step.Action !== 'remove' || step.Kind !== 'namespace') return { ...result, Error: text };
+      Warnings.push(`${text}; the next apply tries again`);
+    }
+  }
+  if (recordUpdates(context.store.snapshot(), plan).size > 0)
+    await context.writes.write('record applied objects', (tx) => {
+      for (const [key, row] of recordUpdates(tx, plan))
+        if (row)
+          tx.put('appliedObjects', {
+            ...row,
+            CreateIndex: row.CreateIndex || tx.index,
+            ModifyIndex: tx.index,
+          });
+        else tx.delete('appliedObjects', key);
+    });
+  return result;
+}
+
+function callerFor(
+  context: ApplyContext,
+  {
+    args,
+    rpc,
+    step,
+  }: { readonly args: Args<typeof Apply_Run>; readonly rpc: ServerCall; readonly step: PlanStep },
+): ApplyCall {
+  return (method, given) => {
+    const { AuthToken, Commit } = args;
+    const request = make(method.request, {
+      ...(given as object),
+      AuthToken,
+      Region: context.options.region,
+    } as never);
+    const about = {
+      object: step.ID,
+      namespace: step.Namespace || 'default',
+      ...(Commit === '' ? {} : { commit: Commit }),
+    };
+    return withAudit(context.auditor, { method, args: request, rpc, guard: rpc.guard, about }, () =>
+      // Not canceled with the request, so that whatever is written is also recorded.
+      context.self().call(method, request as never, { signal: context.stopping }),
+    );
+  };
+}
+
+function newRecord(Owner: string, { Kind, Namespace, ID }: ObjectName): AppliedObjectRow {
+  return {
+    Owner,
+    Kind,
+    Namespace,
+    ID,
+    CreatedAt: 0,
+    Declared: true,
+    RanDigest: '',
+    RolledBack: [],
+    CreateIndex: 0,
+    ModifyIndex: 0,
+  };
+}
+
+function recordStep(tx: Tx, owner: string, step: PlanStep): void {
+  const blank = newRecord(owner, step);
+  const key = appliedObjectKey(blank);
+  const before = tx.get('appliedObjects', key);
+  if (step.Action === 'remove') {
+    tx.delete('appliedObjects', key);
+    return;
+  }
+  tx.put('appliedObjects', {
+    ...blank,
+    CreatedAt: (step.Action === 'create' ? findAppliedObject(tx, step)?.CreateIndex : before?.CreatedAt) ?? 0,
+    RanDigest: step.ranDigest ?? '',
+    CreateIndex: before?.CreateIndex ?? tx.index,
+    ModifyIndex: tx.index,
+  });
+}
+
+/** Returns the records that differ after a complete apply, by key. Undefined stands for one to delete. */
+function recordUpdates(
+  state: StateReader,
+  { owner, declared, steps }: ApplyPlan,
+): Map<string, AppliedObjectRow | undefined> {
+  const updates = new Map<string, AppliedObjectRow | undefined>();
+  if (state.count('appliedObjects') > recordLimit)
+    for (const row of state.list('appliedObjects'))
+      if (!isGitOwner(row.Owner) && !isCreatedBy(state, row)) updates.set(appliedObjectKey(row), undefined);
+  const rest = new Map(
+    state.byIndex('appliedObjects', 'owner', owner).map((row) => [appliedObjectId(row), row]),
+  );
+  const stepIds = new Set(steps.map(appliedObjectId));
+  for (const object of declared) {
+    const id = appliedObjectId(object);
+    const before = rest.get(id);
+    rest.delete(id);
+    // A directory needs no record of an unchanged object that it did not create.
+    if (stepIds.has(id) || (!before && !isGitOwner(owner))) continue;
+    const row = {
+      ...(before ?? newRecord(owner, object)),
+      Declared: true,
+      RanDigest: object.ranDigest ?? '',
+    };
+    if (!equalObjects(before, row)) updates.set(appliedObjectKey(row), row);
+  }
+  for (const row of rest.values()) {
+    if (!isCreatedBy(state, row)) updates.set(appliedObjectKey(row), undefined);
+    else if (row.Declared) updates.set(appliedObjectKey(row), { ...row, Declared: false });
+  }
+  return updates;
+}

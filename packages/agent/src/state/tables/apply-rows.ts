@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MPL-2.0
+// The rows of declarative configuration.
+
+/** Records that a source, which is a directory or a Git repository, declares or created an object. */
+export interface AppliedObjectRow {
+  /** The source's default namespace and its name, as `namespace/name`. */
+  readonly Owner: string;
+  readonly Kind: string;
+  readonly Namespace: string;
+  readonly ID: string;
+  /** The object's CreateIndex if this source created it, or else 0. An object that was recreated by hand has another. */
+  readonly CreatedAt: number;
+  /** Whether the source's files still declared it when they were last applied. */
+  readonly Declared: boolean;
+  /** For a job that is garbage collected after its run, the hash of the specification that ran. Otherwise ''. */
+  readonly RanDigest: string;
+  /** The commits whose version of the job was rolled back automatically. */
+  readonly RolledBack: readonly string[];
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+/** Returns the text that identifies an object of any kind that `serai apply` manages. */
+export const appliedObjectId = ({
+  Kind,
+  Namespace,
+  ID,
+}: Pick<AppliedObjectRow, 'Kind' | 'Namespace' | 'ID'>): string =>
+  `${Kind} ${Namespace === '' ? '' : `${Namespace}/`}${ID}`;
+
+/** Returns the key of a source's record of an object. */
+export const appliedObjectKey = (
+  row: Pick<AppliedObjectRow, 'Owner' | 'Kind' | 'Namespace' | 'ID'>,
+): string => JSON.stringify([row.Owner, appliedObjectId(row)]);

@@ -179,6 +179,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'On servers: allow the service mesh. If false, jobs with `connect` blocks are rejected and no mesh certificate is issued or renewed.',
   'catalog.connect.cluster_id':
     'On servers: a UUID that makes the trust domain of the service mesh `<cluster_id>.consul` instead of a random one. It applies only when the mesh CA is first created.',
+  'catalog.replace_consul':
+    'Ignores the `consul` block, so that a [migrated client](../guides/coming-from-nomad.md#migrate-consul-and-connect-jobs) uses the catalog.',
   'catalog.enable_local_script_checks':
     'Allow script checks from the configuration, but not those registered through the API.',
   'catalog.http_config.block_endpoints':

@@ -14,13 +14,17 @@ export { runAdopter, startAdopter, stopAdopter } from './nomad/client/adopter-pr
 export { type MigratingTask, NomadClientMigration } from './nomad/client/client-migration.ts';
 export { NomadClientRollback, type RollbackTask } from './nomad/client/client-rollback.ts';
 export { preflightFindings } from './nomad/cluster/checks.ts';
+export { clientConfigs } from './nomad/cluster/client-config.ts';
+export { writeClientConfigs } from './nomad/cluster/client-config-files.ts';
 export { ClusterMigration, rollBackClusterMigration } from './nomad/cluster/cluster-migration.ts';
 export {
   checkClientReachability,
   openMigrationSource,
   openMigrationTarget,
 } from './nomad/cluster/clusters.ts';
+export { exportConsul } from './nomad/cluster/consul-export.ts';
 export { MigrationJournal } from './nomad/cluster/journal.ts';
 export { readKeystore } from './nomad/cluster/keystore.ts';
+export { NomadApi } from './nomad/cluster/nomad-api.ts';
 export { AgentFleet } from './tls/fleet.ts';
 export { TlsMigration } from './tls/tls-migration.ts';

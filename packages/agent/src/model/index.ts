@@ -7,6 +7,7 @@ export * from './alloc.ts';
 export * from './bexpr/filter.ts';
 export { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 export {
+  isAddedByNomad,
   isVaultConstraintText,
   vaultConstraintAdvice,
   withImpliedConstraints,

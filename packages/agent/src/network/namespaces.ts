@@ -16,9 +16,11 @@ export function namespacePath(allocId: string, unique: string): string {
   return join(namespaceDirectory, `${namePrefix}${allocId}-${unique}`);
 }
 
-/** Whether a network namespace was created by the client rather than by a driver. */
+/** Whether a network namespace was created by the client, or by the Nomad client before it, rather than by a driver. */
 export function isClientNamespace(path: string): boolean {
-  return path.startsWith(join(namespaceDirectory, namePrefix));
+  return (
+    path.startsWith(join(namespaceDirectory, namePrefix)) || /^\/var\/run\/netns\/[0-9a-f-]{36}$/.test(path)
+  );
 }
 
 /** Creates a network namespace with its loopback interface up. @throws AppError with the output of `ip` */

@@ -93,10 +93,13 @@ export const layers: Readonly<Record<string, Imports>> = {
     debug: ['base', '@serai/api'],
     migrate: [
       'base',
+      'model',
       'engine',
       'supervisor',
       'drivers',
+      'mesh',
       'ingress',
+      'network',
       'client',
       'storage',
       'bootstrap',

@@ -53,6 +53,8 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   NumNodes: int,
   Servers: list(NodeServerInfo),
   SchedulingEligibility: str,
+  /** The credential that a client of Nomad 1.11 presents from now on. */
+  SignedIdentity: opt(str),
   ...queryMeta,
 });
 export interface NodeUpdateResponse extends Static<typeof NodeUpdateResponse> {}

@@ -51,8 +51,11 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
   };
 }
 
-/** The short allocation ID. Resolvers read a name of digits alone as an IPv4 address, so that one gets a prefix. */
-function defaultHostname(allocId: string): string {
+/**
+ * Returns the default host name in a group's network: the short allocation ID. Resolvers read a name of digits alone as
+ * an IPv4 address, so that one gets a prefix.
+ */
+export function defaultHostname(allocId: string): string {
   return allocId.slice(0, 8).replace(/^\d+$/, 'alloc-$&');
 }
 
@@ -118,7 +121,7 @@ function extraHosts(input: GroupNetworkInput): string[] {
 }
 
 /** Returns the numeric ports that services advertise on the allocation's own address. */
-function servicePorts(services: readonly Service[]): number[] {
+export function servicePorts(services: readonly Service[]): number[] {
   return services
     .filter(({ AddressMode, PortLabel }) => AddressMode === 'alloc' && /^\d{1,5}$/.test(PortLabel))
     .map(({ PortLabel }) => Number(PortLabel))

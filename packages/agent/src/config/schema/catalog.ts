@@ -14,6 +14,8 @@ const port = between(-1, 65_535);
  */
 export const catalog = {
   enabled: flag(false),
+  /** Ignores the `consul` block, so that a migrated Nomad client uses the catalog without an edit of its files. */
+  replace_consul: flag(false),
   /** Allows script checks, including those registered through the API. */
   enable_script_checks: flag(false),
   /** Allows script checks from configuration files only. */

@@ -56,3 +56,24 @@ function withServiceDiscovery(group: TaskGroup): TaskGroup {
 
 const isSame = (one: Constraint, other: Constraint): boolean =>
   one.LTarget === other.LTarget && one.RTarget === other.RTarget && one.Operand === other.Operand;
+
+/** The constraints that Nomad's servers add to groups for the features that they use, as `attribute operator value`. */
+const nomadConstraints: readonly RegExp[] = [
+  /^\$\{attr\.nomad\.version\} semver >= 1\.(4\.0|\d+\.\d+-(a|dev))$/,
+  /^\$\{attr\.plugins\.cni\.version\.(bridge|firewall|host-local|loopback|portmap)\} semver >= 0\.4\.0$/,
+  /^\$\{attr\.plugins\.cni\.version\.consul-cni\} semver >= 1\.4\.2$/,
+  /^\$\{attr\.plugins\.secrets\.(nomad|vault)\.version\} is_set $/,
+];
+
+/**
+ * Whether Nomad's servers added a group's constraint for a reason that Serai does not have. The one on Consul's version
+ * still selects the clients that can register services, unless the mesh's own constraint does.
+ */
+export function isAddedByNomad(
+  { LTarget, Operand, RTarget }: { readonly [K in keyof Constraint]?: string | null | undefined },
+  { usesMesh }: { readonly usesMesh: boolean },
+): boolean {
+  const text = `${LTarget} ${Operand} ${RTarget ?? ''}`;
+  if (usesMesh && /^\$\{attr\.consul\.version\} semver >= 1\.[78]\.0$/.test(text)) return true;
+  return nomadConstraints.some((pattern) => pattern.test(text));
+}

@@ -142,3 +142,24 @@ export function identitiesOf(alloc: Allocation, taskName: string): readonly Work
   const own = task.Identity ?? { Name: defaultIdentityName, Env: false, File: false };
   return [own, ...(task.Identities ?? [])];
 }
+
+/** Returns the identities with which a Nomad client logs in to Consul for an allocation's services. */
+export function serviceIdentitiesOf(alloc: Allocation): readonly WorkloadIdentity[] {
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  return [group, ...(group?.Tasks ?? [])]
+    .flatMap((owner) => owner?.Services ?? [])
+    .flatMap(({ Name, Identity }) =>
+      Identity?.Name?.startsWith('consul-service_') ? [{ ...Identity, ServiceName: Name }] : [],
+    );
+}
+
+/**
+ * Builds the JWT claims of a service's workload identity. `taskName` is the service's name as the client has
+ * interpolated it, which counts only if the job's has variables.
+ */
+export function serviceClaimsOf(request: IdentityRequest, stamp: ClaimStamp): WorkloadClaims {
+  const declared = request.identity.ServiceName ?? '';
+  const name = declared.includes('${') ? request.taskName : declared;
+  const { nomad_task: _, ...claims } = workloadClaimsOf({ ...request, taskName: name }, stamp);
+  return { ...claims, nomad_service: name };
+}

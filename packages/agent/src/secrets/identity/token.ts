@@ -100,7 +100,8 @@ function wrongClaim(claims: Claims, rules: JwtVerifyOptions): string | undefined
     return 'it has expired';
   if (!(typeof nbf === 'number' && nbf - leewaySeconds <= nowSeconds)) return 'it is not valid yet';
   // Identities from Nomad up to 1.6 have no audience, and are only for the cluster. Ours always have one.
-  const isForUs = aud === undefined || (Array.isArray(aud) && aud.includes(rules.audience));
+  // A single audience may be a string (RFC 7519), as in those from later versions.
+  const isForUs = aud === undefined || [aud].flat().includes(rules.audience);
   return isForUs ? undefined : 'it is for another audience';
 }
 

@@ -94,6 +94,17 @@ export function admitDerivedJob(
   throwIfRejected(runToCompletion(runRules(context, job, { ...about, state: () => tx, copy: true })));
 }
 
+/** Returns the errors and warnings that admission would have for a job that is already stored in `state`. */
+export function reviewStoredJob(
+  context: Omit<AdmissionContext, 'store'>,
+  state: StateReader,
+  job: Job,
+): Promise<JobValidation> {
+  return runCooperatively(
+    runRules(context, job, { state: () => state, submitter: anonymousSubmitter, copy: true }),
+  );
+}
+
 /** Fills in a submitted job's defaults and implied constraints, and removes its Consul and Vault tokens. */
 export async function withJobDefaults(
   context: Pick<AdmissionContext, 'store' | 'options' | 'vaults'>,

@@ -16,6 +16,8 @@ import {
   defaultAudience,
   defaultIdentityName,
   identitiesOf,
+  serviceClaimsOf,
+  serviceIdentitiesOf,
   signToken,
   verifyToken,
   type WorkloadClaims,
@@ -152,11 +154,11 @@ function sign(
 ): { readonly JWT: string; readonly Expiration: string } | string {
   const { keyring, options, clock, random } = context;
   const taskName = wanted.WorkloadIdentifier;
-  const identity = identitiesOf(alloc, taskName).find(
-    (each) => workloadIdentityName(each) === wanted.IdentityName,
-  );
+  const isWanted = (each: WorkloadIdentity): boolean => workloadIdentityName(each) === wanted.IdentityName;
+  const ofTask = identitiesOf(alloc, taskName).find(isWanted);
+  const identity = ofTask ?? serviceIdentitiesOf(alloc).find(isWanted);
   if (!identity) return 'identity not found';
-  const claims = workloadClaimsOf(
+  const claims = (ofTask ? workloadClaimsOf : serviceClaimsOf)(
     {
       alloc,
       taskName,

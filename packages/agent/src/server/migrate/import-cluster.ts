@@ -2,16 +2,19 @@
 // Imports a Nomad cluster's objects atomically.
 
 import { Readable } from 'node:stream';
-import type { ImportReport } from '@serai/api';
+import type { ImportReport, Job } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { AppError } from '#base';
 import { encodeRowStream } from '#engine';
 import { type StateSnapshot, storedRows, Tx, type VariableRow } from '#state';
 import { tokenRowFromNomad } from '../acl/regions/nomad-replication.ts';
 import { withEncryptedSecrets } from '../acl/regions/replicated-secrets.ts';
+import { reviewStoredJob } from '../admission/admission.ts';
 import { tokenSecretPurpose, variablePurpose } from '../keyring/sealed-fields.ts';
 import type { ImportContext } from './context.ts';
+import { putImportedCatalog } from './imported-catalog.ts';
 import { importedJob } from './imported-jobs.ts';
+import { importedRootKey } from './imported-keys.ts';
 import { importRows, type PreparedRows } from './imported-rows.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
@@ -28,10 +31,15 @@ export async function importCluster(
   const remarks = remarksOn(objects);
   const { store, writes, engine, keyring, log } = context;
   if (trial) {
-    txOver(store.snapshot(), prepared, objects);
+    const tx = txOver(store.snapshot(), prepared, objects);
+    remarks.push(
+      ...putImportedCatalog(tx, objects, context),
+      ...(await jobRemarks(context, tx, prepared.jobs)),
+    );
   } else {
     await writes.pauseWhile(async () => {
       const tx = txOver(store.snapshot(), prepared, objects);
+      remarks.push(...putImportedCatalog(tx, objects, context));
       const indexes = { ...tx.tableIndexes };
       for (const { table } of tx.changes.values()) indexes[table] = tx.index;
       const rows = storedRows(tx.tables, indexes);
@@ -74,8 +82,11 @@ async function prepare(context: ImportContext, objects: ImportedObjects): Promis
   const versions = [];
   for (const job of objects.version) versions.push(await importedJob(context, job, { isPacked: true }));
   const rootKeys = [];
-  for (const { KeyID, Key } of objects.rootKey)
-    rootKeys.push(await keyring.adopt(KeyID, Buffer.from(Key, 'base64')));
+  for (const key of objects.rootKey) {
+    if (store.snapshot().get('rootKeys', key.KeyID)?.State === 'active')
+      throw new AppError('conflict', `signing key ${key.KeyID} is this region's own`);
+    rootKeys.push(await importedRootKey(context, key));
+  }
   const sealing = { state: store.snapshot(), sealer: keyring };
   return {
     cluster,
@@ -98,8 +109,25 @@ async function prepare(context: ImportContext, objects: ImportedObjects): Promis
   };
 }
 
-/** Returns warnings about policies and tokens that will not work after the import. */
-function remarksOn({ policy, token }: ImportedObjects): string[] {
+/** Returns what submitting each running job again would report, such as settings that have no effect here. */
+async function jobRemarks(context: ImportContext, tx: Tx, jobs: readonly Job[]): Promise<string[]> {
+  const remarks: string[] = [];
+  for (const job of jobs) {
+    if (job.Stop || job.ParentID !== '') continue;
+    const { errors, warnings } = await reviewStoredJob(context, tx, job);
+    const name = `job ${job.Namespace}/${job.ID}`;
+    remarks.push(
+      ...errors.map(
+        (text) => `${name} keeps running, but must be fixed before it is submitted again: ${text}`,
+      ),
+      ...warnings.map((text) => `${name}: ${text}`),
+    );
+  }
+  return remarks;
+}
+
+/** Returns warnings about policies, tokens and locks that will not work after the import. */
+function remarksOn({ policy, token, variable }: ImportedObjects): string[] {
   const unreadable = policy.flatMap(({ Name, Rules }) => {
     try {
       parsePolicy(Rules, { name: Name });
@@ -112,5 +140,8 @@ function remarksOn({ policy, token }: ImportedObjects): string[] {
   const secretless = token.filter(({ SecretID }) => SecretID === '').length;
   const tokens =
     secretless === 0 ? [] : [`${secretless} ACL tokens came without their secrets and cannot be used`];
-  return [...unreadable, ...tokens];
+  const locks = variable.flatMap(({ Namespace, Path, Lock }) =>
+    Lock ? [`the lock on variable ${Namespace}/${Path} is released: its holder must acquire it again`] : [],
+  );
+  return [...unreadable, ...tokens, ...locks];
 }

@@ -2,8 +2,9 @@
 // Converts Nomad's jobs to the form that registering them here would store, so that the next `job run` of the same file
 // replaces nothing.
 
-import type { Constraint, Input, Job, JobSpec } from '@serai/api';
+import type { Input, Job, JobSpec } from '@serai/api';
 import { AppError, snappyDecode } from '#base';
+import { isAddedByNomad } from '#model';
 import { withJobDefaults } from '../admission/admission.ts';
 import type { ImportContext } from './context.ts';
 
@@ -55,18 +56,15 @@ function payloadOf({ ID, Payload }: Job): Job['Payload'] {
   }
 }
 
-/** The constraint that Nomad adds to groups with checks. Keeping it would make the next registration look like a change. */
-const added = { LTarget: '${attr.nomad.version}', RTarget: '>= 1.4.0', Operand: 'semver' };
-
+/** Serai's nodes may never meet Nomad's own constraints, and the next registration would look like a change. */
 function withoutAdded(job: Input<JobSpec>): Input<JobSpec> {
-  const isAdded = (each: Input<Constraint> | null): boolean =>
-    each?.LTarget === added.LTarget && each.RTarget === added.RTarget && each.Operand === added.Operand;
   return {
     ...job,
     TaskGroups:
-      job.TaskGroups?.map(
-        (group) =>
-          group && { ...group, Constraints: group.Constraints?.filter((each) => !isAdded(each)) ?? null },
-      ) ?? null,
+      job.TaskGroups?.map((group) => {
+        const usesMesh = group?.Services?.some((service) => service?.Connect) ?? false;
+        const Constraints = group?.Constraints?.filter((each) => !isAddedByNomad(each ?? {}, { usesMesh }));
+        return group && { ...group, Constraints: Constraints ?? null };
+      }) ?? null,
   };
 }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Imports CSI volumes with their claims, so that a second writer cannot get a volume that is in use.
+// Imports CSI and dynamic host volumes with their claims, so that a second writer cannot get a volume that is in use.
 
 import type { CSIVolume } from '@serai/api';
 import { csiClaimModeOf, csiRequestsOf, isClientTerminal } from '#model';
-import { putCsiClaim, putCsiVolume, type Tx } from '#state';
+import { putCsiClaim, putCsiVolume, putHostVolume, type Tx } from '#state';
 import { attachesVolumes } from '../volumes/csi/claims.ts';
 import type { ImportedObjects } from './read-bundle.ts';
 
-/** Writes the imported CSI volumes and their claims. Nodes and allocations must be written first. */
-export function putImportedVolumes(tx: Tx, { csiVolume, alloc: allocs }: ImportedObjects): void {
+/** Writes the imported volumes and their claims. Nodes and allocations must be written first. */
+export function putImportedVolumes(tx: Tx, of: ImportedObjects): void {
+  const { csiVolume, alloc: allocs } = of;
+  for (const volume of of.hostVolume) putHostVolume(tx, volume);
+  for (const claim of of.volumeClaim) tx.put('volumeClaims', claim);
   for (const volume of csiVolume) {
     const { Namespace, ID } = volume;
     putCsiVolume(tx, { Namespace, ID, SealedSecrets: '', Volume: storedVolume(volume) });

@@ -3,8 +3,9 @@
 
 import { type Evaluation, heldByOther, type Node, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError } from '#base';
-import { computeNodeClass, isClientTerminal } from '#model';
+import { computeNodeClass, isClientTerminal, isNomadNode } from '#model';
 import type { RpcContext } from '#rpc';
+import { looksLikeToken } from '#secrets';
 import { type NodeEventInput, type StateReader, type Tx, upsertNode } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
@@ -71,7 +72,10 @@ async function register(
   if (!args.Forwarded) rpc.bindNode(given.ID);
   // Registering proves that the node is alive, whatever its status. Its next heartbeat updates the status.
   const ttlMs = context.heartbeats.reset(given.ID);
-  return { ...nodeResponse(context, { index, ttlMs, evals }), NodeModifyIndex: index };
+  // A client of Nomad 1.11 authenticates with what it gets here, in place of the identity from its old servers.
+  const credential = isNomadNode(given) &&
+    looksLikeToken(args.AuthToken) && { SignedIdentity: given.SecretID };
+  return { ...nodeResponse(context, { index, ttlMs, evals }), NodeModifyIndex: index, ...credential };
 }
 
 function withDefaults(given: Node): Node {

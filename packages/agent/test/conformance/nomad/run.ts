@@ -4,28 +4,13 @@
 // NOMAD_PROGRAM names the Nomad binary; without it, micromamba installs one into .cache/peers.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseArgs } from 'node:util';
 import { parts, record } from './compare.ts';
 import { assertExplained, assertNoneObsolete } from './explained.ts';
 import { renderTemplates } from './in-process.ts';
+import { nomadProgram } from './nomad-program.ts';
 import { runMachine, seraiProgram, skipWithoutMachine } from './run-machine.ts';
-
-const nomadVersion = '1.11.3';
-
-function nomadProgram(): string {
-  const directory = join(seraiProgram, `../.cache/peers/nomad-${nomadVersion}`);
-  const program = process.env['NOMAD_PROGRAM'] ?? join(directory, 'bin/nomad');
-  const from = ['--override-channels', '-c', 'conda-forge', `nomad=${nomadVersion}`];
-  if (!process.env['NOMAD_PROGRAM'] && !existsSync(program))
-    execFileSync('micromamba', ['create', '-y', '-q', '-p', directory, ...from]);
-  const version = execFileSync(program, ['version'], { encoding: 'utf8' });
-  assert.ok(version.includes(`v${nomadVersion}`), `${program} is not Nomad ${nomadVersion}: ${version}`);
-  return program;
-}
 
 const { values } = parseArgs({ options: { only: { type: 'string' }, record: { type: 'boolean' } } });
 const names = values.only?.split(',') ?? parts;

@@ -26,7 +26,7 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const { ui } = context;
   const { NomadClientRollback, stopAdopter } = await import('#migrate');
   const { dataDir } = config;
-  const directories = { dataDir, stateDir };
+  const directories = { dataDir, stateDir, allocRoot: config.client.allocDir || join(dataDir, 'alloc') };
   using rollback = await NomadClientRollback.inspect(directories);
   for (const task of rollback.running) ui.output(lineOf(task, restart));
   const own = rollback.running.filter(({ isNomads }) => !isNomads).length;
@@ -45,7 +45,6 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const agent = agentOptions(config, agentBuildContext);
   await rollback.commit({
     drivers: offlineDrivers(agent, dataDir, systemClock),
-    allocRoot: agent.client?.allocDir ?? join(dataDir, 'alloc'),
     cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });
   ui.output('\nThe tasks were returned to Nomad. Start Nomad now: until then, they are unmanaged.');

@@ -49,12 +49,23 @@ Options are those of "serai agent".`,
       context.ui.output('The tasks of this machine were already migrated.');
       return checkOnly || flags.bool('prepare') ? 0 : await agentCommand.run(context, flags, []);
     }
-    const directories = { dataDir, stateDir };
+    if (config.server.enabled && existsSync(join(dataDir, 'server', 'raft')))
+      throw new UsageError(
+        'this agent was also a Nomad server, whose state "serai import nomad" migrates: set server { enabled = false } in its configuration',
+      );
+    const directories = { dataDir, stateDir, allocRoot: client.allocDir || join(dataDir, 'alloc') };
     const { agentOptions, offlineDrivers } = await import('#agent');
     const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
     const migration = await NomadClientMigration.inspect(directories, drivers);
+    const sidecars = migration.running.filter(({ isSidecar }) => isSidecar).length;
+    if (sidecars > 0 && (!config.catalog.enabled || config.usesConsul))
+      throw new UsageError(
+        'this client runs Connect jobs, which need the built-in catalog: add the file that "serai import nomad -consul" wrote for it with -config',
+      );
     const blocked = migration.running.filter(({ problem }) => problem !== undefined);
     for (const task of migration.running) context.ui.output(lineOf(task, restart));
+    for (const { Name, HostPath } of migration.volumes)
+      context.ui.output(`  ok   volume ${Name} keeps its data in ${HostPath}`);
     if (blocked.length > 0 && !restart) {
       context.ui.output(`\n${blockedTasksAdvice(blocked, migration.running.length)}`);
       return 1;
@@ -68,7 +79,7 @@ Options are those of "serai agent".`,
     await startAdopter(context, stateDir, migration);
     await migration.commit(context.clock.nowMs());
     context.ui.output(
-      `\n${migration.running.length - blocked.length} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
+      `\n${migration.running.length - blocked.length - sidecars} tasks were migrated. To roll back, stop this agent and run this command with -undo.`,
     );
     if (!flags.bool('prepare')) return await agentCommand.run(context, flags, []);
     context.ui.output('Start the agent now: until then, the tasks are unmanaged.');
@@ -76,8 +87,12 @@ Options are those of "serai agent".`,
   },
 };
 
-function lineOf({ job, task, allocId, driver, pid, problem }: MigratingTask, restart: boolean): string {
+function lineOf(
+  { job, task, allocId, driver, pid, problem, isSidecar }: MigratingTask,
+  restart: boolean,
+): string {
   const what = `${allocId.slice(0, 8)} ${job}/${task} (${driver}${pid > 0 ? `, pid ${pid}` : ''})`;
+  if (isSidecar) return `  mesh ${what} is replaced by the built-in proxy, which closes its connections`;
   if (problem === undefined) return `  ok   ${what} keeps running`;
   return `  ${restart ? 'new ' : 'STOP'} ${what}${restart ? ' restarts' : ''}: ${problem}`;
 }

@@ -14,12 +14,13 @@ import { waitFlagMs } from '../../wait-flag.ts';
 export const command: Command = {
   usage: 'import nomad -address=<old cluster> [options]',
   help: `
-Migrates a live Nomad 1.4 to 1.6 cluster without stopping any task: jobs, allocations, variables, ACLs and tokens. Its
-clients switch from the old servers to the new ones. -address, -token and the TLS flags apply to the old cluster. The new servers are
-those that other commands use, or -to.
+Migrates a live Nomad 1.4 to 1.11 cluster without stopping any task: jobs, allocations, volumes, variables, ACLs and tokens,
+and with -consul the data of its Consul. Its clients switch from the old servers to the new ones. -address, -token and the TLS flags
+apply to the old cluster. The new servers are those that other commands use, or -to.
 
-Checks run first, and -check stops after them. Each step shows what it does and how to roll it back. If the command is interrupted,
-run it again, or roll back with -undo.`,
+Checks run first, and -check stops after them. They list what will behave differently, and write the configuration that Serai clients
+need next to the journal. If a step fails or is interrupted, the migration is rolled back. If the command is killed, run it again,
+or roll back with -undo.`,
   flags: {
     check: {
       kind: 'bool',
@@ -36,11 +37,25 @@ run it again, or roll back with -undo.`,
       hint: 'token',
       help: 'Management token of the new servers. Default: that of the saved cluster.',
     },
-    'to-ca-cert': { kind: 'text', hint: 'path', help: 'PEM file with the CA of the new servers.' },
+    'to-ca-cert': {
+      kind: 'text',
+      hint: 'path',
+      help: 'PEM file with the CA of the new servers. With it, they are sent the same client certificate as the old ones.',
+    },
+    consul: {
+      kind: 'text',
+      hint: 'addr',
+      help: 'URL of a Consul agent. Copies its keys, services, intentions and ACLs to the catalog.',
+    },
+    'consul-token': {
+      kind: 'text',
+      hint: 'token',
+      help: 'Management token of Consul. Default: CONSUL_HTTP_TOKEN. For TLS, set CONSUL_CACERT, CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY.',
+    },
     keystore: {
       kind: 'text',
       hint: 'path',
-      help: 'The server/keystore directory of an old server. Keeps existing workload identities valid.',
+      help: 'The server/keystore directory of an old server. Keeps existing workload identities valid before Nomad 1.7.',
     },
     'by-hand': {
       kind: 'bool',
@@ -52,7 +67,7 @@ run it again, or roll back with -undo.`,
       default: 'serai-import.json',
       help: 'File that records the progress of the migration.',
     },
-    wait: { kind: 'text', default: '2m', help: 'How long to wait for each client to reach the new servers.' },
+    wait: { kind: 'text', default: '2m', help: 'How long to wait for each client to reach the servers.' },
   },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -62,60 +77,98 @@ run it again, or roll back with -undo.`,
     const own = ownSettings(context, flags);
     if (own.address === settings.address)
       throw new UsageError(`both are ${own.address}: name a new server with -to`);
-    const {
-      MigrationJournal,
-      ClusterMigration,
-      preflightFindings,
-      openMigrationTarget,
-      openMigrationSource,
-      checkClientReachability,
-      readKeystore,
-      rollBackClusterMigration,
-    } = await import('#migrate');
-    const say = (line: string): void => context.ui.output(line);
-    const journal = await MigrationJournal.open(
-      resolve(context.cwd, flags.text('journal')),
-      settings.address,
-    );
-    const to = await openMigrationTarget(clientOf(own, context));
-    const rootKeys = flags.has('keystore')
-      ? await readKeystore(resolve(context.cwd, flags.text('keystore')))
-      : [];
-    const old = await openMigrationSource(clientOf(settings), {
-      rootKeys,
-      clientAt: (address) => clientOf({ ...settings, address, anyServer: false }),
-    });
-    if (flags.bool('undo')) {
-      await rollBackClusterMigration({ old, own: to, journal, say });
-      return 0;
-    }
-    const reach = await checkClientReachability(old);
-    const byHand = flags.bool('by-hand');
-    const findings = preflightFindings(old.facts, to.facts, reach, {
-      byHand,
-      hasRootKeys: rootKeys.length > 0,
-    });
-    const options = {
-      findings,
-      reach,
-      checkOnly: flags.bool('check'),
-      waitMs: waitFlagMs(flags.text('wait')),
-      snapshotPath: `${journal.path.replace(/\.json$/, '')}.snap`,
-    };
-    const { clock, signal } = context;
-    return (await new ClusterMigration(options, { old, own: to, journal, clock, signal, say }).run()) ? 0 : 1;
+    return await migrate(context, flags, { old: settings, own });
   },
 };
 
-/** Returns the connection settings of the new servers. The NOMAD_* variables apply to the old cluster only. */
-function ownSettings(context: CommandContext, flags: Flags): ApiSettings {
-  const env = Object.fromEntries(Object.entries(context.env).filter(([name]) => !name.startsWith('NOMAD_')));
-  const given = [
-    ['to', 'address'],
-    ['to-token', 'token'],
-    ['to-ca-cert', 'ca-cert'],
-  ].flatMap(([from = '', name]) => (flags.has(from) ? [`-${name}=${flags.text(from)}`] : []));
+async function migrate(
+  context: CommandContext,
+  flags: Flags,
+  at: { readonly old: ApiSettings; readonly own: ApiSettings },
+): Promise<number> {
+  const migration = await import('#migrate');
+  const { clock, signal, cwd, env } = context;
+  const say = (line: string): void => context.ui.output(line);
+  const journal = await migration.MigrationJournal.open(resolve(cwd, flags.text('journal')), at.old.address);
+  const own = await migration.openMigrationTarget(clientOf(at.own, context));
+  const rootKeys = flags.has('keystore')
+    ? await migration.readKeystore(resolve(cwd, flags.text('keystore')))
+    : [];
+  const withConsul = flags.has('consul');
+  const readConsul = async ({ jobs }: Pick<Parameters<typeof migration.exportConsul>[1], 'jobs'>) => {
+    if (!withConsul) return { objects: [], findings: [] };
+    const headers = { 'x-consul-token': flags.text('consul-token') || (env['CONSUL_HTTP_TOKEN'] ?? '') };
+    const api = new migration.NomadApi(clientOf(consulSettings(context, flags)), { headers });
+    return await migration.exportConsul(api, { jobs, targetHasAcls: own.facts.acls });
+  };
+  const old = await migration.openMigrationSource(clientOf(at.old), {
+    rootKeys,
+    readConsul: async (facts) => (await readConsul(facts)).objects,
+    clientAt: (address, name) =>
+      clientOf({
+        ...at.old,
+        address,
+        anyServer: false,
+        tls: { ...at.old.tls, serverName: name ?? at.old.tls.serverName },
+      }),
+  });
+  const dependencies = { old, own, journal, clock, signal, say };
+  const waitMs = waitFlagMs(flags.text('wait'));
+  if (flags.bool('undo')) {
+    await migration.rollBackClusterMigration(dependencies, { waitMs });
+    return 0;
+  }
+  const reach = await migration.checkClientReachability(old);
+  const choices = { byHand: flags.bool('by-hand'), hasRootKeys: rootKeys.length > 0, withConsul };
+  const stem = journal.path.replace(/\.json$/, '');
+  const findings = [
+    ...migration.preflightFindings(old.facts, own.facts, reach, choices),
+    ...(await readConsul(old.facts)).findings,
+    ...(await migration.writeClientConfigs(`${stem}-clients`, migration.clientConfigs(old.facts, choices))),
+  ];
+  const options = { findings, reach, checkOnly: flags.bool('check'), waitMs, snapshotPath: `${stem}.snap` };
+  return (await new migration.ClusterMigration(options, dependencies).runOrRollBack()) ? 0 : 1;
+}
+
+/** Returns connection settings from flag values, skipping the empty ones. */
+function settingsOf(
+  values: Readonly<Record<string, string | undefined>>,
+  env: CommandContext['env'],
+): ApiSettings {
+  const given = Object.entries(values).flatMap(([name, value]) => (value ? [`-${name}=${value}`] : []));
   return apiSettings(parseFlags(apiFlags, given).flags, env);
+}
+
+/** Returns the connection settings of the new servers. The NOMAD_* variables apply to the old cluster only. */
+function ownSettings({ env }: CommandContext, flags: Flags): ApiSettings {
+  // The new servers have the `tls` block of the old ones, which may require a client certificate.
+  const certificate = flags.has('to-ca-cert') && {
+    'client-cert': flags.text('client-cert') || env['NOMAD_CLIENT_CERT'],
+    'client-key': flags.text('client-key') || env['NOMAD_CLIENT_KEY'],
+  };
+  return settingsOf(
+    {
+      address: flags.text('to'),
+      token: flags.text('to-token'),
+      'ca-cert': flags.text('to-ca-cert'),
+      ...certificate,
+    },
+    Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('NOMAD_'))),
+  );
+}
+
+/** Returns the connection settings of Consul, without any credential of Nomad or Serai. */
+function consulSettings({ env }: CommandContext, flags: Flags): ApiSettings {
+  const address = flags.text('consul');
+  if (!/^https?:\/\//.test(address))
+    throw new UsageError('-consul takes a URL, such as http://127.0.0.1:8500');
+  const tls = {
+    'ca-cert': env['CONSUL_CACERT'],
+    'client-cert': env['CONSUL_CLIENT_CERT'],
+    'client-key': env['CONSUL_CLIENT_KEY'],
+    'tls-server-name': env['CONSUL_TLS_SERVER_NAME'],
+  };
+  return { ...settingsOf({ address, ...tls }, {}), token: '' };
 }
 
 const clientOf = (settings: ApiSettings, context?: CommandContext): ApiClient =>

@@ -24,7 +24,11 @@ const process: NomadTask['driver'] = {
 function obstacle(
   task: Partial<Task>,
   group: Partial<TaskGroup> = {},
-  { driver = process, hasExecutor = true }: { driver?: NomadTask['driver']; hasExecutor?: boolean } = {},
+  {
+    driver = process,
+    hasExecutor = true,
+    hasNetwork = false,
+  }: { driver?: NomadTask['driver']; hasExecutor?: boolean; hasNetwork?: boolean } = {},
 ): string | undefined {
   const job = mockJob();
   const TaskGroups = (job.TaskGroups ?? []).map((each) => ({
@@ -35,7 +39,7 @@ function obstacle(
     Tasks: (each.Tasks ?? []).map((one) => ({ ...one, Services: null, Templates: null, ...task, Name: 't' })),
   }));
   const alloc = mockAlloc({ Job: { ...job, TaskGroups }, TaskGroup: TaskGroups[0]?.Name ?? '' });
-  return migrationBlocker({ alloc }, { name: 't', driver }, hasExecutor);
+  return migrationBlocker({ alloc }, { name: 't', driver }, { hasExecutor, hasNetwork });
 }
 
 test('processes and containers go on, whoever looks after them', () => {
@@ -52,8 +56,10 @@ test('what only Nomad can end or enter is named', () => {
   const Driver = 'exec';
   assert.match(
     obstacle({ Driver }, { Networks: [make(NetworkResource, { Mode: 'bridge' })] }) ?? '',
-    /created its network \("bridge"\)/,
+    /no CNI result describes its network \("bridge"\)/,
   );
+  const bridge = { Networks: [make(NetworkResource, { Mode: 'bridge' })] };
+  assert.equal(obstacle({ Driver }, bridge, { hasNetwork: true }), undefined);
   assert.match(obstacle({ Driver: 'qemu' }) ?? '', /driver "qemu"/);
   assert.match(obstacle({ Driver }, {}, { hasExecutor: false }) ?? '', /executor/);
   const Checks = [make(ServiceCheck, { Type: 'script' })];

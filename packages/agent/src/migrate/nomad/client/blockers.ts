@@ -25,17 +25,20 @@ export function taskDefinition({ alloc }: Pick<NomadAlloc, 'alloc'>, name: strin
 
 /**
  * Returns why a running task would not survive the migration of its Nomad client to Serai, or undefined if it would.
- * `hasExecutor` says whether Nomad's executor process for it is running.
+ * `hasExecutor` says whether Nomad's executor process for it is running, and `hasNetwork` whether its group's was found.
  */
 export function migrationBlocker(
   alloc: Pick<NomadAlloc, 'alloc'>,
   { name, driver }: Pick<NomadTask, 'name' | 'driver'>,
-  hasExecutor: boolean,
+  { hasExecutor, hasNetwork }: { readonly hasExecutor: boolean; readonly hasNetwork: boolean },
 ): string | undefined {
   const { group, task } = taskDefinition(alloc, name);
   const mode = group?.Networks?.[0]?.Mode ?? '';
-  if (mode !== '' && mode !== 'host')
-    return `Nomad created its network ("${mode}") and would have to remove it`;
+  if (mode !== '' && mode !== 'host' && !hasNetwork)
+    return `no CNI result describes its network ("${mode}"), so only Nomad can remove it`;
+  if (group?.Services?.some(({ Connect }) => Connect?.SidecarService?.Proxy?.TransparentProxy))
+    return "its network has the rules of Consul's transparent proxy";
+  if (group?.Services?.some(({ Connect }) => Connect?.Gateway)) return 'the mesh has no gateways';
   if (Object.values(group?.Volumes ?? {}).some((volume) => volume?.Type === 'csi'))
     return 'it uses a CSI volume that Nomad has mounted';
   const driverName = task?.Driver ?? '';

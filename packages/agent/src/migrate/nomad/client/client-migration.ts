@@ -4,11 +4,13 @@
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { make, TaskState } from '@serai/api';
-import { AppError, nullLogger, systemRandom } from '#base';
-import { AllocStore, emptySetup, type TaskRecord } from '#client';
+import { type Allocation, make, TaskState } from '@serai/api';
+import { AppError, nullLogger, systemRandom, writeFileAtomic } from '#base';
+import { AllocDir, AllocStore, defaultHostname, servicePorts, type TaskRecord } from '#client';
 import type { DriverRegistry } from '#drivers';
 import { adoptedContainer, emptyTaskSetup, type TaskSetup } from '#drivers';
+import { withMeshDefaults } from '#mesh';
+import { adoptNomadNetwork, findNomadNetwork, type NomadNetwork } from '#network';
 import {
   type AdoptedTask,
   findExecutorChild,
@@ -17,13 +19,21 @@ import {
   lookUpIdentity,
 } from '#supervisor';
 import { executorDrivers, migrationBlocker, taskDefinition } from './blockers.ts';
-import { type NomadAlloc, type NomadTask, readNomadState } from './nomad-state.ts';
+import {
+  type NomadAlloc,
+  type NomadTask,
+  type NomadVolume,
+  readNomadState,
+  readNomadVolumes,
+} from './nomad-state.ts';
 
 /** The directories of the Nomad client that is being migrated to Serai. */
 export interface ClientDirectories {
   /** The agent's data directory. */
   readonly dataDir: string;
   readonly stateDir: string;
+  /** The directory that contains the allocation directories. */
+  readonly allocRoot: string;
 }
 
 /** A task found in a Nomad client's state, with the reason why it can't be migrated, if any. */
@@ -35,6 +45,8 @@ export interface MigratingTask {
   readonly pid: number;
   /** Why it cannot keep running under Serai; undefined if it can. */
   readonly problem: string | undefined;
+  /** Whether it is a Connect proxy that Nomad added, which the built-in mesh replaces. */
+  readonly isSidecar: boolean;
   readonly found: NomadTask;
   readonly alloc: NomadAlloc;
 }
@@ -46,16 +58,25 @@ export const nomadDatabaseName = 'state.db';
 export class NomadClientMigration {
   readonly running: readonly MigratingTask[];
   readonly #directories: ClientDirectories;
+  readonly volumes: readonly NomadVolume[];
   readonly #allocs: readonly NomadAlloc[];
+  readonly #networks: ReadonlyMap<string, NomadNetwork | undefined>;
+  readonly #drivers: DriverRegistry;
 
   private constructor(
     directories: ClientDirectories,
-    allocs: readonly NomadAlloc[],
-    running: readonly MigratingTask[],
+    drivers: DriverRegistry,
+    found: Pick<NomadClientMigration, 'running' | 'volumes'> & {
+      readonly allocs: readonly NomadAlloc[];
+      readonly networks: ReadonlyMap<string, NomadNetwork | undefined>;
+    },
   ) {
     this.#directories = directories;
-    this.#allocs = allocs;
-    this.running = running;
+    this.#drivers = drivers;
+    this.#allocs = found.allocs;
+    this.#networks = found.networks;
+    this.running = found.running;
+    this.volumes = found.volumes;
   }
 
   /** Reads Nomad's state and changes nothing. @throws AppError if there is none, or Nomad is still running */
@@ -73,11 +94,18 @@ export class NomadClientMigration {
       const { health, description } = await drivers.get(driver).fingerprint(AbortSignal.timeout(10_000));
       return health === 'healthy' ? undefined : `driver "${driver}" is not usable here: ${description}`;
     };
+    const networks = new Map<string, NomadNetwork | undefined>();
+    for (const { alloc } of allocs) networks.set(alloc.ID, await findNomadNetwork(alloc.ID));
     const running: MigratingTask[] = [];
     for (const alloc of allocs)
       for (const found of alloc.tasks) {
         if (!found.driver) continue;
         const driver = taskDefinition(alloc, found.name).task?.Driver ?? '';
+        const facts = {
+          hasExecutor: hasExecutor(found),
+          hasNetwork: networks.get(alloc.alloc.ID) !== undefined,
+        };
+        const isSidecar = isSidecarTask(alloc, found);
         if (!problems.has(driver)) problems.set(driver, await driverProblem(driver));
         running.push({
           allocId: alloc.alloc.ID,
@@ -85,12 +113,14 @@ export class NomadClientMigration {
           task: found.name,
           driver,
           pid: found.driver.Pid,
-          problem: problems.get(driver) ?? migrationBlocker(alloc, found, hasExecutor(found)),
+          problem: isSidecar ? undefined : (problems.get(driver) ?? migrationBlocker(alloc, found, facts)),
+          isSidecar,
           found,
           alloc,
         });
       }
-    return new NomadClientMigration(directories, allocs, running);
+    const volumes = await readNomadVolumes(path);
+    return new NomadClientMigration(directories, drivers, { allocs, networks, running, volumes });
   }
 
   /** The processes that the adopter must supervise before `commit`. */
@@ -111,16 +141,56 @@ export class NomadClientMigration {
     const { stateDir } = this.#directories;
     const store = new AllocStore({ stateDir }, { log: nullLogger });
     await store.load();
-    for (const task of this.running) if (task.problem !== undefined) endProcess(task.found);
+    for (const task of this.running)
+      if (task.problem !== undefined || task.isSidecar) await this.#end(task, nowMs);
     for (const found of this.#allocs) {
-      const { alloc, deploymentStatus } = found;
+      const alloc = withoutSidecars(found.alloc);
+      const network = this.#networks.get(alloc.ID);
+      if (network) await this.#adoptNetwork(alloc, network);
       const tasks: Record<string, TaskRecord> = {};
-      for (const task of found.tasks) tasks[task.name] = await this.#recordOf(found, task, nowMs);
-      await store.save({ alloc, tasks, deploymentStatus, setup: emptySetup });
+      for (const task of found.tasks)
+        if (!isSidecarTask(found, task)) tasks[task.name] = await this.#recordOf(found, task, nowMs);
+      const setup = { networkStatus: network?.status ?? null };
+      await store.save({ alloc, tasks, deploymentStatus: found.deploymentStatus, setup });
     }
     await store.settled();
+    const volumes = this.volumes.map((order) => ({ order, made: { path: order.HostPath, bytes: 0 } }));
+    if (volumes.length > 0)
+      await writeFileAtomic(join(stateDir, 'host-volumes.json'), JSON.stringify(volumes));
     const database = join(stateDir, nomadDatabaseName);
     await rename(database, `${database}.nomad`);
+  }
+
+  async #adoptNetwork(alloc: Allocation, network: NomadNetwork): Promise<void> {
+    const { group } = taskDefinition({ alloc }, '');
+    const { Mode: mode = '', Hostname, DNS: dns = null } = group?.Networks?.[0] ?? {};
+    await adoptNomadNetwork(this.#directories.stateDir, network, {
+      mode,
+      hostname: Hostname && !Hostname.includes('${') ? Hostname : defaultHostname(alloc.ID),
+      dns,
+      ports: alloc.AllocatedResources?.Shared.Ports ?? [],
+      servicePorts: servicePorts([group, ...(group?.Tasks ?? [])].flatMap((owner) => owner?.Services ?? [])),
+    });
+  }
+
+  /** Kills a task and Nomad's helper processes for it. */
+  async #end({ found, alloc, driver, allocId }: MigratingTask, nowMs: number): Promise<void> {
+    endProcess(found);
+    killNomadProcess(findNomadHelper(found.loggerPid));
+    if (driver !== 'docker' || !found.driver?.ContainerID) return;
+    const { stateDir, allocRoot } = this.#directories;
+    const paths = new AllocDir({ allocRoot, stateRoot: join(stateDir, 'tasks'), allocId }).taskPaths(
+      found.name,
+    );
+    const id = `${allocId}/${found.name}/nomad`;
+    const docker = this.#drivers.get(driver);
+    try {
+      if (await docker.recover({ id, paths }, containerOf(alloc, found, nowMs)))
+        await docker.stop(id, { signal: 'SIGKILL', timeoutMs: 0 });
+    } catch (error) {
+      if (AppError.from(error).code !== 'not-found') throw error;
+    }
+    await docker.destroy(id);
   }
 
   async #recordOf(of: NomadAlloc, task: NomadTask, nowMs: number): Promise<TaskRecord> {
@@ -140,10 +210,16 @@ export class NomadClientMigration {
       killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }
     const id = `${allocId}/${task.name}/${systemRandom.uuid().slice(0, 8)}`;
-    return { state: task.state, driverTask: { id, driver, handle, setup: await setupOf(task) }, restarts };
+    const joined = this.#networks.get(allocId);
+    const network = joined
+      ? { path: joined.path, holder: joined.holder, hostname: defaultHostname(allocId) }
+      : null;
+    const setup = { ...(await setupOf(task)), network };
+    return { state: task.state, driverTask: { id, driver, handle, setup }, restarts };
   }
 
-  #adopted({ found, problem, driver, allocId }: MigratingTask): AdoptedTask | undefined {
+  #adopted({ found, problem, driver, allocId, isSidecar }: MigratingTask): AdoptedTask | undefined {
+    if (isSidecar) return undefined;
     const executor = findNomadHelper(found.driver?.ReattachConfig?.Pid ?? 0);
     if (problem !== undefined || !found.driver || !executor || !executorDrivers.has(driver)) return undefined;
     return {
@@ -156,6 +232,15 @@ export class NomadClientMigration {
     };
   }
 }
+
+const isSidecarTask = (of: NomadAlloc, { name }: NomadTask): boolean =>
+  taskDefinition(of, name).task?.Kind.startsWith('connect-proxy:') ?? false;
+
+/** Returns an allocation with its job as the servers have imported it, where the mesh replaces the sidecar tasks. */
+const withoutSidecars = (alloc: Allocation): Allocation => ({
+  ...alloc,
+  Job: alloc.Job && withMeshDefaults(alloc.Job),
+});
 
 const hasExecutor = ({ driver }: NomadTask): boolean =>
   findNomadHelper(driver?.ReattachConfig?.Pid ?? 0) !== undefined;

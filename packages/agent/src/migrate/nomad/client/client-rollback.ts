@@ -16,6 +16,7 @@ import {
 } from '#client';
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
+import { returnNomadNetworks } from '#network';
 import { findProcess } from '#supervisor';
 import { taskDefinition } from './blockers.ts';
 import { type ClientDirectories, nomadDatabaseName } from './client-migration.ts';
@@ -41,8 +42,6 @@ export interface RollbackTask {
 /** What a rollback needs to stop the tasks that Nomad does not know. */
 interface RollbackDependencies {
   readonly drivers: DriverRegistry;
-  /** The directory that contains the allocation directories. */
-  readonly allocRoot: string;
   /** Stops the remaining Serai tasks and removes their networks. */
   readonly cleanUp: () => Promise<unknown>;
 }
@@ -89,15 +88,17 @@ export class NomadClientRollback implements Disposable {
       if (task.isNomads)
         await rm(join(stateDir, 'tasks', task.allocId, task.task), { recursive: true, force: true });
       else await this.#end(task, dependencies);
+    const known = await readNomadState(notes);
+    await returnNomadNetworks(stateDir, new Set(known.map(({ alloc }) => alloc.ID)));
     await dependencies.cleanUp();
     await rm(join(stateDir, 'allocs'), { recursive: true, force: true });
   }
 
   async #end(
     { allocId, task, record, stop }: RollbackTask,
-    { drivers, allocRoot }: RollbackDependencies,
+    { drivers }: RollbackDependencies,
   ): Promise<void> {
-    const { stateDir } = this.#directories;
+    const { stateDir, allocRoot } = this.#directories;
     const driver = drivers.get(record.driver);
     const paths = new AllocDir({ allocRoot, stateRoot: join(stateDir, 'tasks'), allocId }).taskPaths(task);
     try {

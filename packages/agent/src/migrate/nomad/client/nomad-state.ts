@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reads the allocations and task handles of a stopped Nomad 1.4 to 1.6 client from client/state.db.
+// Reads the allocations and task handles of a stopped Nomad 1.4 to 1.11 client from client/state.db.
 
 import { open, readFile, stat } from 'node:fs/promises';
 import {
@@ -9,7 +9,9 @@ import {
   bytes,
   decode,
   int,
+  make,
   map,
+  NodeVolumeOrder,
   ptr,
   type Schema,
   type Static,
@@ -34,6 +36,20 @@ const LocalState = struct('LocalState', {
 const LoggerReattach = struct('ReattachConfig', { Pid: int });
 const AllocEntry = struct('allocEntry', { Alloc: ptr(Allocation) });
 const StatusEntry = struct('deployStatusEntry', { DeploymentStatus: ptr(AllocDeploymentStatus) });
+
+const VolumeRequest = struct('HostVolumeCreateRequest', {
+  Name: str,
+  Namespace: str,
+  NodeID: str,
+  PluginID: str,
+  Parameters: map(str),
+  RequestedCapacityMinBytes: int,
+  RequestedCapacityMaxBytes: int,
+});
+const VolumeEntry = struct('HostVolumeState', { ID: str, HostPath: str, CreateReq: VolumeRequest });
+
+/** A dynamic host volume of a Nomad client, as the order that would have created it here. */
+export type NomadVolume = Static<typeof NodeVolumeOrder>;
 
 /** A task as a Nomad client's database records it. */
 export interface NomadTask {
@@ -66,6 +82,34 @@ export async function readNomadState(path: string): Promise<NomadAlloc[]> {
   for await (const { key, isBucket } of database.entries('allocations'))
     if (isBucket) allocs.push(await readAlloc(database, key.toString('latin1')));
   return allocs;
+}
+
+/** Reads the dynamic host volumes in the database of a stopped Nomad client, each with the path of its data. */
+export async function readNomadVolumes(path: string): Promise<NomadVolume[]> {
+  await using file = await open(path, 'r');
+  const database = await BoltFile.open(file);
+  const volumes: NomadVolume[] = [];
+  for await (const { value } of database.entries('host_volumes_to_create')) {
+    const { ID, HostPath, CreateReq: request } = decodeMsgpack(VolumeEntry, value);
+    const { Name, NodeID, PluginID, Parameters, Namespace: VolumeNamespace } = request;
+    const capacity = {
+      CapacityMinBytes: request.RequestedCapacityMinBytes,
+      CapacityMaxBytes: request.RequestedCapacityMaxBytes,
+    };
+    volumes.push(
+      make(NodeVolumeOrder, {
+        ID,
+        Name,
+        NodeID,
+        PluginID,
+        Parameters,
+        VolumeNamespace,
+        HostPath,
+        ...capacity,
+      }),
+    );
+  }
+  return volumes;
 }
 
 async function readAlloc(database: BoltFile, id: string): Promise<NomadAlloc> {

@@ -3,11 +3,13 @@
 
 import type { ImportKind } from '@serai/api';
 import { hasApiReason } from '@serai/api';
-import { inParallel, type Json, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
+import { isAtLeast, type NomadInventory } from './inventory.ts';
+import { inParallel, type Json, listOf, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';
 
-/** The region name and root encryption keys that an export of a Nomad cluster includes besides its API objects. */
-export interface ExportOptions {
-  readonly region: string;
+/** What an export of a Nomad cluster includes besides its API objects. */
+export interface ExportOptions extends Pick<NomadInventory, 'region' | 'servers' | 'scheduler'> {
+  /** The objects of the Consul beside it. */
+  readonly consul: readonly (readonly [ImportKind, unknown])[];
   readonly rootKeys: readonly { readonly KeyID: string; readonly Key: string }[];
 }
 
@@ -23,7 +25,10 @@ export async function exportCluster(api: NomadApi, options: ExportOptions): Prom
   await addVolumes(api, add);
   await addVariables(api, add);
   await addAcls(api, add);
-  for (const key of options.rootKeys) add('rootKey', key);
+  if (isAtLeast(options.servers, 10)) await addHostVolumes(api, add);
+  await addKeys(api, add, options);
+  add('scheduler', options.scheduler);
+  for (const [kind, value] of options.consul) add(kind, value);
   for (const evaluation of await api.list('evaluations?namespace=*')) add('eval', evaluation);
   for (const deployment of await api.list('deployments?namespace=*')) add('deployment', deployment);
   const cluster = Buffer.from(
@@ -97,6 +102,21 @@ async function addVolumes(api: NomadApi, add: Add): Promise<void> {
     const volume = await api.find<Json>(`${path}?${inNamespace(stub)}`);
     if (volume) add('csiVolume', volume);
   });
+}
+
+async function addHostVolumes(api: NomadApi, add: Add): Promise<void> {
+  await inParallel(await api.list('volumes?type=host&namespace=*'), async (stub) => {
+    const volume = await api.find<Json>(`volume/host/${stringOf(stub['ID'])}?${inNamespace(stub)}`);
+    if (volume) add('hostVolume', volume);
+  });
+  for (const claim of await api.list('volumes/claims?namespace=*')) add('volumeClaim', claim);
+}
+
+/** Verifying identities takes only the public keys, which Nomad publishes since 1.7. */
+async function addKeys(api: NomadApi, add: Add, { servers, rootKeys }: ExportOptions): Promise<void> {
+  const published = isAtLeast(servers, 7) ? listOf(await api.find('/.well-known/jwks.json'), 'keys') : [];
+  for (const PublicKey of published) add('rootKey', { KeyID: PublicKey['kid'], PublicKey });
+  for (const key of rootKeys) if (!published.some(({ kid }) => kid === key.KeyID)) add('rootKey', key);
 }
 
 async function addVariables(api: NomadApi, add: Add): Promise<void> {

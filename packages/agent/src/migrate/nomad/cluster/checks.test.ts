@@ -5,10 +5,17 @@ import { test } from 'node:test';
 import { nullLogger, systemClock } from '#base';
 import { DriverRegistry } from '#drivers';
 import { Supervisor } from '#supervisor';
-import { builtInDrivers, preflightFindings, type TargetSettings } from './checks.ts';
+import { preflightFindings, type TargetSettings } from './checks.ts';
 import type { NomadInventory } from './inventory.ts';
+import { builtInDrivers } from './job-checks.ts';
 
-const own: TargetSettings = { region: 'global', acls: true, rpcTls: 'off', rpc: ['10.0.0.9:4647'] };
+const own: TargetSettings = {
+  region: 'global',
+  acls: true,
+  catalog: false,
+  rpcTls: 'off',
+  rpc: ['10.0.0.9:4647'],
+};
 const old: NomadInventory = {
   region: 'global',
   servers: [{ name: 's1', version: '1.6.5', status: 'alive' }],
@@ -19,7 +26,9 @@ const old: NomadInventory = {
   nodes: [],
   jobs: [],
   running: new Map(),
+  placements: new Map(),
   csiVolumes: 0,
+  hostVolumes: 0,
   scheduler: {},
 };
 
@@ -31,6 +40,7 @@ function found(
   const findings = preflightFindings({ ...old, ...change }, { ...own, ...to }, [], {
     byHand: false,
     hasRootKeys: true,
+    withConsul: false,
   });
   return findings.flatMap((each) => (each.level === level ? [each.text] : [])).join('\n');
 }
@@ -44,10 +54,12 @@ test('what would go wrong stops it, and says what to do', () => {
   const server = (version: string): Partial<NomadInventory> => ({
     servers: [{ name: 's1', version, status: 'alive' }],
   });
-  for (const version of ['1.7.0', '1.10.2', '2.0.0', '1.3.9', ''])
+  for (const version of ['1.4.0', '1.7.0', '1.10.2', '1.11.3'])
+    assert.equal(found('stop', server(version)), '');
+  for (const version of ['1.12.0', '2.0.0', '1.3.9', ''])
     assert.match(
       found('stop', server(version)),
-      /s1 runs Nomad .*: only 1\.4 to 1\.6 can be migrated/,
+      /s1 runs Nomad .*: only 1\.4 to 1\.11 can be migrated/,
       version,
     );
   assert.match(found('stop', { tokenType: 'client' }), /-token/);
@@ -70,9 +82,13 @@ test('jobs that use what is not here are named', () => {
     { ...job('over', { Driver: 'lxc' }), Stop: true },
   ];
   const text = found('note', { jobs, csiVolumes: 2 });
-  assert.match(text, /plugin drivers \(box\)/);
-  assert.match(text, /Vault \(safe\)/);
-  assert.match(text, /Consul Connect \(mesh\)/);
+  assert.match(text, /plugin drivers \(default\/box\)/);
+  assert.match(text, /Vault \(default\/safe\)/);
+  assert.match(text, /Consul Connect \(default\/mesh\)/);
+  assert.match(
+    found('note', { jobs: [job('new', { Novelty: { On: true }, Unset: 0 })] }),
+    /does not know \(TaskGroups\.Tasks\.Novelty\)/,
+  );
   assert.match(text, /2 CSI volumes: .*volume register/);
 });
 

@@ -2,20 +2,15 @@
 // Preflight checks of a cluster migration: what blocks it, and what will be different afterward. Pure.
 
 import { isIP } from 'node:net';
+import { counted, note, ok, type PreflightFinding, stop } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
-import { type Json, memberOf, stringOf } from './nomad-api.ts';
-
-/** The result of one check that runs before a Nomad cluster is migrated to Serai. */
-export interface PreflightFinding {
-  /** `stop` blocks the migration. */
-  readonly level: 'ok' | 'note' | 'stop';
-  readonly text: string;
-}
+import { jobFindings } from './job-checks.ts';
 
 /** The settings of the Serai servers that a cluster migrates to. */
 export interface TargetSettings {
   readonly region: string;
   readonly acls: boolean;
+  readonly catalog: boolean;
   readonly rpcTls: 'off' | 'both' | 'required';
   /** The servers' RPC addresses, as `host:port`. */
   readonly rpc: readonly string[];
@@ -33,11 +28,9 @@ interface PreflightOptions {
   /** The operator will repoint unreachable clients manually. */
   readonly byHand: boolean;
   readonly hasRootKeys: boolean;
+  /** The Consul beside the cluster is imported, too. */
+  readonly withConsul: boolean;
 }
-
-const stop = (line: string): PreflightFinding => ({ level: 'stop', text: line });
-const note = (line: string): PreflightFinding => ({ level: 'note', text: line });
-const ok = (line: string): PreflightFinding => ({ level: 'ok', text: line });
 
 /** Runs the preflight checks of a cluster migration: versions, ACLs, TLS, clients and jobs. */
 export function preflightFindings(
@@ -50,13 +43,16 @@ export function preflightFindings(
     ...versionFindings(old),
     ...stateFindings(old),
     ...ownFindings(old, own),
+    ...(options.withConsul && !own.catalog
+      ? [stop("the new servers have no catalog for Consul's data: set catalog { enabled = true } there")]
+      : []),
     ...clientFindings(old, own, reach, options),
     ...jobFindings(old, options),
   ];
 }
 
 /** The newest Nomad version whose protocol Serai implements. */
-const newest = [1, 6] as const;
+const newest = [1, 11] as const;
 /** The first Nomad version with native services and variables. */
 const oldest = [1, 4] as const;
 
@@ -71,7 +67,7 @@ function versionFindings({ servers, nodes }: NomadInventory): PreflightFinding[]
   });
   if (wrong.length > 0)
     return wrong.map(({ name, version }) =>
-      stop(`${name} runs Nomad ${version || 'of an unknown version'}: only 1.4 to 1.6 can be migrated`),
+      stop(`${name} runs Nomad ${version || 'of an unknown version'}: only 1.4 to 1.11 can be migrated`),
     );
   return [ok(`Nomad ${[...new Set(all.map(({ version }) => version))].sort().join(', ')}`)];
 }
@@ -116,8 +112,6 @@ function ownFindings(old: NomadInventory, own: TargetSettings): PreflightFinding
   return found;
 }
 
-const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
-
 const isLocal = (address: string): boolean => /^(127\.|\[?::1|localhost)/.test(address);
 
 function clientFindings(
@@ -152,65 +146,6 @@ function clientFindings(
   if (reachableCount > 0)
     found.push(ok(`${counted(reachableCount, 'client')} can be pointed at the new servers`));
   return found;
-}
-
-function jobFindings(
-  { jobs, csiVolumes }: NomadInventory,
-  { hasRootKeys }: PreflightOptions,
-): PreflightFinding[] {
-  const found: PreflightFinding[] = [];
-  const using = (what: string, has: (job: Json) => boolean, then: string): void => {
-    const names = jobs.filter((job) => job['Stop'] !== true && has(job)).map((job) => stringOf(job['ID']));
-    if (names.length > 0) found.push(note(`${what} (${shortList(names)}): ${then}`));
-  };
-  using(
-    'jobs with Consul Connect',
-    (job) => usesField(job, 'Connect'),
-    'they keep running, but cannot be rescheduled here until you submit them again for the built-in mesh',
-  );
-  using(
-    'jobs with plugin drivers',
-    (job) => driversOf(job).some((name) => !builtInDrivers.has(name)),
-    'they keep running on Nomad clients, which you must keep for them',
-  );
-  using(
-    'jobs with Vault',
-    (job) => usesField(job, 'Vault'),
-    'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
-  );
-  if (csiVolumes > 0)
-    found.push(
-      note(
-        `${counted(csiVolumes, 'CSI volume')}: Nomad does not export secrets and mount flags; set them again with "serai volume register"`,
-      ),
-    );
-  using(
-    'jobs whose tasks have an identity',
-    (job) => usesField(job, 'Identity') || /nomadVar|nomadService/.test(JSON.stringify(job)),
-    hasRootKeys
-      ? 'their tokens stay valid'
-      : 'their tokens are invalid until the tasks restart: pass -keystore=<server/keystore of an old server> to keep them valid',
-  );
-  return found;
-}
-
-/** The task drivers that Serai includes. */
-export const builtInDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
-
-function driversOf(job: Json): readonly string[] {
-  const list = (of: unknown, name: string): readonly unknown[] =>
-    (memberOf(of, name) ?? []) as readonly unknown[];
-  return list(job, 'TaskGroups').flatMap((group) =>
-    list(group, 'Tasks').map((task) => stringOf(memberOf(task, 'Driver'))),
-  );
-}
-
-/** Whether a value contains, at any depth, a non-null member with this name. */
-function usesField(value: unknown, name: string): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  return Object.entries(value).some(
-    ([key, below]) => (key === name && below !== null) || usesField(below, name),
-  );
 }
 
 function shortList(names: readonly string[]): string {

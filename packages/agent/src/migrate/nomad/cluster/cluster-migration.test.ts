@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, systemClock } from '#base';
-import type { PreflightFinding } from './checks.ts';
 import {
   ClusterMigration,
   type ClusterMigrationDependencies,
@@ -15,6 +14,7 @@ import {
   type MigrationTarget,
   rollBackClusterMigration,
 } from './cluster-migration.ts';
+import type { PreflightFinding } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { MigrationJournal } from './journal.ts';
 
@@ -26,6 +26,9 @@ const nodes = ['a', 'b'].map(
     version: '1.6.3',
     address: `${id}:4646`,
     secure: false,
+    datacenter: 'dc1',
+    pool: 'default',
+    attributes: {},
   }),
 );
 const oldServers = ['old:4647'];
@@ -37,6 +40,10 @@ class Clusters {
   servers = new Map(nodes.map(({ id }) => [id, oldServers as readonly string[]]));
   own = 'empty';
   changes = 0;
+  /** The clients that get one more response from the new servers after they were switched back. */
+  lateResponses = new Set<string>();
+  /** What the old servers and the clients report after the clients were switched back. */
+  back = { isReady: true, heartbeatAgeMs: 0 };
   /** the change that it does not live through, and whether that is done by then */
   killedAt = { change: 0, isDone: false };
 
@@ -51,7 +58,9 @@ class Clusters {
       nodes,
       jobs: [],
       running: new Map([['a', ['1']]]),
+      placements: new Map(),
       csiVolumes: 0,
+      hostVolumes: 0,
       scheduler: this.scheduler,
     };
   }
@@ -60,6 +69,11 @@ class Clusters {
     return {
       facts: this.facts,
       schedule: (config) => this.#change({ scheduler: config }),
+      isReady: async () => this.back.isReady,
+      heartbeatAgeMs: async ({ id }) => {
+        if (this.lateResponses.delete(id)) this.servers.set(id, newServers);
+        return this.back.heartbeatAgeMs;
+      },
       bundle: async () => [],
       servers: async ({ id }) => this.servers.get(id) ?? [],
       setServers: ({ id }, servers) => this.#change({ servers: new Map([...this.servers, [id, servers]]) }),
@@ -68,7 +82,7 @@ class Clusters {
 
   get new(): MigrationTarget {
     return {
-      facts: { region: 'global', acls: false, rpcTls: 'off', rpc: newServers },
+      facts: { region: 'global', acls: false, catalog: false, rpcTls: 'off', rpc: newServers },
       import: async (_, { trial }) => {
         if (this.own === 'imported') throw new AppError('conflict', 'this region has them already');
         if (!trial) await this.#change({ own: 'imported' });
@@ -93,7 +107,7 @@ class Clusters {
 function scene(t: TestContext): {
   clusters: Clusters;
   run: (options?: Options) => Promise<boolean>;
-  back: () => Promise<void>;
+  back: (waitMs?: number) => Promise<void>;
 } {
   const directory = mkdtempSync(join(tmpdir(), 'serai-move-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -106,17 +120,26 @@ function scene(t: TestContext): {
     signal: new AbortController().signal,
     say: () => {},
   });
-  const run = async ({ findings = [], checkOnly = false }: Options = {}): Promise<boolean> => {
+  const run = async ({
+    findings = [],
+    checkOnly = false,
+    method = 'run',
+  }: Options = {}): Promise<boolean> => {
     const reach = nodes.map((node) => ({ node, problem: undefined }));
     const options = { findings, reach, checkOnly, waitMs: 1_000, snapshotPath: join(directory, 'snap') };
-    return await new ClusterMigration(options, await parts()).run();
+    return await new ClusterMigration(options, await parts())[method]();
   };
-  return { clusters, run, back: async () => await rollBackClusterMigration(await parts()) };
+  return {
+    clusters,
+    run,
+    back: async (waitMs = 0) => await rollBackClusterMigration(await parts(), { waitMs }),
+  };
 }
 
 interface Options {
   readonly findings?: readonly PreflightFinding[];
   readonly checkOnly?: boolean;
+  readonly method?: 'run' | 'runOrRollBack';
 }
 
 /** Of a whole move: schedule, save, import, and each client. */
@@ -162,4 +185,43 @@ test('it is taken back from wherever it was interrupted, also when that is inter
       JSON.stringify(killedAt),
     );
   }
+});
+
+test('a failed migration rolls itself back, unless it resumed an earlier one', async (t) => {
+  for (const killedAt of kills) {
+    const { clusters, run } = scene(t);
+    clusters.killedAt = killedAt;
+    assert.equal(await run({ method: 'runOrRollBack' }), false);
+    assert.deepEqual([...clusters.servers.values()], [oldServers, oldServers]);
+    assert.deepEqual([clusters.own, clusters.scheduler['PauseEvalBroker']], ['empty', false]);
+  }
+  const { clusters, run } = scene(t);
+  await run();
+  clusters.killedAt = { change: clusters.changes + 1, isDone: false };
+  await assert.rejects(run({ method: 'runOrRollBack' }), /killed/);
+  assert.equal(clusters.own, 'imported');
+});
+
+test('the old cluster stays frozen until its clients are ready and have sent it a heartbeat', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  for (const state of [
+    { isReady: false, heartbeatAgeMs: 0 },
+    { isReady: true, heartbeatAgeMs: 600_000 },
+  ]) {
+    clusters.back = state;
+    await assert.rejects(back(), /stays frozen; repeat -undo when client a is back/);
+    assert.equal(clusters.scheduler['PauseEvalBroker'], true);
+  }
+  clusters.back = { isReady: true, heartbeatAgeMs: 0 };
+  await back();
+  assert.equal(clusters.scheduler['PauseEvalBroker'], false);
+});
+
+test('a client that a late heartbeat response points at the new servers is switched back again', async (t) => {
+  const { clusters, run, back } = scene(t);
+  await run();
+  clusters.lateResponses.add('b');
+  await back(60_000);
+  assert.deepEqual([...clusters.servers.values()], [oldServers, oldServers]);
 });

@@ -3,10 +3,11 @@
 
 import { AppError, type Clock } from '#base';
 import { pollUntil } from '../../poll.ts';
-import type { ClientReachability, PreflightFinding, TargetSettings } from './checks.ts';
+import type { ClientReachability, TargetSettings } from './checks.ts';
+import type { PreflightFinding } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import type { MigrationJournal } from './journal.ts';
-import type { Json } from './nomad-api.ts';
+import { inParallel, type Json } from './nomad-api.ts';
 
 /** The operations that a cluster migration needs from the old Nomad cluster. */
 export interface MigrationSource {
@@ -16,6 +17,10 @@ export interface MigrationSource {
   bundle(): Promise<readonly Uint8Array[]>;
   servers(node: NomadNode): Promise<readonly string[]>;
   setServers(node: NomadNode, servers: readonly string[]): Promise<void>;
+  /** Whether the old servers consider a client ready now. */
+  isReady(node: NomadNode): Promise<boolean>;
+  /** The time in milliseconds since a client's last successful heartbeat, by its own account. */
+  heartbeatAgeMs(node: NomadNode): Promise<number>;
 }
 
 /** The operations that a cluster migration needs from the new Serai servers. */
@@ -78,12 +83,33 @@ export class ClusterMigration {
       this.#deps.say('\nNothing was changed. Run without -check to migrate the cluster.');
       return true;
     }
-    await this.#freeze();
-    await this.#import();
-    await this.#switch();
+    for (const step of [this.#freeze, this.#import, this.#switch]) {
+      this.#deps.signal.throwIfAborted();
+      await step.call(this);
+    }
     await this.#verify();
     this.#rest();
     return true;
+  }
+
+  /**
+   * Like `run`, but a failure or interruption rolls back what this call did. A resumed migration is left as it is, because
+   * the new servers may have been in use since.
+   */
+  async runOrRollBack(): Promise<boolean> {
+    const { journal, say, signal } = this.#deps;
+    const isResumed = journal.hasBegun;
+    try {
+      return await this.run();
+    } catch (error) {
+      if (isResumed || !journal.hasBegun) throw error;
+      const reason = signal.aborted
+        ? 'The migration was interrupted'
+        : `The migration failed: ${AppError.from(error).message}`;
+      say(`\n${reason}\nRolling back. If this does not finish, run the command again with -undo.`);
+      await rollBackClusterMigration({ ...this.#deps, signal: new AbortController().signal }, this.#options);
+      return false;
+    }
   }
 
   async #check(): Promise<boolean> {
@@ -152,7 +178,9 @@ export class ClusterMigration {
     const { old, own, journal, say, clock, signal } = this.#deps;
     const { reach, waitMs } = this.#options;
     const reachable = reach.filter(({ problem }) => problem === undefined).map(({ node }) => node);
+    const wait = { clock, signal, forMs: waitMs };
     for (const node of reachable) {
+      signal.throwIfAborted();
       if (journal.progress.clients[node.id] === undefined) {
         const before = await old.servers(node);
         await journal.note({ clients: { ...journal.progress.clients, [node.id]: before } });
@@ -160,8 +188,9 @@ export class ClusterMigration {
       await old.setServers(node, own.facts.rpc);
     }
     for (const node of reachable) {
-      const wait = { clock, signal, forMs: waitMs };
       await pollUntil(`client ${node.name}`, wait, async () => {
+        // The response to a heartbeat that was under way restores the client's earlier servers.
+        if (!(await usesNewServers(this.#deps, node))) await old.setServers(node, own.facts.rpc);
         await own.reach(node);
         return true;
       });
@@ -185,12 +214,12 @@ export class ClusterMigration {
   }
 
   #rest(): void {
-    this.#title('Next steps', 'at any time');
+    this.#title('Next steps', 'tasks keep running');
     const { own, say, journal } = this.#deps;
     const servers = quoted(own.facts.rpc);
     say(
       [
-        '  Stop the old servers: they are no longer needed.',
+        '  Stop the old servers now: until then, a client can take five minutes to notice changes on the new ones.',
         `  Set client { servers = [${servers}] } on each client, or a restarted agent will look for the old servers.`,
         '  Replace the clients one machine at a time: "serai import client" migrates their running tasks.',
         `  Remove ${journal.path} and the snapshot next to it once you no longer need to roll back.`,
@@ -210,7 +239,19 @@ const words: Readonly<Record<string, string>> = {
   alloc: 'allocation',
   authMethod: 'auth method',
   bindingRule: 'binding rule',
+  consulAuthMethod: 'Consul auth method',
+  consulBindingRule: 'Consul binding rule',
+  consulIntention: 'intention',
+  consulKey: 'Consul key',
+  consulPolicy: 'Consul policy',
+  consulQuery: 'prepared query',
+  consulRole: 'Consul role',
+  consulService: 'Consul service',
+  consulToken: 'Consul token',
   csiVolume: 'CSI volume',
+  hostVolume: 'dynamic host volume',
+  scheduler: 'scheduler configuration',
+  volumeClaim: 'volume claim',
   eval: 'evaluation',
   nodePool: 'node pool',
   policy: 'ACL policy',
@@ -224,16 +265,15 @@ const words: Readonly<Record<string, string>> = {
 function wordOf(kind: string, count: number): string {
   const word = words[kind] ?? kind;
   if (count === 1) return word;
-  return word.endsWith('y') ? `${word.slice(0, -1)}ies` : `${word}s`;
+  return /[^e]y$/.test(word) ? `${word.slice(0, -1)}ies` : `${word}s`;
 }
 
 /** Rolls back the steps of a cluster migration that its journal records. */
-export async function rollBackClusterMigration({
-  old,
-  own,
-  journal,
-  say,
-}: Omit<ClusterMigrationDependencies, 'clock' | 'signal'>): Promise<void> {
+export async function rollBackClusterMigration(
+  dependencies: ClusterMigrationDependencies,
+  { waitMs }: Pick<ClusterMigrationOptions, 'waitMs'>,
+): Promise<void> {
+  const { old, own, journal, say } = dependencies;
   const { clients, scheduler, snapshot, imported } = journal.progress;
   if (!journal.hasBegun) {
     say('There is nothing to roll back.');
@@ -250,6 +290,7 @@ export async function rollBackClusterMigration({
         say(
           `  NOW  ${name}, if you have pointed it at the new servers: set client { servers = [${quoted(old.facts.rpc)}] } and restart its agent`,
         );
+  if (imported === 'done') await untilClientsAreBack(dependencies, waitMs);
   if (scheduler !== undefined) {
     await old.schedule({
       ...scheduler,
@@ -268,6 +309,33 @@ export async function rollBackClusterMigration({
     say(
       '\nRestart the agents of these clients; their tasks keep running. Until then they ignore updates from the old servers, whose indexes are lower.',
     );
+}
+
+async function usesNewServers({ old, own }: ClusterMigrationDependencies, node: NomadNode): Promise<boolean> {
+  return (await old.servers(node)).some((address) => own.facts.rpc.includes(address));
+}
+
+/** Unfreezing the old cluster while a client is down there, or about to miss its heartbeat, would replace its tasks. */
+async function untilClientsAreBack(dependencies: ClusterMigrationDependencies, forMs: number): Promise<void> {
+  const { old, journal, clock, signal } = dependencies;
+  const { clients } = journal.progress;
+  const switchedMs = clock.monotonicMs();
+  const nodes = old.facts.nodes.filter(({ id }) => old.facts.running.has(id) || clients[id] !== undefined);
+  await inParallel(nodes, async (node) => {
+    const before = clients[node.id];
+    let sinceMs = switchedMs;
+    const what = `the old cluster stays frozen; repeat -undo when client ${node.name} is back`;
+    await pollUntil(what, { clock, signal, forMs }, async () => {
+      const waitedMs = clock.monotonicMs() - sinceMs;
+      if (before && (await old.heartbeatAgeMs(node)) > waitedMs) return 'it has sent no heartbeat yet';
+      if (!before || !(await usesNewServers(dependencies, node)))
+        return (await old.isReady(node)) || 'the old servers do not consider it ready';
+      // That heartbeat was under way to the new servers, and its response pointed the client at them again.
+      await old.setServers(node, before);
+      sinceMs = clock.monotonicMs();
+      return 'it still uses the new servers';
+    });
+  });
 }
 
 /** Returns the freeze flags that were already set before the migration. */

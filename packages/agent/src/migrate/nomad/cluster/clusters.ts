@@ -1,40 +1,76 @@
 // SPDX-License-Identifier: MPL-2.0
 // The source and target clusters of a migration, implemented over their HTTP APIs.
 
-import { type ApiClient, routes } from '@serai/api';
+import { type ApiClient, ApiError, parseDuration, routes } from '@serai/api';
 import { AppError } from '#base';
 import { openSnapshotFile, saveSnapshotFile } from '#storage';
 import { type ExportOptions, exportCluster } from './bundle.ts';
 import { type ClientReachability, nodeUrl } from './checks.ts';
 import type { MigrationSource, MigrationTarget } from './cluster-migration.ts';
-import { type NomadNode, readInventory } from './inventory.ts';
-import { inParallel, type Json, memberOf, NomadApi } from './nomad-api.ts';
+import { type NomadInventory, type NomadNode, readInventory } from './inventory.ts';
+import { inParallel, type Json, memberOf, NomadApi, stringOf } from './nomad-api.ts';
 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
-const agentTimeoutMs = 10_000;
+const agentTimeoutMs = 30_000;
 
-/** Reads a Nomad cluster's inventory and returns it as a migration source. `clientAt` connects to one of its clients. */
+/** How to reach the other agents of a Nomad cluster that is being migrated, and what is migrated with it. */
+interface SourceOptions extends Pick<ExportOptions, 'rootKeys'> {
+  /** Connects to a client, expecting `serverName` in its certificate if that is given. */
+  readonly clientAt: (url: string, serverName: string | undefined) => Pick<ApiClient, 'raw'>;
+  /** Reads the Consul beside the cluster. */
+  readonly readConsul: (facts: NomadInventory) => Promise<ExportOptions['consul']>;
+}
+
+/** Reads a Nomad cluster's inventory and returns it as a migration source. */
 export async function openMigrationSource(
-  client: ApiClient,
-  { rootKeys, clientAt }: Pick<ExportOptions, 'rootKeys'> & { readonly clientAt: (url: string) => ApiClient },
-): Promise<MigrationSource & { readonly agentOf: (node: NomadNode) => NomadApi }> {
+  client: Pick<ApiClient, 'raw'>,
+  { rootKeys, clientAt, readConsul }: SourceOptions,
+): Promise<MigrationSource & { readonly agentOf: (node: NomadNode) => Promise<NomadApi> }> {
   const api = new NomadApi(client);
   const facts = await readInventory(api);
-  const agentOf = (node: NomadNode): NomadApi =>
-    new NomadApi(clientAt(nodeUrl(node)), {
-      timeoutMs: agentTimeoutMs,
-    });
+  const agents = new Map<string, NomadApi>();
+  const agentOf = async (node: NomadNode): Promise<NomadApi> => {
+    const agent = agents.get(node.id) ?? (await connect(node, facts.region, clientAt));
+    agents.set(node.id, agent);
+    return agent;
+  };
   return {
     facts,
     agentOf,
     schedule: (config) => api.put('operator/scheduler/configuration', config),
-    bundle: () => exportCluster(api, { region: facts.region, rootKeys }),
-    servers: async (node) => (await agentOf(node).find<readonly string[]>('agent/servers')) ?? [],
+    bundle: async () => await exportCluster(api, { ...facts, rootKeys, consul: await readConsul(facts) }),
+    servers: async (node) => (await (await agentOf(node)).find<readonly string[]>('agent/servers')) ?? [],
     setServers: async (node, servers) => {
       const query = servers.map((each) => `address=${encodeURIComponent(each)}`).join('&');
-      await agentOf(node).put(`agent/servers?${query}`);
+      await (await agentOf(node)).put(`agent/servers?${query}`);
+    },
+    isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
+    heartbeatAgeMs: async (node) => {
+      const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
+      return (parseDuration(stringOf(memberOf(memberOf(stats, 'client'), 'last_heartbeat'))) ?? 0) / 1e6;
     },
   };
+}
+
+/** Nomad's certificates usually name only the agent's role and region, not its address. */
+async function connect(
+  node: NomadNode,
+  region: string,
+  clientAt: SourceOptions['clientAt'],
+): Promise<NomadApi> {
+  const roles = node.secure ? [`client.${region}.nomad`, `server.${region}.nomad`] : [];
+  let failure: unknown;
+  for (const name of [undefined, ...roles]) {
+    const agent = new NomadApi(clientAt(nodeUrl(node), name), { timeoutMs: agentTimeoutMs });
+    try {
+      await agent.find('agent/servers');
+      return agent;
+    } catch (error) {
+      failure ??= error;
+      if (error instanceof ApiError || AppError.from(error).code === 'timeout') break;
+    }
+  }
+  throw failure;
 }
 
 /**
@@ -51,9 +87,9 @@ export async function checkClientReachability({
   return await inParallel(there, async (node) => ({ node, problem: await problemOf(agentOf(node)) }));
 }
 
-async function problemOf(agent: NomadApi): Promise<string | undefined> {
+async function problemOf(agent: Promise<NomadApi>): Promise<string | undefined> {
   try {
-    const self = await agent.find<Json>('agent/self');
+    const self = await (await agent).find<Json>('agent/self');
     // Such a client always uses the server in its own process.
     if (memberOf(memberOf(self, 'stats'), 'nomad') !== undefined)
       return 'its agent is a server, too: after the import restart it with server { enabled = false }';
@@ -74,6 +110,7 @@ export async function openMigrationTarget(client: ApiClient): Promise<MigrationT
     facts: {
       region: String(memberOf(config, 'Region') ?? ''),
       acls: memberOf(memberOf(config, 'ACL'), 'Enabled') === true,
+      catalog: memberOf(memberOf(config, 'Catalog'), 'Enabled') === true,
       rpcTls: RPC as 'off' | 'both' | 'required',
       rpc: (await client.value(routes.status.peers, {})) ?? [],
     },

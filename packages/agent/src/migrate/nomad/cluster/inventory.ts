@@ -22,6 +22,9 @@ export interface NomadNode {
   /** `host:port` of its HTTP API */
   readonly address: string;
   readonly secure: boolean;
+  readonly datacenter: string;
+  readonly pool: string;
+  readonly attributes: Readonly<Record<string, string>>;
 }
 
 /** The servers, clients, jobs and security settings of the Nomad cluster that is being migrated. */
@@ -40,7 +43,10 @@ export interface NomadInventory {
   readonly jobs: readonly Json[];
   /** The IDs of the running allocations, by node ID. */
   readonly running: ReadonlyMap<string, readonly string[]>;
+  /** The IDs of the nodes on which each job runs, by `namespace/ID`. A child job counts as its parent. */
+  readonly placements: ReadonlyMap<string, ReadonlySet<string>>;
   readonly csiVolumes: number;
+  readonly hostVolumes: number;
   readonly scheduler: Json;
 }
 
@@ -60,16 +66,20 @@ export async function readInventory(api: NomadApi): Promise<NomadInventory> {
     const query = `namespace=${urlSegment(stringOf(stub['Namespace']) || 'default')}`;
     return await api.find<Json>(`job/${urlSegment(stringOf(stub['ID']))}?${query}`);
   });
+  const allocs = await api.list('allocations?namespace=*&task_states=false');
+  const servers = serversOf(members, region);
   return {
     region,
-    servers: serversOf(members, region),
+    servers,
     rpc: (await api.find<readonly string[]>('status/peers')) ?? [],
     acls,
     tokenType: stringOf(token?.['Type']),
     tls: memberOf(memberOf(config, 'TLSConfig'), 'EnableRPC') === true,
     nodes: nodes.flatMap((node) => (node ? [nodeOf(node)] : [])),
     jobs: jobs.flatMap((job) => (job ? [job] : [])),
-    running: runningOf(await api.list('allocations?namespace=*&task_states=false')),
+    running: runningOf(allocs),
+    placements: placementsOf(allocs, jobs),
+    hostVolumes: isAtLeast(servers, 10) ? (await api.list('volumes?type=host&namespace=*')).length : 0,
     csiVolumes: (await api.list('volumes?type=csi&namespace=*')).length,
     scheduler:
       (memberOf(await api.find('operator/scheduler/configuration'), 'SchedulerConfig') as Json | undefined) ??
@@ -128,7 +138,38 @@ function nodeOf(node: Json): NomadNode {
     version: stringOf(memberOf(node['Attributes'], 'nomad.version')),
     address: stringOf(node['HTTPAddr']),
     secure: node['TLSEnabled'] === true,
+    datacenter: stringOf(node['Datacenter']),
+    pool: stringOf(node['NodePool']) || 'default',
+    attributes: (node['Attributes'] ?? {}) as NomadNode['attributes'],
   };
+}
+
+/** Whether all servers of a Nomad cluster that are alive run at least version 1.`minor`. */
+export function isAtLeast(servers: NomadInventory['servers'], minor: number): boolean {
+  return servers.every(({ status, version }) => status !== 'alive' || Number(version.split('.')[1]) >= minor);
+}
+
+/** Returns `namespace/ID` for a job from Nomad's API. */
+export const jobName = (job: Json): string =>
+  `${stringOf(job['Namespace']) || 'default'}/${stringOf(job['ID'])}`;
+
+function placementsOf(
+  stubs: readonly Json[],
+  jobs: readonly (Json | undefined)[],
+): NomadInventory['placements'] {
+  const parents = new Map(
+    jobs.flatMap((job) =>
+      job?.['ParentID'] ? [[jobName(job), jobName({ ...job, ID: job['ParentID'] })] as const] : [],
+    ),
+  );
+  const placements = new Map<string, Set<string>>();
+  for (const { ClientStatus, Namespace, JobID: ID, NodeID } of stubs) {
+    if (ClientStatus !== 'running') continue;
+    const own = jobName({ Namespace, ID });
+    const name = parents.get(own) ?? own;
+    placements.set(name, (placements.get(name) ?? new Set<string>()).add(stringOf(NodeID)));
+  }
+  return placements;
 }
 
 function runningOf(stubs: readonly Json[]): ReadonlyMap<string, readonly string[]> {

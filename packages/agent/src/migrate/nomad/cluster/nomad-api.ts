@@ -15,26 +15,36 @@ const responseTimeoutMs = 60_000;
 /** An object from Nomad's API that has not been decoded by a schema. */
 export type Json = Readonly<Record<string, unknown>>;
 
-/** An untyped client for the HTTP API of the Nomad cluster that is being migrated. */
+/** An untyped client for the HTTP API of the Nomad cluster that is being migrated, or of the Consul beside it. */
 export class NomadApi {
-  readonly #client: ApiClient;
+  readonly #client: Pick<ApiClient, 'raw'>;
   /** The highest index of any response so far. */
   index = 0;
 
   readonly #timeoutMs: number;
 
-  constructor(client: ApiClient, { timeoutMs = responseTimeoutMs }: { readonly timeoutMs?: number } = {}) {
+  readonly #headers: Readonly<Record<string, string>>;
+
+  constructor(
+    client: Pick<ApiClient, 'raw'>,
+    {
+      timeoutMs = responseTimeoutMs,
+      headers = {},
+    }: { readonly timeoutMs?: number; readonly headers?: Readonly<Record<string, string>> } = {},
+  ) {
     this.#client = client;
+    this.#headers = headers;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Gets a path below /v1/. Returns undefined for a 404. @throws ApiError */
-  async find<T>(path: string): Promise<T | undefined> {
-    const { response, text } = await this.#send({ method: 'GET', path: `/v1/${path}` });
+  /** Gets a path, which is below /v1/ unless it is absolute. Returns undefined for a 404. @throws ApiError */
+  async find<T>(path: string, parse: (text: string) => unknown = JSON.parse): Promise<T | undefined> {
+    const full = path.startsWith('/') ? path : `/v1/${path}`;
+    const { response, text } = await this.#send({ method: 'GET', path: full, headers: this.#headers });
     if (response.status === 404) return undefined;
     if (response.status >= 300) throw new ApiError(response.status, text.slice(0, 500), '');
     this.index = Math.max(this.index, readMeta(response.headers).Index);
-    return text === '' ? undefined : (JSON.parse(text) as T);
+    return text === '' ? undefined : (parse(text) as T);
   }
 
   /** Gets a list, which is empty if this Nomad version lacks the route. */
@@ -85,6 +95,10 @@ export const stringOf = (value: unknown): string => (typeof value === 'string' ?
 /** Returns a member of a JSON object, or undefined if the value is not an object. */
 export const memberOf = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? (value as Json)[name] : undefined;
+
+/** Returns a member of a JSON object that is a list of objects. It is empty if the member is missing or null. */
+export const listOf = (value: unknown, name: string): readonly Json[] =>
+  (memberOf(value, name) ?? []) as readonly Json[];
 
 /** Escapes a name for use in a URL path or query. */
 export const urlSegment = (name: string): string => encodeURIComponent(name);

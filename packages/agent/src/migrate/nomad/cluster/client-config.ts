@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: MPL-2.0
+// Works out the settings that a Serai client needs, beyond Nomad's configuration, to run a migrated cluster's jobs. Pure.
+
+import { decodeInput, type Job, JobSpec } from '@serai/api';
+import { matchesAnyGlob } from '#base';
+import {
+  type PrivilegeRequest,
+  privilegeRequests,
+  qemuArgsAttribute,
+  safeLogDrivers,
+  userAttributes,
+} from '#model';
+import { noteOn, type PreflightFinding } from './finding.ts';
+import { jobName, type NomadInventory, type NomadNode } from './inventory.ts';
+import { activeJobs } from './job-checks.ts';
+import type { Json } from './nomad-api.ts';
+
+/** A setting in a job that Nomad allows by default and Serai does not. */
+interface Need {
+  readonly job: string;
+  readonly request: PrivilegeRequest;
+  /** The IDs of the nodes whose configuration is to allow it. */
+  readonly nodes: ReadonlySet<string>;
+}
+
+/** The configuration files for the clients of a migrated Nomad cluster, and the findings that explain them. */
+export interface ClientConfigs {
+  /** By file name. A client that needs nothing has none. */
+  readonly files: ReadonlyMap<string, string>;
+  readonly findings: readonly PreflightFinding[];
+}
+
+/** Returns the configuration that keeps a Nomad cluster's jobs working on Serai clients. */
+export function clientConfigs(
+  old: NomadInventory,
+  { withConsul }: { readonly withConsul: boolean },
+): ClientConfigs {
+  const needs = activeJobs(old.jobs).flatMap((job) => needsOf(job, old));
+  const files = new Map<string, string>();
+  for (const node of old.nodes) {
+    const own = needs.filter(({ nodes }) => nodes.has(node.id));
+    const catalog = withConsul && node.attributes['consul.version'] !== undefined;
+    if (own.length === 0 && !catalog) continue;
+    const isShared = old.nodes.some(
+      ({ id, name }) => id !== node.id && safeName(name) === safeName(node.name),
+    );
+    files.set(
+      `${safeName(node.name)}${isShared ? `-${safeName(node.id)}` : ''}.hcl`,
+      configText(own, catalog),
+    );
+  }
+  const findings = [
+    ...Map.groupBy(needs, ({ request }) => `${request.driver} tasks with ${request.description}`),
+  ].flatMap(([what, same]) =>
+    noteOn(
+      what,
+      same.map(({ job }) => job),
+      adviceOn(same),
+    ),
+  );
+  return { files, findings };
+}
+
+const safeName = (name: string): string => name.replace(/[^\w.-]|^\./g, '_');
+
+function adviceOn(same: readonly Need[]): string {
+  const { setting = '', advice } = same[0]?.request ?? {};
+  if (advice !== undefined) return `on a Serai client, ${advice}`;
+  const isWritten = !isManual(setting) && same.every(({ nodes }) => nodes.size > 0);
+  return `Serai clients need ${setting}${isWritten ? ', which the written configuration has' : '; add it yourself where these jobs may run'}`;
+}
+
+/** Whether a setting has a placeholder for the operator's own values. */
+const isManual = (setting: string): boolean => setting.includes('[...');
+/** Whether a setting lets tasks take over the host. Only the nodes that run such a job now get it. */
+const isBroad = (setting: string): boolean => /allow_privileged|^volumes |user\.denylist/.test(setting);
+
+function needsOf(sent: Json, { nodes, placements }: NomadInventory): Need[] {
+  const name = jobName(sent);
+  const job = decodeInput(JobSpec, sent) as Job;
+  const eligible = nodes.filter(
+    ({ datacenter, pool }) =>
+      ['all', pool].includes(job.NodePool || 'default') && matchesAnyGlob(job.Datacenters, datacenter),
+  );
+  return (job.TaskGroups ?? []).flatMap((group) =>
+    (group.Tasks ?? [])
+      .filter(({ Kind }) => !Kind?.startsWith('connect-proxy:'))
+      .flatMap((task) => privilegeRequests(task, group))
+      .flatMap((request) => {
+        const runsOn = ({ id }: NomadNode): boolean => placements.get(name)?.has(id) ?? false;
+        const able = eligible.filter(
+          ({ attributes }) => attributes[`driver.${request.driver}`] !== undefined,
+        );
+        const denying = able.filter((node) => !request.isAllowed(attributesUnderSerai(node)));
+        const wanted = isBroad(request.setting) ? denying.filter(runsOn) : denying;
+        if (wanted.length === 0 && (denying.length < able.length || able.length === 0)) return [];
+        return [{ job: name, request, nodes: new Set(wanted.map(({ id }) => id)) }];
+      }),
+  );
+}
+
+/** Returns the attributes that a Serai client would publish with a Nomad client's configuration. */
+function attributesUnderSerai({ attributes }: NomadNode): Readonly<Record<string, string>> {
+  const isPrivileged = attributes['driver.docker.privileged.enabled'] === 'true';
+  const users = { allowed: [], denied: ['root'] };
+  return {
+    ...attributes,
+    'driver.docker.host_network.enabled': String(isPrivileged),
+    'driver.docker.networks': isPrivileged ? '*' : 'bridge,none',
+    'driver.docker.log_drivers': isPrivileged ? '*' : safeLogDrivers.join(','),
+    'driver.docker.allow_memory_hard_limit': 'false',
+    'driver.docker.allow_runtimes': 'runc',
+    // Both read `allow_caps`.
+    ...Object.fromEntries(['docker', 'exec', 'java'].map((driver) => [`driver.${driver}.caps`, 'all'])),
+    ...userAttributes('exec', users),
+    ...userAttributes('java', users),
+    ...userAttributes('qemu', users),
+    [qemuArgsAttribute]: 'default',
+  };
+}
+
+const header = `# Written by "serai import nomad". Pass it after this client's Nomad configuration, and keep it away from Nomad:
+#   serai import client -config=/etc/nomad.d -config=<this file>
+# Its keys replace those of the same name in the earlier files.
+`;
+const catalogBlock = `# The built-in catalog replaces this machine's Consul agent and takes its ports: stop that agent first.
+catalog {
+  enabled        = true
+  replace_consul = true
+}
+`;
+
+function configText(needs: readonly Need[], catalog: boolean): string {
+  const written = needs.filter(
+    ({ request }) => !isManual(request.setting) && !request.advice?.includes('user:group'),
+  );
+  const blocks = [
+    ...Map.groupBy(written, ({ request }) => (request.isAgentSetting ? '' : request.driver)),
+  ].map(([driver, own]) => {
+    const [outer, inner] = driver === '' ? ['client', 'options ='] : [`plugin "${driver}"`, 'config'];
+    const lines = settingLines(own).map((line) => `    ${line}\n`);
+    return `${outer} {\n  ${inner} {\n${lines.join('')}  }\n}\n`;
+  });
+  return [header, ...blocks, ...(catalog ? [catalogBlock] : [])].join('\n');
+}
+
+/** Jobs choose the values, so each is checked before it goes into a file that root loads. */
+const plainValue = /^[\w./:@-]+$/;
+
+/** Returns one line for each key, which merges the values that the jobs need, after a comment that names the jobs. */
+function settingLines(needs: readonly Need[]): string[] {
+  const bare = ({ request }: Need): string =>
+    request.setting.replace(/^client \{ options = \{ (.*) \} \}$/s, '$1');
+  return [...Map.groupBy(needs, (need) => bare(need).split(' ')[0] ?? '')].flatMap(([key, same]) => {
+    const reason = `# ${[...new Set(same.map(({ job }) => safeName(job.replace('/', '.'))))].join(', ')}`;
+    const [first = ''] = same.map(bare);
+    if (/^(\w+ = true|volumes \{ enabled = true \})$/.test(first)) return [reason, first];
+    const given = same.map((need) => / = \[?"(.*)"\]?$/s.exec(bare(need))?.[1] ?? '');
+    const values = [...new Set([...(key === 'allow_runtimes' ? ['runc'] : []), ...given])];
+    const plain = values.filter((value) => plainValue.test(value));
+    const skipped =
+      plain.length < values.length
+        ? ['# Values with special characters are left out: add them yourself.']
+        : [];
+    return [reason, ...skipped, `${key} = ${JSON.stringify(key.startsWith('"') ? plain.join(',') : plain)}`];
+  });
+}

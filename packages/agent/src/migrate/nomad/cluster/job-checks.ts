@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds what a Nomad cluster's jobs and volumes will do differently after a migration. Pure.
+
+import { decodeInput, JobSpec } from '@serai/api';
+import { counted, note, noteOn, type PreflightFinding } from './finding.ts';
+import { isAtLeast, jobName, type NomadInventory } from './inventory.ts';
+import { type Json, listOf, memberOf, stringOf } from './nomad-api.ts';
+
+/** The task drivers that Serai includes. */
+export const builtInDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
+
+const groupsOf = (job: Json): readonly Json[] => listOf(job, 'TaskGroups');
+/** Nomad adds a task for each Connect sidecar, which the mesh replaces. */
+const tasksOf = (job: Json): readonly Json[] =>
+  groupsOf(job)
+    .flatMap((group) => listOf(group, 'Tasks'))
+    .filter(({ Kind }) => !stringOf(Kind).startsWith('connect-proxy:'));
+const servicesOf = (job: Json): readonly Json[] =>
+  [...groupsOf(job), ...tasksOf(job)].flatMap((owner) => listOf(owner, 'Services'));
+const templatesOf = (job: Json): string =>
+  tasksOf(job)
+    .flatMap((task) => listOf(task, 'Templates').map(({ EmbeddedTmpl }) => stringOf(EmbeddedTmpl)))
+    .join('\n');
+
+const usesMesh = (job: Json): boolean => servicesOf(job).some(({ Connect }) => Connect);
+const readsKeys = (job: Json): boolean =>
+  /\{\{[^}]*\b(key|keyExists|keyOrDefault|ls|safeLs|tree|safeTree|node|nodes)\s+["($]/.test(templatesOf(job));
+const readsServices = (job: Json): boolean =>
+  /\{\{[^}]*\b(service|services|connect)\b/.test(templatesOf(job));
+const usesConsul = (job: Json): boolean =>
+  servicesOf(job).some(({ Provider }) => Provider !== 'nomad') || readsKeys(job) || readsServices(job);
+const usesVault = (job: Json): boolean => tasksOf(job).some(({ Vault }) => Vault);
+const hasNamedIdentity = (job: Json): boolean =>
+  tasksOf(job).some((task) => listOf(task, 'Identities').length > 0) ||
+  servicesOf(job).some(({ Identity }) => Identity);
+
+/** Returns the jobs of a Nomad cluster that are not stopped, without periodic and dispatched children. */
+export const activeJobs = (jobs: readonly Json[]): readonly Json[] =>
+  jobs.filter((job) => job['Stop'] !== true && !job['ParentID']);
+
+/** Returns the namespaces whose jobs have each Connect service, by the service's name. */
+export function meshNamespaces(jobs: readonly Json[]): ReadonlyMap<string, ReadonlySet<string>> {
+  const found = new Map<string, Set<string>>();
+  for (const job of jobs)
+    for (const { Name, Connect } of servicesOf(job)) {
+      const name = stringOf(Name);
+      if (Connect) found.set(name, (found.get(name) ?? new Set<string>()).add(stringOf(job['Namespace'])));
+    }
+  return found;
+}
+
+/** Returns the preflight findings about a Nomad cluster's jobs and volumes. */
+export function jobFindings(
+  old: NomadInventory,
+  { hasRootKeys, withConsul }: { readonly hasRootKeys: boolean; readonly withConsul: boolean },
+): PreflightFinding[] {
+  const jobs = activeJobs(old.jobs);
+  const using = (what: string, has: (job: Json) => boolean, advice: string): PreflightFinding[] =>
+    noteOn(`jobs ${what}`, jobs.filter(has).map(jobName), advice);
+  const withDriver = (is: (name: string) => boolean) => (job: Json) =>
+    tasksOf(job).some(({ Driver }) => is(stringOf(Driver)));
+  const keepsIdentities = hasRootKeys || isAtLeast(old.servers, 7);
+  return [
+    ...using(
+      'with Consul Connect',
+      usesMesh,
+      '"serai import client" replaces their sidecars with the built-in mesh. Until then they cannot be rescheduled or updated, and they reach only services on clients of their own kind, so replace these clients together',
+    ),
+    ...(withConsul
+      ? catalogFindings(jobs, using)
+      : using(
+          'that use Consul',
+          usesConsul,
+          'clients keep using it. Pass -consul to move its data to the built-in catalog, which Connect jobs require',
+        )),
+    ...using(
+      'with plugin drivers',
+      withDriver((name) => !builtInDrivers.has(name)),
+      'they keep running on Nomad clients, which you must keep for them',
+    ),
+    ...using(
+      'with raw_exec',
+      withDriver((name) => name === 'raw_exec'),
+      "tasks that a Serai client starts inherit only PATH from the agent's environment",
+    ),
+    ...using(
+      'with bridge networking',
+      (job) => groupsOf(job).some((group) => listOf(group, 'Networks')[0]?.['Mode'] === 'bridge'),
+      'on a Serai client, other allocations can reach only the ports that their groups declare',
+    ),
+    ...using(
+      'with Vault',
+      usesVault,
+      'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
+    ),
+    ...using(
+      'with identities for other systems',
+      hasNamedIdentity,
+      'point the JWKS URL in Vault, Consul or wherever they are verified at a new server, which publishes the old keys, too',
+    ),
+    ...using(
+      'whose tasks have an identity',
+      (job) =>
+        !keepsIdentities &&
+        (tasksOf(job).some(({ Identity }) => Identity) || /nomadVar|nomadService/.test(templatesOf(job))),
+      'their tokens are invalid until the tasks restart: pass -keystore=<server/keystore of an old server> to keep them valid',
+    ),
+    ...jobs.flatMap((job) =>
+      noteOn(
+        `job ${jobName(job)} has fields that Serai does not know`,
+        droppedFields(job),
+        'they are dropped',
+      ),
+    ),
+    ...volumeFindings(old),
+  ];
+}
+
+/** Consul has one set of service names, while the catalog has one per namespace. */
+function catalogFindings(
+  jobs: readonly Json[],
+  using: (what: string, has: (job: Json) => boolean, advice: string) => PreflightFinding[],
+): PreflightFinding[] {
+  const homes = meshNamespaces(jobs);
+  const callsOtherNamespace = (job: Json): boolean =>
+    servicesOf(job)
+      .flatMap(({ Connect }) => listOf(memberOf(memberOf(Connect, 'SidecarService'), 'Proxy'), 'Upstreams'))
+      .some(
+        ({ DestinationName, DestinationNamespace }) =>
+          !DestinationNamespace &&
+          homes.get(stringOf(DestinationName))?.has(stringOf(job['Namespace'])) === false,
+      );
+  return [
+    ...using(
+      'with an upstream in another namespace',
+      callsOtherNamespace,
+      'set destination_namespace in their upstreams blocks',
+    ),
+    ...using(
+      "whose templates read Consul's keys or nodes",
+      readsKeys,
+      'on a Serai client they need a rule in the catalog policy serai-tasks-<namespace>, and keep their files until then',
+    ),
+    ...using(
+      "whose templates read Consul's services",
+      readsServices,
+      'on a Serai client they see only the services of their own namespace that run on Serai clients; others need "?ns=" or a rule in the catalog policy serai-tasks-<namespace>',
+    ),
+  ];
+}
+
+function volumeFindings({ csiVolumes, hostVolumes }: NomadInventory): PreflightFinding[] {
+  const csi = 'Nomad does not export secrets and mount flags; set them again with "serai volume register"';
+  const host =
+    'they keep their data and claims, but volumes can be created, changed and deleted only on Serai clients';
+  return [
+    ...(csiVolumes > 0 ? [note(`${counted(csiVolumes, 'CSI volume')}: ${csi}`)] : []),
+    ...(hostVolumes > 0 ? [note(`${counted(hostVolumes, 'dynamic host volume')}: ${host}`)] : []),
+  ];
+}
+
+/** Returns the paths of a job's fields that have a value and are not in Serai's job schema. */
+function droppedFields(job: Json): string[] {
+  try {
+    return missingFrom(decodeInput(JobSpec, job), job, '');
+  } catch {
+    // The trial import reports it.
+    return [];
+  }
+}
+
+function missingFrom(kept: unknown, sent: unknown, path: string): string[] {
+  if (isEmpty(sent)) return [];
+  if (kept === undefined) return [path];
+  if (typeof sent !== 'object' || typeof kept !== 'object') return [];
+  return Object.entries(sent ?? {}).flatMap(([key, value]) =>
+    missingFrom(memberOf(kept, key), value, Array.isArray(sent) ? path : `${path}${path && '.'}${key}`),
+  );
+}
+
+const isEmpty = (value: unknown): boolean =>
+  typeof value === 'object' && value ? Object.values(value).every(isEmpty) : !value;

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+// `npm run conformance:import [-- --record]`: migrates a live Nomad 1.11 cluster and its Consul in a throw-away machine.
+// `--record` also stores what the import read from them, which `npm test` replays.
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { peerProgram } from '../../e2e/stage/peers.ts';
+import { nomadProgram } from '../nomad/nomad-program.ts';
+import { seraiProgram, skipWithoutMachine } from '../nomad/run-machine.ts';
+
+const { values } = parseArgs({ options: { record: { type: 'boolean' } } });
+assert.equal(skipWithoutMachine(), false);
+const consul = peerProgram('consul') ?? assert.fail('needs Consul: node scripts/test-programs.ts');
+const directory = mkdtempSync(join(tmpdir(), 'serai-import-'));
+// The directory becomes /var/lib, which tasks of other users pass through.
+chmodSync(directory, 0o755);
+const [boot = '', scenario = '', recorded = ''] = ['../nomad/machine/boot.sh', 'scenario.ts', 'recorded'].map(
+  (name) => join(import.meta.dirname, name),
+);
+const { status } = spawnSync(
+  'bash',
+  [boot, directory, process.execPath, scenario, nomadProgram(), consul, seraiProgram],
+  { stdio: 'inherit' },
+);
+if (status === 0 && values.record) cpSync(join(directory, 'peer/recorded'), recorded, { recursive: true });
+if (status === 0) rmSync(directory, { recursive: true, force: true });
+else console.error(`The agents' logs are in ${directory}/peer`);
+process.exitCode = status ?? 1;

@@ -164,7 +164,12 @@ function connectUpdated(a: readonly Service[] | null, b: readonly Service[] | nu
   if (before.size !== after.size) return true;
   for (const [name, service] of before) {
     const other = after.get(name);
-    if (!other || !equalObjects(service.Connect, other.Connect)) return true;
+    // The mesh has no sidecar task.
+    if (
+      !other ||
+      !equalObjects({ ...service.Connect, SidecarTask: null }, { ...other.Connect, SidecarTask: null })
+    )
+      return true;
     if (service.PortLabel !== other.PortLabel || exposedChecks(service) !== exposedChecks(other)) return true;
   }
   return false;

@@ -40,7 +40,7 @@ import { scalingEndpoints } from './jobs/scaling.ts';
 import { keyringEndpoints } from './keyring/keyring-endpoints.ts';
 import { meshEndpoints } from './mesh/endpoints.ts';
 import { importEndpoints } from './migrate/import-endpoint.ts';
-import { nodeOfIdentity, withNodeSecret } from './migrate/node-identity.ts';
+import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
 import { nodePoolEndpoints } from './node-pools/node-pool-endpoints.ts';
 import { introductionEndpoints } from './nodes/node-introduction.ts';
@@ -140,9 +140,8 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     router.handle(method, async (request, rpc) => {
       const startMs = context.clock.monotonicMs();
       try {
-        const nodeId = nodeOfIdentity(context, request);
-        const given = nodeId
-          ? await withNodeSecret(context, nodeId, { method, request, signal: rpc.signal })
+        const given = hasJwt(request)
+          ? await withNodeSecret(context, { method, request, signal: rpc.signal })
           : request;
         const args = withCatalogRegion(context, method, given);
         const of = { method, args, rpc };

@@ -4,7 +4,7 @@
 
 import { Alloc_SignIdentities, type Allocation, make, zeroTime } from '@serai/api';
 import { AppError } from '#base';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
 import { defaultIdentityName } from '#secrets';
 
 /** A signed workload identity token of a task. */
@@ -41,14 +41,20 @@ export class IdentitySigner {
     signal: AbortSignal,
   ): Promise<readonly SignedIdentity[]> {
     const { region, secretId } = this.#options;
-    if (isFromNomad(of.alloc)) return of.names.map((name) => given(of, name));
+    const fromAlloc = (): SignedIdentity[] => of.names.map((name) => given(of, name));
+    if (isFromNomad(of.alloc) && of.names.every((name) => name === defaultIdentityName)) return fromAlloc();
     const Identities = of.names.map((name) => ({
       AllocID: of.alloc.ID,
       WorkloadIdentifier: of.taskName,
       IdentityName: name,
     }));
     const args = make(Alloc_SignIdentities.request, { Region: region, AuthToken: secretId(), Identities });
-    const reply = await this.#rpc.call(Alloc_SignIdentities, args, { signal, timeoutMs: signTimeoutMs });
+    const reply = await this.#rpc
+      .call(Alloc_SignIdentities, args, { signal, timeoutMs: signTimeoutMs })
+      .catch((error: unknown) => {
+        if (!isFromNomad(of.alloc) || !hasReason(error, 'unknown-method')) throw error;
+      });
+    if (!reply) return fromAlloc();
     const [rejected] = reply.Rejections ?? [];
     if (rejected) {
       throw new AppError('denied', `identity "${rejected.IdentityName}" was rejected: ${rejected.Reason}`);

@@ -2,7 +2,7 @@
 // Converts Nomad's jobs to the form that registering them here would store, so that the next `job run` of the same file
 // replaces nothing.
 
-import type { Input, Job, JobSpec } from '@serai/api';
+import type { Input, Job, JobSpec, Task } from '@serai/api';
 import { AppError, snappyDecode } from '#base';
 import { isAddedByNomad } from '#model';
 import { withJobDefaults } from '../admission/admission.ts';
@@ -33,7 +33,7 @@ export async function importedJob(
   sent: Input<JobSpec>,
   { isPacked }: { readonly isPacked: boolean },
 ): Promise<Job> {
-  const job = await withJobDefaults(context, withoutAdded(sent) as Job);
+  const job = withoutDefaultClusters(await withJobDefaults(context, withoutAdded(sent) as Job));
   const kept = Object.fromEntries(
     serverFields.flatMap((name) => {
       const value = (sent as Partial<Job>)[name];
@@ -67,4 +67,22 @@ function withoutAdded(job: Input<JobSpec>): Input<JobSpec> {
         return group && { ...group, Constraints: Constraints ?? null };
       }) ?? null,
   };
+}
+
+/** Nomad stores `cluster = "default"` where a job names no Consul or Vault cluster, and Serai stores nothing. */
+function withoutDefaultClusters(job: Job): Job {
+  const plain = <T extends { readonly Cluster?: string }>(block: T): T => {
+    const { Cluster, ...rest } = block;
+    return Cluster === 'default' ? (rest as T) : block;
+  };
+  const own = <T extends Pick<Task, 'Services' | 'Consul'>>(owner: T): T => ({
+    ...owner,
+    Services: owner.Services?.map(plain) ?? null,
+    ...(owner.Consul && { Consul: plain(owner.Consul) }),
+  });
+  const TaskGroups = job.TaskGroups?.map((group) => ({
+    ...own(group),
+    Tasks: group.Tasks?.map((task) => ({ ...own(task), Vault: task.Vault && plain(task.Vault) })) ?? null,
+  }));
+  return { ...job, TaskGroups: TaskGroups ?? null };
 }

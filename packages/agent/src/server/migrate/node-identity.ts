@@ -14,12 +14,12 @@ const pollMs = 100;
 
 type Context = Pick<CoreContext, 'store' | 'clock' | 'options'>;
 
+const tokenOf = (request: unknown): string => (request as { readonly AuthToken?: string }).AuthToken ?? '';
+
 /** Returns the ID of the migrated node that an RPC's token identifies, if that is a valid Nomad node identity. */
 export function nodeOfIdentity({ store, clock, options }: Context, request: unknown): string | undefined {
-  const { AuthToken: token = '' } = request as { readonly AuthToken?: string };
-  if (!looksLikeToken(token)) return undefined;
   const state = store.snapshot();
-  const claims = verifyJwt(token, {
+  const claims = verifyJwt(tokenOf(request), {
     key: (id) => findPublicKey(state, id),
     nowMs: clock.nowMs(),
     audience: defaultAudience,
@@ -31,22 +31,35 @@ export function nodeOfIdentity({ store, clock, options }: Context, request: unkn
   return String(sub).startsWith(`node:${options.region}:`) && state.node(nodeId) ? nodeId : undefined;
 }
 
+/** An incoming RPC that may carry a Nomad node identity. */
+interface IdentifiedCall<T> {
+  readonly method: Pick<RpcMethod, 'name' | 'access'>;
+  readonly request: T;
+  readonly signal: AbortSignal;
+}
+
+/** Whether an RPC's token is a JWT, and so may be a Nomad node identity. */
+export const hasJwt = (request: unknown): boolean => looksLikeToken(tokenOf(request));
+
 /**
- * Replaces the Nomad node identity in an RPC's request with that node's secret.
+ * Replaces a Nomad node identity in an RPC's request with that node's secret.
  * @throws AppError for a heartbeat, with the message that makes a client register
  */
 export async function withNodeSecret<T>(
-  { store, clock }: Context,
-  nodeId: string,
-  call: { readonly method: Pick<RpcMethod, 'name'>; readonly request: T; readonly signal: AbortSignal },
+  context: Context,
+  { method, request, signal }: IdentifiedCall<T>,
 ): Promise<T> {
-  const { method, request, signal } = call;
+  const { store, clock } = context;
+  // The secret in this request authenticates it, also when a client retries it with an identity that has expired.
+  if (method.name === Node_GetClientAllocs.name)
+    return { ...request, AuthToken: (request as { readonly SecretID: string }).SecretID };
+  const nodeId = nodeOfIdentity(context, request);
+  if (nodeId === undefined || method.name === Node_Register.name) return request;
   if (method.name === Node_UpdateStatus.name)
     throw new AppError('not-found', 'node not found', { status: 500 });
-  // These carry the secret themselves.
-  if (method.name === Node_Register.name || method.name === Node_GetClientAllocs.name) return request;
   // A restarted client asks for its tasks' identities while it registers, and kills the tasks if that is denied.
-  const endMs = clock.monotonicMs() + registrationTimeoutMs;
+  // Other calls must not wait: a client pings a new server before it sends anything else there.
+  const endMs = clock.monotonicMs() + (method.access.callers.includes('client') ? registrationTimeoutMs : 0);
   const secret = (): string | undefined => store.snapshot().node(nodeId)?.SecretID;
   while (secret() === '' && clock.monotonicMs() < endMs) await clock.sleep(pollMs, signal);
   const AuthToken = secret();

@@ -157,3 +157,12 @@ export function jobFiles(sidecar: string, binds: readonly string[]): Readonly<Re
     }),
   };
 }
+
+/** A job that is first submitted after the migration. It fails unless it gets its identity. */
+export const batchJob: string = job({
+  id: 'once',
+  node: 'n2',
+  driver: 'raw_exec',
+  script: 'test -s "$NOMAD_SECRETS_DIR/nomad_other.jwt"',
+  task: identities.replace(/template \{.*/s, ''),
+}).replace(/update \{[^}]+\}/, 'type = "batch"');

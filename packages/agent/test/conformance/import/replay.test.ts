@@ -13,6 +13,7 @@ import {
   Node_Register,
   Node_UpdateStatus,
   Operator_Import,
+  Status_Ping,
 } from '@serai/api';
 import { clientConfigs, preflightFindings } from '#migrate';
 import { frameError } from '#rpc';
@@ -190,6 +191,7 @@ test('a client with a node identity registers again, and gets its secret as its 
   const cluster = await imported(t);
   const node = [...cluster.state.nodes()].find(({ Name }) => Name === 'n2') ?? assert.fail();
   const AuthToken = n2.identity;
+  await cluster.call(Status_Ping, { AuthToken });
   await assert.rejects(
     cluster.call(Node_UpdateStatus, { NodeID: node.ID, Status: 'ready', AuthToken }),
     /node not found/,

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { root, until } from '../nomad/machine/agent.ts';
+import { batchJob } from './jobs.ts';
 import {
   type AgentName,
   api,
@@ -182,6 +183,13 @@ await step('the new servers take over the Nomad clients', async () => {
   await startClient('n1', 'nomad');
   await untilRendered('blue');
   await untilMeshCall('new');
+  const submitted = await serai('job', 'run', '-detach', file('once.hcl', batchJob));
+  assert.equal(submitted.code, 0, submitted.output);
+  await until(
+    'a new task on a client that was not restarted',
+    async () =>
+      (await api<Alloc[]>('new', 'job/once/allocations'))[0]?.ClientStatus === 'complete' || undefined,
+  );
   await stop('n2');
   await startClient('n2', 'nomad');
   await untilRendered('white');
@@ -203,6 +211,14 @@ await step('Serai clients adopt all tasks, networks and volumes', async () => {
     await startClient(name, 'serai');
   }
   await untilRendered('black');
+  const identity = `${(await allocOf('app')).directory}/secrets/nomad_other.jwt`;
+  await until(
+    'a renewed identity',
+    () =>
+      Buffer.from(readFileSync(identity, 'utf8').split('.')[1] ?? '', 'base64url').includes('serai_job') ||
+      undefined,
+  );
+  assert.doesNotMatch(readFileSync(`${root}/n3.log`, 'utf8'), /lost output/);
   await assertPortsRespond();
   await untilMeshCall('new');
   assert.match((await serai('mesh', 'explain', 'other', 'api')).output, /is denied/);
@@ -221,6 +237,7 @@ await step('a client goes back to Nomad with its networks, and returns', async (
     'Consul',
     async () => (await (await fetch(`${consulUrl}/v1/status/leader`)).json()) || undefined,
   );
+  assert.doesNotMatch(await must('sh', '-c', 'ps -eo args'), /mesh-worker/);
   await startClient('n3', 'nomad');
   await assertPortsRespond();
   await untilMeshCall('new');
@@ -234,7 +251,9 @@ await step('a client goes back to Nomad with its networks, and returns', async (
 await step('the same job files replace nothing', async () => {
   for (const name of readdirSync(root).filter((each) => each.endsWith('.nomad.hcl'))) {
     const { code, output } = await serai('job', 'plan', name);
-    assert.equal(code, 0, output);
+    // Serai has other defaults for the `sidecar_task` block, which it ignores.
+    if (/^(api|web)\./.test(name)) assert.match(output, /\(1 in-place update\)/);
+    else assert.equal(code, 0, output);
   }
 });
 

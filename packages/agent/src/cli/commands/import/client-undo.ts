@@ -45,6 +45,7 @@ export async function undoClientImport(context: CommandContext, options: UndoOpt
   const agent = agentOptions(config, agentBuildContext);
   await rollback.commit({
     drivers: offlineDrivers(agent, dataDir, systemClock),
+    clock: systemClock,
     cleanUp: () => stopOrphanedTasks({ dataDir, clock: systemClock, log: nullLogger }),
   });
   ui.output('\nThe tasks were returned to Nomad. Start Nomad now: until then, they are unmanaged.');

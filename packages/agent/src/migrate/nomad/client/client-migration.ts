@@ -2,7 +2,7 @@
 // Migrates a Nomad client's running tasks by converting its state to Serai's in the same data directory.
 
 import { existsSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
+import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Allocation, make, TaskState } from '@serai/api';
 import { AppError, nullLogger, systemRandom, writeFileAtomic } from '#base';
@@ -204,8 +204,12 @@ export class NomadClientMigration {
     const handle = process
       ? { version: 1, stateDir: process.stateDir, pid: process.pid, startTicks: process.startTicks }
       : containerOf(of, task, nowMs);
-    // The agent collects container logs itself.
+    // The agent collects container logs itself, and notes its progress in the task's state directory.
     if (!process) {
+      await mkdir(join(this.#directories.stateDir, 'tasks', allocId, task.name), {
+        recursive: true,
+        mode: 0o700,
+      });
       killNomadProcess(findNomadHelper(task.loggerPid));
       killNomadProcess(findNomadHelper(task.driver?.ReattachConfig?.Pid ?? 0));
     }

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, str, struct } from '@serai/api';
-import { AppError, nullLogger } from '#base';
+import { AppError, type Clock, nullLogger } from '#base';
 import {
   AllocDir,
   type AllocRecord,
@@ -17,7 +17,7 @@ import {
 import type { DriverRegistry } from '#drivers';
 import { DirectoryLock, nodeDisk } from '#engine';
 import { returnNomadNetworks } from '#network';
-import { findProcess } from '#supervisor';
+import { findProcess, KeeperDirectory } from '#supervisor';
 import { taskDefinition } from './blockers.ts';
 import { type ClientDirectories, nomadDatabaseName } from './client-migration.ts';
 import { type NomadAlloc, readNomadState } from './nomad-state.ts';
@@ -42,6 +42,7 @@ export interface RollbackTask {
 /** What a rollback needs to stop the tasks that Nomad does not know. */
 interface RollbackDependencies {
   readonly drivers: DriverRegistry;
+  readonly clock: Clock;
   /** Stops the remaining Serai tasks and removes their networks. */
   readonly cleanUp: () => Promise<unknown>;
 }
@@ -90,6 +91,9 @@ export class NomadClientRollback implements Disposable {
       else await this.#end(task, dependencies);
     const known = await readNomadState(notes);
     await returnNomadNetworks(stateDir, new Set(known.map(({ alloc }) => alloc.ID)));
+    // The mesh proxy outlives the agent, and holds the ports of the sidecars that Nomad starts again.
+    await new KeeperDirectory(join(stateDir, 'mesh', 'proxy'), dependencies.clock).quit();
+    await rm(join(stateDir, 'mesh'), { recursive: true, force: true });
     await dependencies.cleanUp();
     await rm(join(stateDir, 'allocs'), { recursive: true, force: true });
   }

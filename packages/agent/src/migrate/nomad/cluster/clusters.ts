@@ -11,7 +11,7 @@ import { type NomadInventory, type NomadNode, readInventory } from './inventory.
 import { inParallel, type Json, memberOf, NomadApi, stringOf } from './nomad-api.ts';
 
 /** Timeout in milliseconds for a client agent's response during a migration from Nomad. After it, the request fails. */
-const agentTimeoutMs = 30_000;
+const agentTimeoutMs = 10_000;
 
 /** How to reach the other agents of a Nomad cluster that is being migrated, and what is migrated with it. */
 interface SourceOptions extends Pick<ExportOptions, 'rootKeys'> {

@@ -160,7 +160,7 @@ async function addServices(api: NomadApi, { objects, findings }: ConsulExport): 
     ...noteOn(
       'services that are registered at a Consul agent',
       atAgents,
-      'they are copied with their current health, which nothing updates. Register them at the Serai agent of their machine with "serai consul services register", since that agent removes what it does not know',
+      'they are copied with their current health, which nothing updates. Register them at the Serai agent of their machine with "serai consul services register", which runs their checks',
     ),
     ...noteOn(
       'proxies and gateways outside jobs',

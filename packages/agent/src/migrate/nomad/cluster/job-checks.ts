@@ -99,6 +99,17 @@ export function jobFindings(
       'point the JWKS URL in Vault, Consul or wherever they are verified at a new server, which publishes the old keys, too',
     ),
     ...using(
+      'that log in to Consul with an identity',
+      (job) =>
+        /"Name":"consul[_-]/.test(
+          JSON.stringify([
+            ...tasksOf(job).map(({ Identities }) => Identities),
+            ...servicesOf(job).map(({ Identity }) => Identity),
+          ]),
+        ),
+      'Serai clients use the catalog, or the token in their consul block, instead. Replace their clients before you submit them again, which can restart their tasks',
+    ),
+    ...using(
       'whose tasks have an identity',
       (job) =>
         !keepsIdentities &&

@@ -7,7 +7,7 @@
 export * from './datagram-socket.ts';
 export * from './helper-binary.ts';
 export * from './identity.ts';
-export { hasSocketKeeper } from './keeper/keeper-directory.ts';
+export { hasSocketKeeper, KeeperDirectory } from './keeper/keeper-directory.ts';
 export * from './keeper/kept-process.ts';
 export * from './keeper/kept-worker-runtime.ts';
 export { type SocketGrant, socketGrantName } from './keeper/protocol.ts';

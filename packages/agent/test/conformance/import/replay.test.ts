@@ -114,6 +114,15 @@ test('the client configuration allows what the jobs use, on the nodes that can r
   assert.match(findings[0]?.text ?? '', /network_mode = "host" \(default\/edge\)/);
 });
 
+test('Podman tasks get their settings under the name of the plugin that Nomad configures', () => {
+  const nodes = old.facts.nodes.map((node) => ({ ...node, attributes: { 'driver.podman': '1' } }));
+  const Tasks = [{ Name: 't', Driver: 'podman', Config: { image: 'busybox', network_mode: 'host' } }];
+  const jobs = [{ ID: 'pod', Datacenters: ['*'], TaskGroups: [{ Name: 'g', Tasks }] }];
+  const { files, findings } = clientConfigs({ ...old.facts, nodes, jobs }, { withConsul: false });
+  assert.match(files.get('n1.hcl') ?? '', /plugin "nomad-driver-podman" .+ allow_host_network = true/s);
+  assert.equal(findings.length, 1);
+});
+
 test('a job cannot put its own settings into the client configuration, or gain privileges where it does not run', () => {
   const task = (Driver: string, Config: object, User = '') => ({ Name: 't', Driver, Config, User });
   const Tasks = [

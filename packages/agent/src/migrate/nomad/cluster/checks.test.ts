@@ -89,6 +89,10 @@ test('jobs that use what is not here are named', () => {
     found('note', { jobs: [job('new', { Novelty: { On: true }, Unset: 0 })] }),
     /does not know \(TaskGroups\.Tasks\.Novelty\)/,
   );
+  assert.match(
+    found('note', { jobs: [job('pod', { Driver: 'podman' }), job('plain', {})] }),
+    /may have to restart \(default\/pod\)/,
+  );
   assert.match(text, /2 CSI volumes: .*volume register/);
 });
 

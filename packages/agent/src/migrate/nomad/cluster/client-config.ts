@@ -70,8 +70,9 @@ function adviceOn(same: readonly Need[]): string {
   return `Serai clients need ${setting}${isWritten ? ', which the written configuration has' : '; add it yourself where these jobs may run'}`;
 }
 
-/** Whether a setting has a placeholder for the operator's own values. */
-const isManual = (setting: string): boolean => setting.includes('[...');
+/** Whether a setting needs the operator's own values, unlike a flag, a list of one name or a client option. */
+const isManual = (setting: string): boolean =>
+  !/^(\w+ = (true$|\[")|volumes \{ enabled = true \}$|client \{ options = )/.test(setting);
 /** Whether a setting lets tasks take over the host. Only the nodes that run such a job now get it. */
 const isBroad = (setting: string): boolean => /allow_privileged|^volumes |user\.denylist/.test(setting);
 
@@ -101,17 +102,25 @@ function needsOf(sent: Json, { nodes, placements }: NomadInventory): Need[] {
 
 /** Returns the attributes that a Serai client would publish with a Nomad client's configuration. */
 function attributesUnderSerai({ attributes }: NomadNode): Readonly<Record<string, string>> {
-  const isPrivileged = attributes['driver.docker.privileged.enabled'] === 'true';
+  const ofContainers = ['docker', 'podman'].flatMap((driver) => {
+    const isPrivileged = attributes[`driver.${driver}.privileged.enabled`] === 'true';
+    return Object.entries({
+      'host_network.enabled': String(isPrivileged),
+      networks: isPrivileged ? '*' : 'bridge,none',
+      log_drivers: isPrivileged ? '*' : safeLogDrivers.join(','),
+      allow_memory_hard_limit: 'false',
+      allow_runtimes: 'runc',
+      sockets: 'default',
+    }).map(([key, value]) => [`driver.${driver}.${key}`, value]);
+  });
   const users = { allowed: [], denied: ['root'] };
   return {
     ...attributes,
-    'driver.docker.host_network.enabled': String(isPrivileged),
-    'driver.docker.networks': isPrivileged ? '*' : 'bridge,none',
-    'driver.docker.log_drivers': isPrivileged ? '*' : safeLogDrivers.join(','),
-    'driver.docker.allow_memory_hard_limit': 'false',
-    'driver.docker.allow_runtimes': 'runc',
+    ...Object.fromEntries(ofContainers),
     // Both read `allow_caps`.
-    ...Object.fromEntries(['docker', 'exec', 'java'].map((driver) => [`driver.${driver}.caps`, 'all'])),
+    ...Object.fromEntries(
+      ['docker', 'podman', 'exec', 'java'].map((driver) => [`driver.${driver}.caps`, 'all']),
+    ),
     ...userAttributes('exec', users),
     ...userAttributes('java', users),
     ...userAttributes('qemu', users),
@@ -137,7 +146,10 @@ function configText(needs: readonly Need[], catalog: boolean): string {
   const blocks = [
     ...Map.groupBy(written, ({ request }) => (request.isAgentSetting ? '' : request.driver)),
   ].map(([driver, own]) => {
-    const [outer, inner] = driver === '' ? ['client', 'options ='] : [`plugin "${driver}"`, 'config'];
+    const [outer, inner] =
+      driver === ''
+        ? ['client', 'options =']
+        : [`plugin "${driver === 'podman' ? 'nomad-driver-podman' : driver}"`, 'config'];
     const lines = settingLines(own).map((line) => `    ${line}\n`);
     return `${outer} {\n  ${inner} {\n${lines.join('')}  }\n}\n`;
   });

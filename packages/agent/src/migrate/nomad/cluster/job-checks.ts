@@ -7,7 +7,14 @@ import { isAtLeast, jobName, type NomadInventory } from './inventory.ts';
 import { type Json, listOf, memberOf, stringOf } from './nomad-api.ts';
 
 /** The task drivers that Serai includes. */
-export const builtInDrivers: ReadonlySet<string> = new Set(['docker', 'exec', 'java', 'qemu', 'raw_exec']);
+export const builtInDrivers: ReadonlySet<string> = new Set([
+  'docker',
+  'exec',
+  'java',
+  'podman',
+  'qemu',
+  'raw_exec',
+]);
 
 const groupsOf = (job: Json): readonly Json[] => listOf(job, 'TaskGroups');
 /** Nomad adds a task for each Connect sidecar, which the mesh replaces. */
@@ -29,6 +36,24 @@ const readsServices = (job: Json): boolean =>
   /\{\{[^}]*\b(service|services|connect)\b/.test(templatesOf(job));
 const usesConsul = (job: Json): boolean =>
   servicesOf(job).some(({ Provider }) => Provider !== 'nomad') || readsKeys(job) || readsServices(job);
+const runsScripts = (job: Json): boolean =>
+  servicesOf(job).some((service) => listOf(service, 'Checks').some(({ Type }) => Type === 'script')) ||
+  tasksOf(job).some((task) => listOf(task, 'Templates').some(({ ChangeMode }) => ChangeMode === 'script'));
+const mayRestart = (job: Json): boolean =>
+  tasksOf(job).some(
+    ({ Driver }) =>
+      Driver === 'podman' ||
+      Driver === 'qemu' ||
+      ((Driver === 'exec' || Driver === 'java') && runsScripts(job)),
+  ) ||
+  groupsOf(job).some(({ Volumes }) =>
+    Object.values(Volumes ?? {}).some((volume) => memberOf(volume, 'Type') === 'csi'),
+  ) ||
+  servicesOf(job).some(
+    ({ Connect }) =>
+      memberOf(Connect, 'Gateway') ||
+      memberOf(memberOf(memberOf(Connect, 'SidecarService'), 'Proxy'), 'TransparentProxy'),
+  );
 const usesVault = (job: Json): boolean => tasksOf(job).some(({ Vault }) => Vault);
 const hasNamedIdentity = (job: Json): boolean =>
   tasksOf(job).some((task) => listOf(task, 'Identities').length > 0) ||
@@ -59,7 +84,6 @@ export function jobFindings(
     noteOn(`jobs ${what}`, jobs.filter(has).map(jobName), advice);
   const withDriver = (is: (name: string) => boolean) => (job: Json) =>
     tasksOf(job).some(({ Driver }) => is(stringOf(Driver)));
-  const keepsIdentities = hasRootKeys || isAtLeast(old.servers, 7);
   return [
     ...using(
       'with Consul Connect',
@@ -79,6 +103,11 @@ export function jobFindings(
       'they keep running on Nomad clients, which you must keep for them',
     ),
     ...using(
+      'that "serai import client" may have to restart',
+      mayRestart,
+      'it cannot adopt Podman and QEMU tasks, CSI mounts, Connect gateways, transparent proxies, or exec and java tasks with scripts',
+    ),
+    ...using(
       'with raw_exec',
       withDriver((name) => name === 'raw_exec'),
       "tasks that a Serai client starts inherit only PATH from the agent's environment",
@@ -93,6 +122,23 @@ export function jobFindings(
       usesVault,
       'the new servers and clients need the vault block, too; existing task tokens expire by their TTL instead of being revoked with their tasks',
     ),
+    ...identityFindings(using, hasRootKeys || isAtLeast(old.servers, 7)),
+    ...jobs.flatMap((job) =>
+      noteOn(
+        `job ${jobName(job)} has fields that Serai does not know`,
+        droppedFields(job),
+        'they are dropped',
+      ),
+    ),
+    ...volumeFindings(old),
+  ];
+}
+
+/** Creates a note on the jobs that have a property, or none. */
+type NoteOnJobs = (what: string, has: (job: Json) => boolean, advice: string) => PreflightFinding[];
+
+function identityFindings(using: NoteOnJobs, keepsIdentities: boolean): PreflightFinding[] {
+  return [
     ...using(
       'with identities for other systems',
       hasNamedIdentity,
@@ -116,22 +162,11 @@ export function jobFindings(
         (tasksOf(job).some(({ Identity }) => Identity) || /nomadVar|nomadService/.test(templatesOf(job))),
       'their tokens are invalid until the tasks restart: pass -keystore=<server/keystore of an old server> to keep them valid',
     ),
-    ...jobs.flatMap((job) =>
-      noteOn(
-        `job ${jobName(job)} has fields that Serai does not know`,
-        droppedFields(job),
-        'they are dropped',
-      ),
-    ),
-    ...volumeFindings(old),
   ];
 }
 
 /** Consul has one set of service names, while the catalog has one per namespace. */
-function catalogFindings(
-  jobs: readonly Json[],
-  using: (what: string, has: (job: Json) => boolean, advice: string) => PreflightFinding[],
-): PreflightFinding[] {
+function catalogFindings(jobs: readonly Json[], using: NoteOnJobs): PreflightFinding[] {
   const homes = meshNamespaces(jobs);
   const callsOtherNamespace = (job: Json): boolean =>
     servicesOf(job)

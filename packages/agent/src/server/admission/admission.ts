@@ -100,9 +100,7 @@ export function reviewStoredJob(
   state: StateReader,
   job: Job,
 ): Promise<JobValidation> {
-  return runCooperatively(
-    runRules(context, job, { state: () => state, submitter: anonymousSubmitter, copy: true }),
-  );
+  return runCooperatively(runRules(context, job, { state: () => state, submitter: anonymousSubmitter }));
 }
 
 /** Fills in a submitted job's defaults and implied constraints, and removes its Consul and Vault tokens. */

@@ -306,10 +306,18 @@ test('an import that would be incomplete or overwrite something is rejected whol
   assert.deepEqual([cluster.state.count('jobs'), cluster.state.count('kvPairs')], [0, 0]);
 });
 
-test('the dry run reports a job that could not be submitted again', async (t) => {
+test('the dry run reports what submitting each job again would', async (t) => {
   const key = 'nomad /v1/job/plain?namespace=default';
   const job = JSON.parse(responses[key]?.content ?? '');
   job.TaskGroups[0].Tasks[0].Config.unknown = 1;
   const { Remarks } = await send(await emptyCluster(t), (await replay({ [key]: job })).lines, true);
-  assert.match(Remarks?.join('\n') ?? '', /job default\/plain keeps running, but must be fixed.+unknown/);
+  assert.match(Remarks?.join('\n') ?? '', /job default\/plain\b.+unknown/);
+  assert.match(
+    Remarks?.join('\n') ?? '',
+    /job default\/api keeps running, but must be fixed.+need the built-in catalog/,
+  );
+  assert.deepEqual(
+    Remarks?.filter((text) => !/^job default\/(plain|api|web)\b/.test(text)),
+    [],
+  );
 });

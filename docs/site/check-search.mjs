@@ -25,7 +25,14 @@ const expectedPages = {
   'dynamic host volume': 'guides/volumes',
   federation: 'guides/high-availability',
   upgrade: 'guides/upgrading',
-  'reverse proxy': 'guides/web-ui',
+  'reverse proxy': ['guides/ingress', 'guides/web-ui'],
+  ingress: 'guides/ingress',
+  "let's encrypt": 'guides/ingress',
+  'service mesh': 'guides/service-mesh',
+  'zero downtime': 'guides/zero-downtime',
+  alerts: 'guides/notifications',
+  'startup order': 'guides/dependencies',
+  podman: 'guides/docker',
   'docker compose': 'guides/compose',
 };
 

@@ -11,6 +11,8 @@ import { type HealthPolicy, healthVerdict } from './health-verdict.ts';
 
 /** Interval for judging the health of a restarted allocation, in milliseconds. */
 const pollMs = 250;
+/** Time in milliseconds that a restarted allocation has to pass its checks before a newer template may restart it again. */
+const supersedeAfterMs = 30_000;
 
 /**
  * The tasks, health checks and callbacks of one allocation that a client needs to restart it in place when its turn
@@ -150,9 +152,18 @@ export class RollingRestart {
         this.#latest = { ...restart, Status: allocRestartStatus.complete };
         return onChange();
       }
+      const isSuperseded =
+        this.#outdated.size > 0 &&
+        nowMs - beganMs >= supersedeAfterMs &&
+        checks().some(({ healthySinceMs }) => healthySinceMs === undefined);
+      const Description =
+        verdict.kind === 'unhealthy' ? verdict.reason : 'its checks fail, and a template has changed again';
       if (verdict.kind === 'unhealthy') beganMs = nowMs;
-      if (verdict.kind === 'unhealthy' && this.#latest?.Status !== allocRestartStatus.failed) {
-        this.#latest = { ...restart, Status: allocRestartStatus.failed, Description: verdict.reason };
+      if (
+        (verdict.kind === 'unhealthy' || isSuperseded) &&
+        this.#latest?.Status !== allocRestartStatus.failed
+      ) {
+        this.#latest = { ...restart, Status: allocRestartStatus.failed, Description };
         onChange();
       }
       await clock.sleep(pollMs, signal);

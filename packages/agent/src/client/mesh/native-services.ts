@@ -2,7 +2,8 @@
 // Answers the tasks of Connect native services from the node's own mesh state, so that they keep working without the
 // servers. A task is known by the token that this node gave it, and gets only the identities of its allocation.
 
-import { Mesh_GetTrust, MeshTraffic, make } from '@serai/api';
+import { isDeepStrictEqual } from 'node:util';
+import { Mesh_GetTrust, MeshTraffic, type MeshTrust, make } from '@serai/api';
 import { AppError, type Clock, type Notifier } from '#base';
 import {
   allowsSource,
@@ -104,6 +105,20 @@ export class NativeServices {
     // After a forced rotation, the new certificate follows the new root.
     await this.#until(() => current() !== undefined, { waitMs: certificateWaitMs, signal: query.signal });
     return current();
+  }
+
+  /** Yields the mesh's roots, and again whenever they change, for as long as the node serves one of the allocation's services. */
+  async *watchTrust(allocId: string, signal: AbortSignal): AsyncIterable<MeshTrust> {
+    const suffix = meshInstanceKey({ allocId, identity: '' });
+    const current = (): MeshTrust | undefined => {
+      const { view } = this.#deps.state();
+      const isServed = Object.keys(view?.Sources ?? {}).some((key) => key.endsWith(suffix));
+      return isServed && view?.Trust.Roots?.length ? view.Trust : undefined;
+    };
+    for (let trust = current(); trust; trust = current()) {
+      yield trust;
+      while (isDeepStrictEqual(current(), trust)) await this.#deps.changed.next(signal);
+    }
   }
 
   /** Yields the SPIFFE certificate (SVID) of a task's service, and again whenever it or the trusted roots change. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Mesh certificates for the template functions `caLeaf` and `caRoots`. Keys are made on this node.
 
-import { Mesh_GetTrust, Mesh_InitializeCA, Mesh_SignService, make } from '@serai/api';
+import { Mesh_GetTrust, Mesh_InitializeCA, Mesh_SignService, type MeshTrust, make } from '@serai/api';
 import type { Clock } from '#base';
 import { consulLeafView, consulRootsView, MeshLeafCache } from '#mesh';
 import type { RpcCaller } from '#rpc';
@@ -51,13 +51,17 @@ export async function readTemplateRoots(of: MeshTemplateRead): Promise<SourceRea
     await of.rpc.call(Mesh_InitializeCA, make(Mesh_InitializeCA.request, common(of)), of.call);
     reply = await readTrust(of, '', 0, 0);
   }
-  const value = consulRootsView(reply.Trust).map(({ ID, Name, RootCert, Active }) => ({
+  return { index: reply.Index, value: templateRoots(reply.Trust) };
+}
+
+/** Converts the service mesh's roots to the result of the `caRoots` template function. */
+export function templateRoots(trust: MeshTrust): readonly object[] {
+  return consulRootsView(trust).map(({ ID, Name, RootCert, Active }) => ({
     ID,
     Name,
     RootCertPEM: RootCert,
     Active,
   }));
-  return { index: reply.Index, value };
 }
 
 /** Implements the `caLeaf` template function: reads the certificate and key of one of the task's own mesh services. */

@@ -42,6 +42,9 @@ export interface TaskLoopDependencies {
   readonly control: TaskRun['process'];
 }
 
+/** Time in milliseconds after which a task that waits for the servers says so. */
+const confirmationNoticeMs = 10_000;
+
 type StartResult =
   | { readonly kind: 'started' }
   | { readonly kind: 'failed'; readonly recoverable: boolean }
@@ -65,14 +68,14 @@ export class TaskLoop {
 
   /** Resolves when the task is dead or detached. */
   async run(): Promise<void> {
-    const { machine, process, requests, confirmed } = this.#deps;
+    const { machine, process, requests } = this.#deps;
     if (machine.kind === 'dead') return;
     let running = await this.#recover();
     while (!requests.detached) {
       if (!running) {
         await requests.untilReleased();
         if (requests.detached) return;
-        if (!requests.isConfirmed) requests.isConfirmed = await requests.finish(confirmed);
+        if (!requests.isConfirmed) await this.#untilConfirmed();
         if (requests.detached) return;
         if (requests.kill) return await this.#dieKilled();
         const started = await this.#start();
@@ -89,6 +92,13 @@ export class TaskLoop {
       running = false;
       if (!(await this.#ended(exit))) return;
     }
+  }
+
+  /** Waits until the servers confirm that the task still belongs on this node. A long wait is reported in an event. */
+  async #untilConfirmed(): Promise<void> {
+    const { machine, requests, confirmed, clock } = this.#deps;
+    const timer = clock.after(confirmationNoticeMs, () => machine.publish(taskEvents.waitingForServers()));
+    requests.isConfirmed = await requests.finish(confirmed).finally(() => timer.cancel());
   }
 
   /** Recovers the process that a previous agent started. Returns true if it or its exit code was found. */

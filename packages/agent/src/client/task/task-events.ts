@@ -27,6 +27,10 @@ export const taskEvents = {
       Message: 'Building Task Directory',
       Details: { message: 'Building Task Directory' },
     }),
+  waitingForServers: () => {
+    const Message = 'Waiting for the servers to confirm that the task still belongs on this node';
+    return draft('Waiting for Servers', Message, { Message });
+  },
   waitingForDependency: (message: string) => draft('Waiting for Dependency', message, { Message: message }),
   downloading: (text: string) =>
     draft('Downloading Artifacts', text, { Message: text, Details: { message: text } }),

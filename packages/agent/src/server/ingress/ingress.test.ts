@@ -174,6 +174,31 @@ test("an instance's allow list holds after a newer job version has dropped it", 
   assert.deepEqual((await view()).View.Routes?.[0]?.Policy.Allow, ['192.0.2.0/24']);
 });
 
+test('a renamed site is served under its old name until the old instances are gone', async (t) => {
+  const { cluster, serves, view } = await start(t);
+  await cluster.run(jobWith('host=new.test redirect_from=old.test'));
+  await serves('default new.test,default old.test');
+  const alloc = must(cluster.live('app')[0], 'alloc');
+  const port = must(
+    alloc.AllocatedResources?.Shared.Ports?.find(({ Label }) => Label === 'web'),
+    'port',
+  );
+  const routesWith = async (tags: string): Promise<unknown> => {
+    const Services = [
+      mockRegistration(alloc, { Address: port.HostIP, Port: port.Value, Tags: tagsOf(tags) }),
+    ];
+    await cluster.call(ServiceRegistration_Upsert, { Services });
+    return (await view()).View.Routes?.map(
+      ({ Host, RedirectTo, Backends }) => `${Host}: ${RedirectTo || (Backends?.length ?? 0)}`,
+    );
+  };
+  assert.deepEqual(await routesWith('host=old.test'), ['new.test: 0', 'old.test: 1']);
+  assert.deepEqual(await routesWith('host=new.test redirect_from=old.test'), [
+    'new.test: 1',
+    'old.test: new.test',
+  ]);
+});
+
 test("a stopped job's guarded path stays guarded until its last service has deregistered", async (t) => {
   const { cluster, serves, view } = await start(t);
   const job = jobWith('host=a.test');

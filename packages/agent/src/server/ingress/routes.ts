@@ -138,6 +138,8 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   for (const job of ingressJobs(state))
     if (!job.Stop) for (const route of ingressRoutesOfJob(job)) routeOf(route);
   const running = new Set<Job | null | undefined>();
+  /** What the instances of other job versions make of a route whose redirect has changed. */
+  const earlier = new Map<GrowingRoute, GrowingRoute>();
   for (const [service, publication] of publishedInstances(state, watch)) {
     const { Namespace, ServiceName: Service, AllocID } = service;
     if ((spent.get(Namespace) ?? 0) > maxNamespaceRouteBytes) continue;
@@ -147,15 +149,40 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     const backend = backendOf(state, service, { publication, watch });
     for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
       const route = routeOf(declared);
-      if (route?.RedirectTo !== '' || declared.RedirectTo !== '') continue;
-      route.Policy = withRestrictionsOf(declared.Policy, route.Policy);
-      route.Backends.push(fits(Namespace, entryBytes) ? backend : { ...backend, Problem: tooLarge });
+      if (!route || (route.RedirectTo !== '' && route.RedirectTo === declared.RedirectTo)) continue;
+      const own = route.RedirectTo === declared.RedirectTo ? route : earlierRoute(earlier, route, declared);
+      own.Policy = withRestrictionsOf(declared.Policy, own.Policy);
+      own.Backends.push(fits(Namespace, entryBytes) ? backend : { ...backend, Problem: tooLarge });
     }
   }
-  // The services of a stopped or outdated job deregister one by one. A guarded path must not fall to an open one meanwhile.
-  for (const route of [...running].flatMap(guardedRoutes))
+  // A guarded path must not fall to an open one while its job is stopped, or while its services deregister one by one.
+  for (const route of [...running, ...ingressJobs(state).filter(({ Stop }) => Stop)].flatMap(guardedRoutes))
     if (!served.has(ingressRouteKey(route))) routeOf(route);
-  return [...webUiRoutes(settings), ...routes.values()];
+  return [
+    ...webUiRoutes(settings),
+    ...routes.values().map((route) => routeInForce(route, earlier.get(route))),
+  ];
+}
+
+function earlierRoute(
+  known: Map<GrowingRoute, GrowingRoute>,
+  route: GrowingRoute,
+  declared: DeclaredIngressRoute,
+): GrowingRoute {
+  const Policy = withRestrictionsOf(route.Policy, declared.Policy);
+  const earlier = known.get(route) ?? { ...declared, Policy, Backends: [], Problem: route.Problem };
+  known.set(route, earlier);
+  return earlier;
+}
+
+/**
+ * A host that an update turns into a redirect, or back, keeps its earlier behavior while those instances are healthy and
+ * no new one serves it. Browsers cache a redirect, and its target may have no instance yet.
+ */
+function routeInForce(route: GrowingRoute, earlier: GrowingRoute | undefined): GrowingRoute {
+  const isServed = ({ Backends }: GrowingRoute): boolean => Backends.some(({ Problem }) => Problem === '');
+  if (!earlier || !isServed(earlier) || isServed(route)) return route;
+  return earlier.RedirectTo === '' ? earlier : { ...earlier, Backends: [] };
 }
 
 const guardedRoutes = (job: Job | null | undefined): DeclaredIngressRoute[] =>

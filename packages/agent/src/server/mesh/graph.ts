@@ -180,7 +180,7 @@ function versionProblems(
   const which = sees(destination.namespace) ? ` (${[...new Set(denying)].slice(0, 10).join(', ')})` : '';
   return [
     {
-      Problem: `Some instances deny it, because their mesh_allow does not list it${which}. Its connections go to the others.`,
+      Problem: `Some instances deny it, because their mesh_allow does not list it${which}. A sidecar connects to the others instead; a native caller's connections to these fail.`,
       Fix: `serai mesh allow ${shellQuote(meshKey(source))} ${shellQuote(meshKey(destination))}`,
     },
   ];

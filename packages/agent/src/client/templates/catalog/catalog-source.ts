@@ -11,6 +11,7 @@ import {
   CatalogACL_Rights,
   type CatalogTask,
   KVS_Read,
+  type MeshTrust,
   make,
   type QueryOptions,
   Region_List,
@@ -21,7 +22,7 @@ import { hasReason, type RpcCaller } from '#rpc';
 import type { Dependency, SourceReading, TemplateSource } from '#template';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import type { NodeMesh } from '../../mesh/node-mesh.ts';
-import { readTemplateLeaf, readTemplateRoots } from '../../mesh/task-certificates.ts';
+import { readTemplateLeaf, readTemplateRoots, templateRoots } from '../../mesh/task-certificates.ts';
 import type { ClientDependencies, ClientOptions } from '../../options.ts';
 import { type IdentityToken, identityToken } from '../identity-token.ts';
 import type { TaskSources } from '../task-sources.ts';
@@ -72,6 +73,8 @@ export interface CatalogSourceDependencies {
     identity: string,
     query: NativeMeshQuery,
   ) => Promise<MeshCredential | undefined>;
+  /** Follows the roots that the node keeps for the allocation's mesh services. It ends if there are none. */
+  readonly nodeTrust?: (signal: AbortSignal) => AsyncIterable<MeshTrust>;
 }
 
 /**
@@ -106,6 +109,7 @@ export function catalogSource(
           rpc,
           token,
           identity: identityToken(identities, { alloc, taskName: task.Name }),
+          nodeTrust: (signal) => mesh.natives.watchTrust(alloc.ID, signal),
           nodeCertificate: (identity, query) =>
             mesh.natives.certificate({ allocId: alloc.ID, identity }, query),
         },
@@ -138,6 +142,10 @@ export class CatalogSource implements TemplateSource {
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
+    // The node's roots are available while the servers are not.
+    if (dependency.kind === 'consul.ca-roots')
+      for await (const trust of this.#deps.nodeTrust?.(signal) ?? [])
+        yield { index: 1, value: templateRoots(trust) };
     for (let [known, knownDigest] = [0, '']; !signal.aborted; ) {
       const { value, ...result } = await this.#read(dependency, known, signal);
       const index = Math.max(1, result.index);

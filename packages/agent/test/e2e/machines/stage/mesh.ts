@@ -152,6 +152,11 @@ const leafTemplate = `template {
   destination = "local/serial"
   data = "{{ with caLeaf \\"native\\" }}{{ .SerialNumber }}{{ end }}"
   change_mode = "noop"
+}
+template {
+  destination = "local/roots"
+  data = "{{ range caRoots }}{{ .RootCertPEM }}{{ end }}"
+  change_mode = "noop"
 }`;
 
 /** Returns the group `native`, whose task prints its token at each start, renders its certificate, and exits when `local/exit` appears. */

@@ -23,7 +23,7 @@ import {
 import { auditOptions } from './audit-trail.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
-import { clientConsulOptions } from './client-options/consul-options.ts';
+import { clientConsulOptions, usesExternalConsul } from './client-options/consul-options.ts';
 import { discoveryOptions } from './client-options/discovery-options.ts';
 import { keyringOptions } from './keyring/keyring-options.ts';
 import type { AgentOptions } from './options.ts';
@@ -175,7 +175,7 @@ function serverOptions(
     serfAdvertise: hostPort(config.advertised.serf, config.ports.serf),
     httpPort: hostPort(config.advertised.http, config.ports.http).port,
     // `consul agent` has `offers`, and is no Nomad server to its users.
-    listsItself: config.catalog.enabled && !config.usesConsul && config.offers === undefined,
+    listsItself: config.catalog.enabled && !usesExternalConsul(config) && config.offers === undefined,
     version: from.version,
     numSchedulers:
       server.numSchedulers > 0 ? server.numSchedulers : Math.min(maxWorkers, Math.max(1, from.cpus)),

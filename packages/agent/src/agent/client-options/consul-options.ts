@@ -10,8 +10,9 @@ import type { CompiledConfig } from '#config';
  * Returns the client's options for an external Consul, or undefined without a `consul` block, in which case `consul`
  * services go to the built-in catalog.
  */
-export function clientConsulOptions({ consul, usesConsul }: CompiledConfig): ClientConsulOptions | undefined {
-  if (!usesConsul) return undefined;
+export function clientConsulOptions(config: CompiledConfig): ClientConsulOptions | undefined {
+  if (!usesExternalConsul(config)) return undefined;
+  const { consul } = config;
   const address = consul.address.trim();
   return {
     server: {
@@ -39,4 +40,9 @@ function pem(key: string, path: string): string | undefined {
   } catch (error) {
     throw new AppError('invalid', `consul.${key}: cannot read ${path}: ${AppError.from(error).message}`);
   }
+}
+
+/** Whether an agent uses the Consul of its `consul` block, which `catalog.replace_consul` turns off. */
+export function usesExternalConsul({ catalog, usesConsul }: CompiledConfig): boolean {
+  return !(catalog.replaceConsul && catalog.enabled) && usesConsul;
 }

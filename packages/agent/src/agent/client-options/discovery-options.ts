@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { splitHostPort } from '#base';
 import { type CompiledConfig, isUnspecified, joinHostPort } from '#config';
+import { usesExternalConsul } from './consul-options.ts';
 
 /** A service with which an agent registers one of its ports, as the body of Consul's `agent/service/register`. */
 export interface AgentService {
@@ -30,7 +31,7 @@ type PortName = 'http' | 'rpc' | 'serf';
 
 /** Returns an agent's settings for discovery through an external Consul, or undefined without a `consul` block. */
 export function discoveryOptions(config: CompiledConfig): DiscoveryOptions | undefined {
-  if (!config.usesConsul) return undefined;
+  if (!usesExternalConsul(config)) return undefined;
   const { consul, server, client } = config;
   const ofServer = (): AgentService[] => [
     serviceOf(config, { role: 'server', port: 'http', check: consul.serverHttpCheckName }),

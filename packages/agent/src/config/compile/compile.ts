@@ -149,9 +149,7 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     join: { server: serverJoin(settings, problems), client: clientJoin(settings, problems) },
     gossipKey,
     // With the catalog enabled, CONSUL_HTTP_TOKEN and similar variables are meant for commands to this agent.
-    usesConsul: settings.catalog.enabled
-      ? raw.namesConsul && !settings.catalog.replaceConsul
-      : raw.root.blocks.has('consul'),
+    usesConsul: settings.catalog.enabled ? raw.namesConsul : raw.root.blocks.has('consul'),
     reservedPorts: typeof reserved === 'string' ? [] : reserved,
     files: raw.files,
   };

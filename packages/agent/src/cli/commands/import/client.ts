@@ -58,7 +58,7 @@ Options are those of "serai agent".`,
     const drivers = offlineDrivers(agentOptions(config, agentBuildContext), dataDir, systemClock);
     const migration = await NomadClientMigration.inspect(directories, drivers);
     const sidecars = migration.running.filter(({ isSidecar }) => isSidecar).length;
-    if (sidecars > 0 && (!config.catalog.enabled || config.usesConsul))
+    if (sidecars > 0 && (!config.catalog.enabled || (config.usesConsul && !config.catalog.replaceConsul)))
       throw new UsageError(
         'this client runs Connect jobs, which need the built-in catalog: add the file that "serai import nomad -consul" wrote for it with -config',
       );

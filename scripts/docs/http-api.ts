@@ -19,6 +19,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   ingress: 'Ingress',
   notify: 'Notifications',
   apply: 'Declarative configuration',
+  gitSources: 'Git sources',
   client: 'Clients',
   fs: 'Files and logs',
   agent: 'Agent',

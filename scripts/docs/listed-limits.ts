@@ -24,7 +24,14 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxPastedComposeSize',
     'maxPastedComposeServices',
   ],
-  'Declarative configuration': ['maxApplyObjects', 'maxApplyBytes', 'maxApplyEntries'],
+  'Declarative configuration': [
+    'maxApplyObjects',
+    'maxApplyBytes',
+    'maxApplyEntries',
+    'maxGitSources',
+    'maxGitSourceBytes',
+    'gitSourceTimeoutMs',
+  ],
   Notifications: [
     'maxNotifyTargets',
     'maxNotifyListLength',

@@ -4,6 +4,6 @@
 
 export * from './downloader.ts';
 export { symlinkStaysInside } from './fetch/links.ts';
-export { type FetchLimits, fetchResultName } from './protocol.ts';
+export { type FetchLimits, fetchCommitName, fetchResultName } from './protocol.ts';
 export { redactedSource } from './source/detect.ts';
 export { walkTree } from './tree.ts';

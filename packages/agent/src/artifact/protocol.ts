@@ -20,7 +20,25 @@ export interface FetchRequest {
   readonly limits: FetchLimits;
   /** The known_hosts file of the agent's user, used in addition to the system's. */
   readonly knownHosts: string;
+  /** Set to check out a branch for a Git source instead of downloading an artifact. */
+  readonly checkout?: BranchCheckout;
 }
+
+/** The branch, credentials and trusted keys with which a server checks out a Git source. Each may be ''. */
+export interface BranchCheckout {
+  readonly branch: string;
+  readonly username: string;
+  readonly password: string;
+  readonly sshKey: string;
+  readonly knownHosts: string;
+  readonly caCertPem: string;
+  readonly signers: string;
+  /** If the branch is still at this commit, no files are fetched. */
+  readonly knownCommit: string;
+}
+
+/** Name of the file with the ID of the commit that was checked out for a Git source, beside the result. */
+export const fetchCommitName = 'commit';
 
 /** Size limits for one artifact. 0 is unlimited. */
 export interface FetchLimits {

@@ -386,6 +386,31 @@ const commands: readonly CommandEntry[] = [
   entry('eval status', 'Show an evaluation', async () => (await import('./commands/eval/status.ts')).command),
   entry('fmt', 'Format job and configuration files', async () => (await import('./commands/fmt.ts')).command),
   entry(
+    'git create',
+    'Follow a Git repository',
+    async () => (await import('./commands/apply/git.ts')).create,
+  ),
+  entry(
+    'git delete',
+    'Stop following a Git repository',
+    async () => (await import('./commands/apply/git.ts')).remove,
+  ),
+  entry(
+    'git status',
+    'List Git sources or show one',
+    async () => (await import('./commands/apply/git.ts')).status,
+  ),
+  entry(
+    'git sync',
+    'Fetch and apply a Git source now',
+    async () => (await import('./commands/apply/git.ts')).sync,
+  ),
+  entry(
+    'git update',
+    'Change, pause or resume a Git source',
+    async () => (await import('./commands/apply/git.ts')).update,
+  ),
+  entry(
     'import client',
     'Migrate the running tasks of a Nomad client',
     async () => (await import('./commands/import/client.ts')).command,

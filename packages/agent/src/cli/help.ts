@@ -90,6 +90,7 @@ const groupSynopsis: Readonly<Record<string, string>> = {
   plugin: 'Inspect CSI plugins',
   quota: 'Manage resource quotas for namespaces',
   scaling: 'Inspect scaling policies',
+  git: 'Make the cluster follow Git repositories',
   notify: 'Get notified of problems in the cluster',
   ingress: 'Publish services over HTTPS',
   'ingress certificate': 'Supply and renew the ingress’s certificates',

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Job specifications: parses HCL2 and JSON job files into the job to submit, and parses namespace and node pool files.
 // Also contains the `fmt` formatter, the `job init` examples and the `job run -output` format. Everything is
-// synchronous and pure except parseJobAsync, which may use a worker thread. Must not know about servers, clients or the
+// synchronous except the two …Async parsers, which may use a worker thread. Must not know about servers, clients or the
 // state. Defaults and validation belong to the model module.
 
 export { toApiJob } from './api-job.ts';
@@ -24,6 +24,7 @@ export {
   parseJob,
 } from './parse.ts';
 export { type ParseJobAsyncDependencies, parseJobAsync } from './parse-async.ts';
+export { readRepositoryAsync } from './repository.ts';
 export {
   exampleNodePoolFilename,
   exampleNodePoolHcl,

@@ -9,6 +9,7 @@ import type { TlsStore } from '#pki';
 import type { AgentDiagnostics, YamuxLimits } from '#rpc';
 import type { TableSet } from '#state';
 import type { VaultClusterOptions, VaultClustersDependencies } from '#vault';
+import type { ReadGitSource } from './apply/context.ts';
 import type { ServerGossip } from './cluster/gossip-view.ts';
 import type { Peers } from './cluster/peers.ts';
 import type { StateMembers } from './cluster/state-members.ts';
@@ -78,6 +79,8 @@ export interface ServerDependencies {
   readonly hostConditions?: () => readonly HealthCondition[];
   /** Connects to a Vault cluster. Defaults to HTTP. */
   readonly connectVault?: VaultClustersDependencies['connect'];
+  /** Fetches and parses a Git source. */
+  readonly readGitSource?: ReadGitSource;
   /** The audit log for calls from other machines. */
   readonly auditor?: Auditor;
 }

@@ -10,6 +10,7 @@ import { aclEndpoints } from './acl/acl-endpoints.ts';
 import { allocEndpoints } from './allocs/alloc-endpoints.ts';
 import { clientForwardEndpoints, clientForwardStreams } from './allocs/client-forward.ts';
 import { dependencyEndpoint } from './allocs/dependency-endpoint.ts';
+import { gitSourceEndpoints } from './apply/git-endpoints.ts';
 import { applyEndpoint } from './apply/run.ts';
 import { auditDeniedCall, withAudit } from './authz/audit-calls.ts';
 import { AccessGuard } from './authz/guard.ts';
@@ -119,6 +120,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...ingressEndpoints(context),
     ...notifyEndpoints(context),
     applyEndpoint(context),
+    ...gitSourceEndpoints(context),
   ];
 }
 

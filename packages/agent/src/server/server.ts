@@ -261,13 +261,32 @@ export class Server {
       stopping: this.#stopping.signal,
       collectAll: () => this.#leader.collectAll(),
       self: () => this.localCaller(),
+      syncGitSource: (name, signal) => this.#leader.gitSources.sync(name, signal),
     };
   }
 
   /** Returns the agent's services that the context passes on unchanged. */
   #agentServices() {
-    const { stateMembers, gossip, tlsStatus, agentFacts, checkState, recentCalls, diagnostics } = this.#deps;
-    return { stateMembers, gossip, tlsStatus, agentFacts, checkState, recentCalls, diagnostics };
+    const {
+      stateMembers,
+      gossip,
+      tlsStatus,
+      agentFacts,
+      checkState,
+      recentCalls,
+      diagnostics,
+      readGitSource,
+    } = this.#deps;
+    return {
+      readGitSource,
+      stateMembers,
+      gossip,
+      tlsStatus,
+      agentFacts,
+      checkState,
+      recentCalls,
+      diagnostics,
+    };
   }
 
   #makeBroker(store: StateStore): EvalBroker {

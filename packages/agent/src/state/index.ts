@@ -19,6 +19,7 @@ export { secretHash } from './operations/acl/secret-hash.ts';
 
 export * from './operations/acl/token.ts';
 export * from './operations/alloc/alloc.ts';
+export * from './operations/apply.ts';
 export * from './operations/configuration.ts';
 export * from './operations/consul/acl-grant.ts';
 export * from './operations/consul/acl-token.ts';

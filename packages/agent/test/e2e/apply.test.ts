@@ -2,14 +2,16 @@
 // `serai apply` and Git sources on a `serai up` cluster with two tenants.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { serveGit } from './stage/git-server.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf } from './stage/processes.ts';
-import { runProgram } from './stage/program.ts';
+import { eventually, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 const job = (
   name: string,
@@ -20,7 +22,8 @@ const job = (
     count = ${count}
     update {
       auto_revert      = true
-      min_healthy_time = "100ms"
+      min_healthy_time = "1s"
+      progress_deadline = "0s"
     }
     restart {
       attempts = 0
@@ -117,7 +120,7 @@ test('an error or a missing permission in one file changes nothing', async () =>
   }
   write({ 'bad/b.nomad.hcl': null, 'bad/shop.policy.hcl': 'operator { policy = "write" }' });
   assert.match(await exits(1, 'apply -namespace=shop bad', tenant), /Permission denied.*needs management/);
-  assert.match(await exits(1, 'job inspect -namespace=shop a'), /No job/i);
+  assert.doesNotMatch(await ok('job status -namespace=shop'), /^a /m);
 });
 
 test('prune removes only what the same source created in the same namespace, and never for an empty directory', async () => {
@@ -136,4 +139,78 @@ test('prune removes only what the same source created in the same namespace, and
   assert.deepEqual(steps(await exits(2, 'apply -prune -check -namespace=shop app')), ['remove job shop/old']);
   write({ 'app/kept.nomad.hcl': null });
   assert.match(await exits(1, 'apply -prune -namespace=shop app'), /declares no objects/);
+});
+
+/** Commits the files of the repository `site`, signed with an SSH key, and returns the commit. */
+function commit(files: Readonly<Record<string, string | null>>, key = 'trusted'): string {
+  write(Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name}`, text])));
+  const settings = ['user.name=t', 'user.email=t@example.com', 'gpg.format=ssh', `user.signingKey=../${key}`];
+  const git = (...args: string[]): string =>
+    execFileSync('git', [...settings.flatMap((each) => ['-c', each]), ...args], {
+      cwd: join(directory, 'site'),
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+  git('init');
+  git('add', '-A');
+  git('commit', '--allow-empty', '-m', 'change', key === '' ? '--no-gpg-sign' : '-S');
+  return git('rev-parse', 'HEAD').trim();
+}
+
+test('a Git source deploys signed commits with its own token, and holds a version that was rolled back', async (t) => {
+  const server = await serveGit(directory, { host, login: 'ci:s3cret-password' });
+  t.after(() => server.close());
+  for (const key of ['trusted', 'stranger'])
+    execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(directory, key)]);
+  write({ password: 's3cret-password\n' });
+  const web = async () => JSON.parse(await ok('job inspect -namespace=shop web')).Job;
+  const first = commit({ 'jobs/web.nomad.hcl': job('web'), 'jobs/extra.nomad.hcl': idle('extra') });
+  const create = `git create -namespace=shop -policy=shop -prune -path=jobs -interval=1h -url=http://${host}:8418/site -username=ci -password-file=password -signers=trusted.pub site`;
+  assert.match(await exits(1, create, tenant), /Permission denied/);
+  assert.match(await ok(create), /Status += synced/);
+  await eventually(
+    'the first version is stable',
+    waitTimeoutMs,
+    async () => (await web()).Stable || undefined,
+  );
+  assert.deepEqual((await web()).Origin, { Source: 'git:site', Path: 'web.nomad.hcl', Commit: first });
+
+  const fails = async (message: RegExp): Promise<void> =>
+    assert.match(await exits(1, 'git sync site', tenant), message);
+  commit({ 'jobs/extra.nomad.hcl': null }, 'stranger');
+  await fails(/is not signed by one of/);
+  commit({}, '');
+  await fails(/is not signed by one of/);
+  commit({ 'jobs/x.nomad.hcl': idle('x', 'namespace = "blog"') });
+  await fails(/Permission denied: x\.nomad\.hcl/);
+  assert.match(
+    (await run('attention -namespace=shop', tenant)).stdout,
+    /Git source site cannot be applied/,
+  );
+  assert.doesNotMatch(await ok('job status -namespace=shop extra'), /stopped/);
+
+  const bad = commit({ 'jobs/x.nomad.hcl': null, 'jobs/web.nomad.hcl': job('web', { command: 'exit 3' }) });
+  await ok('git sync site', tenant);
+  assert.match(await ok('job status -namespace=shop extra'), /stopped/);
+  await eventually('the rollback', waitTimeoutMs, async () => (await web()).Version === 2 || undefined);
+  assert.match(await ok('git sync site', tenant), /Held: job shop\/web: its deployment failed/);
+  commit({});
+  assert.match(await ok('git sync site', tenant), /Status += synced/);
+
+  server.close().closeAllConnections();
+  await fails(/git failed to clone/);
+  const files = globSync([
+    `${data}/server/**`,
+    `${data}/audit/**`,
+    `${data}/git-sources/**`,
+    `${data}/*.log`,
+  ]);
+  const stored = files
+    .filter((path) => statSync(path).isFile())
+    .map((path) => readFileSync(path, 'latin1'))
+    .join();
+  assert.ok(stored.includes(`"object":"web","commit":"${bad}"`), 'the audit log has the commit');
+  assert.ok(!stored.includes('s3cret-password'));
+  await ok('git delete site');
+  assert.doesNotMatch(await ok('acl token list'), /git:site/);
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Declarative configuration: the objects of a directory, and the plan that makes the cluster match them.
 
-import { any, bool, list, ptr, type Static, str, struct, uint } from '../schema.ts';
+import { any, bool, duration, list, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 import { JobDiff } from './diff.ts';
 import { JobSubmission } from './job.ts';
 
@@ -69,3 +69,64 @@ export const ApplyResult = struct('ApplyResult', {
 });
 /** The plan of `serai apply`, and how far it was carried out. */
 export interface ApplyResult extends Static<typeof ApplyResult> {}
+
+const gitSettings = {
+  /** The namespace of objects that name none. Its readers see the source, and its writers may sync it. */
+  Namespace: str,
+  /** `https://…`, `http://…`, `ssh://…` or `user@host:path`, without a password. */
+  URL: str,
+  /** '' for the repository's default branch. */
+  Branch: str,
+  /** The directory in the repository, or '' for its root. */
+  Path: str,
+  /** The time between two syncs. 0 means one minute. */
+  Interval: duration,
+  Prune: bool,
+  Paused: bool,
+  /** The ACL policies of the source's token. */
+  Policies: list(str),
+  /** Whether its token is a management token instead, which namespace and policy files need. */
+  Management: bool,
+  Username: str,
+  /** The SSH server's keys, as in a known_hosts file. */
+  KnownHosts: str,
+  /** The CA of an HTTPS server. Without it, the server's own CAs are trusted. */
+  CACertPEM: str,
+  /** SSH public keys, one per line, and armored OpenPGP public keys. If set, one of them must have signed the commit. */
+  Signers: str,
+} as const;
+
+/** The settings with which a Git source is created or replaced. */
+export const GitSourceSpec = struct('GitSourceSpec', {
+  ...gitSettings,
+  /** Stored encrypted and never returned. '' keeps the stored one, unless the URL changes. */
+  Password: str,
+  SSHKey: str,
+  /** 0 to create a source, or else the ModifyIndex of the one to replace. */
+  ModifyIndex: uint,
+});
+/** The settings with which a Git source is created or replaced. */
+export interface GitSourceSpec extends Static<typeof GitSourceSpec> {}
+
+/** A Git repository that the cluster follows, without its credentials, and the result of its last sync. */
+export const GitSource = struct('GitSource', {
+  Name: str,
+  ...gitSettings,
+  /** The accessor ID of the source's token, or '' without ACLs. */
+  AccessorID: str,
+  /** The last commit that was fetched, and the last that was applied completely. */
+  FetchedCommit: str,
+  AppliedCommit: str,
+  /** When a sync last applied a new commit or changed something. */
+  AppliedAt: time,
+  /** Why the last sync failed, or '', and since when syncs fail. */
+  Error: str,
+  FailingSince: time,
+  /** The objects that differ from their files and are left as they are, each with the reason. */
+  Held: list(str),
+  Warnings: list(str),
+  CreateIndex: uint,
+  ModifyIndex: uint,
+});
+/** A Git repository that the cluster follows, without its credentials, and the result of its last sync. */
+export interface GitSource extends Static<typeof GitSource> {}

@@ -6,7 +6,7 @@ import { aclAuthMethodRoutes, aclBindingRuleRoutes, loginRoutes } from './acl-lo
 import { aclSessionRoutes } from './acl-sessions.ts';
 import { agentRoutes, statusRoutes, systemRoutes } from './agent.ts';
 import { allocationRoutes, deploymentRoutes, evaluationRoutes } from './allocations.ts';
-import { applyRoutes } from './apply.ts';
+import { applyRoutes, gitSourceRoutes } from './apply.ts';
 import { catalogRoutes } from './catalog.ts';
 import { clientRoutes, fsRoutes } from './client.ts';
 import { csiRoutes } from './csi-volumes.ts';
@@ -57,6 +57,7 @@ export const routes = {
   ingress: ingressRoutes,
   notify: notifyRoutes,
   apply: applyRoutes,
+  gitSources: gitSourceRoutes,
   volumes: volumeRoutes,
   csi: csiRoutes,
   pki: pkiRoutes,

@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
-// Apply.*: declarative configuration.
+// Apply.* and GitSource.*: declarative configuration.
 
-import { ApplyRequest, ApplyResult } from '../objects/apply.ts';
-import { writes } from '../permissions/access.ts';
-import { str, struct } from '../schema.ts';
-import { method, writeMeta, writeRequest } from './method.ts';
+import { ApplyRequest, ApplyResult, GitSource, GitSourceSpec } from '../objects/apply.ts';
+import { lists, manages, readsObject, writes } from '../permissions/access.ts';
+import { allOf } from '../permissions/requirement.ts';
+import { list, ptr, str, struct } from '../schema.ts';
+import {
+  GenericRequest,
+  GenericResponse,
+  method,
+  queryMeta,
+  queryOptions,
+  writeMeta,
+  writeRequest,
+} from './method.ts';
 
 /**
  * RPC that makes the cluster match a set of objects. The caller must be allowed to read each, and to make each change
@@ -18,4 +27,32 @@ export const Apply_Run = method('Apply.Run', writes('read-job', 'object'), {
     ...writeRequest,
   }),
   reply: struct('ApplyRunResponse', { Result: ApplyResult, ...writeMeta }),
+});
+
+const named = struct('GitSourceRequest', { Name: str, ...writeRequest });
+
+/** RPC that lists the Git sources of a namespace, without their credentials. */
+export const GitSource_List = method('GitSource.List', lists('read-job'), {
+  request: GenericRequest,
+  reply: struct('GitSourceListResponse', { Sources: list(GitSource), ...queryMeta }),
+});
+/** RPC that returns one Git source, without its credentials. */
+export const GitSource_Get = method('GitSource.Get', readsObject('read-job'), {
+  request: struct('GitSourceGetRequest', { Name: str, ...queryOptions }),
+  reply: struct('GitSourceGetResponse', { Source: ptr(GitSource), ...queryMeta }),
+});
+/** RPC that creates or replaces a Git source, and with it the source's ACL token. */
+export const GitSource_Put = method('GitSource.Put', manages, {
+  request: struct('GitSourcePutRequest', { Name: str, Source: GitSourceSpec, ...writeRequest }),
+  reply: GenericResponse,
+});
+/** RPC that deletes a Git source and its ACL token. What it applied stays. */
+export const GitSource_Delete = method('GitSource.Delete', manages, {
+  request: named,
+  reply: GenericResponse,
+});
+/** RPC that fetches and applies a Git source now, and returns it with the result. */
+export const GitSource_Sync = method('GitSource.Sync', writes(allOf('submit-job', 'read-job'), 'object'), {
+  request: named,
+  reply: struct('GitSourceSyncResponse', { Source: GitSource, ...writeMeta }),
 });

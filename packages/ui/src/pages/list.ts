@@ -182,6 +182,12 @@ export const pages: readonly PageEntry[] = [
     menu: { group: 'top', icon: 'clock', key: 't' },
   },
   {
+    path: 'git-sources',
+    title: pageTitles.gitSources,
+    load: () => import('./jobs/git-sources.tsx'),
+    menu: { group: 'cluster', icon: 'deploy' },
+  },
+  {
     path: 'notifications',
     title: pageTitles.notifications,
     load: () => import('./audit/notifications.tsx'),

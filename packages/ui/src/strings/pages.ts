@@ -30,6 +30,7 @@ export const pageTitles = {
   storage: 'Storage',
   kv: 'Key/value',
   namespaces: 'Namespaces',
+  gitSources: 'Git sources',
   notifications: 'Notifications',
   nodePools: 'Node pools',
   quotas: 'Quotas',

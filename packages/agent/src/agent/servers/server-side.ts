@@ -36,6 +36,7 @@ import { HostHealthMonitor } from '#runtime';
 import { Server, ServerCalls, type ServerDependencies, type ServerOptions, type StateMembers } from '#server';
 import { EtcdPeerTunnel } from '#storage';
 import type { AgentOptions } from '../options.ts';
+import { gitSourceReader } from './git-reader.ts';
 import { startStateEngine } from './state-engine.ts';
 
 /**
@@ -129,6 +130,7 @@ class ServerStart {
         ...{ engine, clock, random, log, metrics, diagnostics, auditor, tlsStatus, agentFacts, recentCalls },
         tls: tls.store,
         checkState: this.#deps.checkState,
+        readGitSource: gitSourceReader(this.#options, this.#deps),
         stateMembers: managed ? membersOf(managed) : this.#soloMembers(),
         ...(gossip ? { gossip: gossip.view } : {}),
       });

@@ -14,6 +14,7 @@ import { redactedSource } from '../source/detect.ts';
 import { DownloadBudget } from './budget.ts';
 import { decompressed } from './decompress.ts';
 import { cloneRepository } from './git.ts';
+import { checkOutBranch } from './git-checkout.ts';
 import { downloadFile, downloadText, type HttpDownloadRequest, HttpStatusError } from './http-download.ts';
 import { safeEntryPath } from './links.ts';
 import { openBucket } from './s3.ts';
@@ -39,6 +40,8 @@ export async function fetchArtifact(
   directory: string,
   deps: FetchDependencies,
 ): Promise<void> {
+  const { checkout } = request;
+  if (checkout) return await checkOutBranch({ ...request, checkout }, { ...deps, directory });
   const source = parseArtifactSource(request.source, request.options);
   const work = new Work(request, source, { ...deps, directory });
   await mkdir(work.scratch, { recursive: true });

@@ -37,11 +37,11 @@ export async function cloneRepository(request: CloneRequest, clock: Clock): Prom
     throw new AppError('invalid', `${JSON.stringify(ref)} is not a valid branch, tag or commit`);
   if (depth !== '' && !/^\d{1,9}$/.test(depth))
     throw new AppError('invalid', `depth = ${JSON.stringify(depth)} is not a number`);
-  checkAuthority(source.url);
+  checkGitAuthority(source.url);
   const env = await gitEnvironment({ ...request, sshKey: source.options.get('sshkey') ?? '' });
   const ended = new AbortController();
-  const tooLarge = watchSize({ path: into, budget, onSize, clock, signal: ended.signal });
-  const run = (...args: string[]): Promise<void> => git(args, { source, env, signal: ended.signal });
+  const tooLarge = watchRepositorySize({ path: into, budget, onSize, clock, signal: ended.signal });
+  const run = (...args: string[]): Promise<string> => runGit(args, { source, env, signal: ended.signal });
   const shallow = Number(depth) > 0 ? ['--depth', depth] : [];
   // Not every server allows fetching a commit by ID, and none accepts an abbreviated one.
   const isCommit = shallow.length === 0 && /^[0-9a-f]{7,40}$/.test(ref);
@@ -62,8 +62,8 @@ export async function cloneRepository(request: CloneRequest, clock: Clock): Prom
   }
 }
 
-/** Git passes the user and host of an SSH address to ssh, whose configuration may pass them to a shell. */
-function checkAuthority({ protocol, username, hostname, href }: URL): void {
+/** Rejects a Git URL with an unusual user or host: git passes those to ssh, whose configuration may pass them to a shell. */
+export function checkGitAuthority({ protocol, username, hostname, href }: URL): void {
   const isPlain =
     /^(\w[\w.-]*|\[[\da-f:.]+\])$/i.test(hostname) && /^([\w~]([\w.+~-]|%40)*)?$/.test(username);
   if (!/^https?:$/.test(protocol) && !isPlain)
@@ -73,12 +73,17 @@ function checkAuthority({ protocol, username, hostname, href }: URL): void {
     );
 }
 
-function git(
+/** Runs git for a repository and returns the beginning of its output. @throws AppError with advice for common causes */
+export function runGit(
   args: readonly string[],
   { source, env, signal }: { source: ArtifactSource; env: NodeJS.ProcessEnv; signal: AbortSignal },
-): Promise<void> {
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn('git', args, { env, signal, stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn('git', args, { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
+    let output = '';
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      if (output.length < maxErrorOutputLength) output += text;
+    });
     let errorOutput = '';
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       if (errorOutput.length < maxErrorOutputLength * 4) errorOutput += text;
@@ -93,7 +98,7 @@ function git(
           : error,
       ),
     );
-    child.on('close', (code) => (code === 0 ? resolve() : reject(gitError(source, errorOutput))));
+    child.on('close', (code) => (code === 0 ? resolve(output) : reject(gitError(source, errorOutput))));
   });
 }
 
@@ -127,8 +132,8 @@ function gitError(source: ArtifactSource, errorOutput: string): AppError {
   );
 }
 
-/** Rejects when the repository exceeds a limit, and never resolves. */
-async function watchSize({
+/** Rejects when a Git repository that is being fetched exceeds a limit, and never resolves. */
+export async function watchRepositorySize({
   path,
   budget,
   onSize,

@@ -15,7 +15,7 @@ import { sessionHandlers } from './acl/sessions.ts';
 import { aclTokenHandlers } from './acl/tokens.ts';
 import { agentHandlers, statusHandlers, systemHandlers } from './agent.ts';
 import { allocationHandlers } from './allocations.ts';
-import { applyHandlers } from './apply.ts';
+import { applyHandlers, gitSourceHandlers } from './apply.ts';
 import { catalogHandlers } from './catalog.ts';
 import { clientHandlers } from './client.ts';
 import { csiHandlers } from './csi-volumes.ts';
@@ -60,6 +60,7 @@ export const nomadApi: HttpApi = {
     ...entriesOf(routes.ingress, ingressHandlers),
     ...entriesOf(routes.notify, notifyHandlers),
     ...entriesOf(routes.apply, applyHandlers),
+    ...entriesOf(routes.gitSources, gitSourceHandlers),
     ...entriesOf(routes.sentinel, sentinelHandlers),
     ...entriesOf(routes.client, clientHandlers),
     ...entriesOf(routes.fs, fsHandlers),

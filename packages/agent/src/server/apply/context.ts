@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
+
+import type { ApplyObject } from '@serai/api';
 import type { Auditor } from '#audit';
 import type { RpcCaller } from '#rpc';
 import type { JobContext } from '../jobs/context.ts';
@@ -9,4 +11,36 @@ export interface ApplyContext extends JobContext, VolumeContext {
   readonly auditor: Auditor;
   /** Calls this server's own endpoints, which authorize each call by its token. */
   readonly self: () => Pick<RpcCaller, 'call'>;
+  readonly readGitSource?: ReadGitSource | undefined;
+  /** Has the leader fetch and apply a Git source now. */
+  readonly syncGitSource: (name: string, signal: AbortSignal) => Promise<void>;
 }
+
+/** The objects that one commit of a Git source declares, and warnings about its files. */
+export interface CommitObjects {
+  readonly objects: readonly ApplyObject[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Fetches the newest commit of a Git source, and returns what it declares or why its files are invalid. For
+ * `knownCommit` it returns neither. Throws if the commit can't be fetched or lacks a required signature.
+ */
+export type ReadGitSource = (
+  request: Readonly<
+    Record<
+      | 'url'
+      | 'path'
+      | 'branch'
+      | 'username'
+      | 'password'
+      | 'sshKey'
+      | 'knownHosts'
+      | 'caCertPem'
+      | 'signers'
+      | 'knownCommit',
+      string
+    >
+  >,
+  signal: AbortSignal,
+) => Promise<{ readonly commit: string; readonly declared?: CommitObjects; readonly error?: string }>;

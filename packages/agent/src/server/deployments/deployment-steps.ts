@@ -4,6 +4,7 @@
 import type { Allocation, Deployment, DeploymentState, Evaluation, Job } from '@serai/api';
 import { jobSpecChanged } from '#model';
 import {
+  holdRolledBackJob,
   isTerminalDeployment,
   promoteDeployment,
   type StateReader,
@@ -153,6 +154,7 @@ export function failDeployment(
     upsertEvals(tx, evals);
     return undefined;
   }
+  if (job) holdRolledBackJob(tx, job);
   upsertJob(tx, {
     job: { ...back.to, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs },
     submission: tx.jobSubmission(back.to.Namespace, back.to.ID, back.to.Version) ?? null,

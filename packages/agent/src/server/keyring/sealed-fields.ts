@@ -40,6 +40,9 @@ export const ingressPurpose = (name: string): string => `ingress ${name}`;
 /** Returns the associated data for encrypting a notification target's URL and signing secret. */
 export const notifyTargetPurpose = (name: string): string => `notification target ${name}`;
 
+/** Returns the associated data for encrypting a Git source's credentials and ACL token. */
+export const gitSourcePurpose = (name: string): string => `Git source ${name}`;
+
 /** Every stored field that is encrypted with a root key. */
 const sealedFields: readonly SealedField[] = [
   field<'variables'>({
@@ -71,6 +74,12 @@ const sealedFields: readonly SealedField[] = [
     read: (row) => row.SealedKey,
     purpose: ({ ID }) => ingressPurpose(`certificate ${ID}`),
     replace: (row, SealedKey) => ({ ...row, SealedKey }),
+  }),
+  field<'gitSources'>({
+    table: 'gitSources',
+    read: (row) => row.Sealed,
+    purpose: ({ Name }) => gitSourcePurpose(Name),
+    replace: (row, Sealed) => ({ ...row, Sealed }),
   }),
   field<'notifyTargets'>({
     table: 'notifyTargets',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { VaultClusters } from '#vault';
+import type { ApplyContext } from '../apply/context.ts';
 import type { ServerGossip } from '../cluster/gossip-view.ts';
 import type { SelfCheck } from '../cluster/leadership/self-check.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
@@ -18,8 +19,8 @@ import type { NotifyContext } from '../notify/context.ts';
 import type { VariableLocks } from '../variables/variable-locks.ts';
 
 /** Server dependencies of the background services that only the leader runs. */
-export interface LeaderContext extends NotifyContext {
-  readonly options: CoreOptions & { readonly heartbeat: HeartbeatOptions };
+export interface LeaderContext extends NotifyContext, ApplyContext {
+  readonly options: CoreOptions & ApplyContext['options'] & { readonly heartbeat: HeartbeatOptions };
   readonly catalogTokenResolver: CatalogTokenResolver;
   readonly broker: EvalBroker;
   readonly blocked: BlockedEvals;

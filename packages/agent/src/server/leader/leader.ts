@@ -16,6 +16,7 @@ import {
   silentNodes,
 } from '#state';
 import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts';
+import { GitSourceSync } from '../apply/git-sync.ts';
 import { cleanUpDeadServers } from '../cluster/dead-servers.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
 import { LeadershipTransfer } from '../cluster/leadership/transfer.ts';
@@ -75,6 +76,7 @@ export class Leader {
   readonly #context: LeaderContext;
   readonly #collector: GarbageCollector;
   readonly #notifications: NotificationService;
+  readonly gitSources: GitSourceSync;
   /** This server's scheduler workers. */
   readonly workers: WorkerPool;
   #term: Term | undefined;
@@ -84,6 +86,7 @@ export class Leader {
     this.#context = context;
     this.#collector = new GarbageCollector(context);
     this.#notifications = new NotificationService(context);
+    this.gitSources = new GitSourceSync(context);
     this.workers = new WorkerPool(context);
   }
 
@@ -216,6 +219,7 @@ export class Leader {
       term.timers.push(clock.every(intervalMs, callback, { unref: true }));
     };
     every(housekeepingMs, () => term.tasks.run('housekeeping', tidy));
+    every(housekeepingMs, () => this.gitSources.tick(term.tasks));
     const handOver = new LeadershipTransfer(this.#context);
     // A single server has nobody to hand over to, and only logs its condition.
     every(engine.shared ? selfCheckIntervalMs : serversMs, () =>

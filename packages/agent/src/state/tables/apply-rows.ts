@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of declarative configuration.
 
+import type { GitSource } from '@serai/api';
+
+/** A Git source with its encrypted credentials. ModifyIndex changes only with its settings. */
+export interface GitSourceRow extends GitSource {
+  /** Its password, SSH key and ACL token as JSON, encrypted with a root key. */
+  readonly Sealed: string;
+}
+
 /** Records that a source, which is a directory or a Git repository, declares or created an object. */
 export interface AppliedObjectRow {
   /** The source's default namespace and its name, as `namespace/name`. */

@@ -351,6 +351,7 @@ const tableDefinitions = {
     key: appliedObjectKey,
     indexes: { owner: (row: AppliedObjectRow) => row.Owner, object: appliedObjectId },
   },
+  gitSources: named,
   notifyTargets: named,
   notifyMessages: { key: notifyMessageKey, indexes: {} },
   ingressCertificates: { key: (row) => row.ID, indexes: {} },

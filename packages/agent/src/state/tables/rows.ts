@@ -34,7 +34,7 @@ import type {
 } from '@serai/api';
 import type { CsiClaimRow, CsiVolumeRow, QuotaUsage } from '#model';
 import type { AclBootstrap, AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
-import type { AppliedObjectRow } from './apply-rows.ts';
+import type { AppliedObjectRow, GitSourceRow } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {
   CatalogNodeRow,
@@ -201,6 +201,7 @@ export interface TableRows {
   notifyTargets: NotifyTargetRow;
   notifyMessages: NotifyMessageRow;
   appliedObjects: AppliedObjectRow;
+  gitSources: GitSourceRow;
 }
 
 /** The name of a state table. */
@@ -273,6 +274,7 @@ export const tableNames = [
   'notifyTargets',
   'notifyMessages',
   'appliedObjects',
+  'gitSources',
 ] as const satisfies readonly TableName[];
 
 /** Whether a string names a state table. */

@@ -10,6 +10,9 @@ import {
   Event_Stream,
   FileSystem_Logs,
   FileSystem_Stream,
+  GitSource,
+  GitSource_Get,
+  GitSource_Sync,
   type HttpMethod,
   Ingress_GetAuthority,
   Keyring_GetConfig,
@@ -63,6 +66,8 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'sentinel.put': { body: { Name: 'x1', EnforcementLevel: 'advisory', Policy: 'main = true' } },
   'ingress.configure': { body: { ACMEEmail: 'ops@example.com' } },
   'ingress.put-certificate': { body: { CertificatePEM: 'x', KeyPEM: 'x' } },
+  'apply.run': { body: { Source: 'x1' } },
+  'git-source.put': { body: { URL: 'https://example.com/x.git' } },
   'notify.put': { body: { URL: 'https://example.com/x' } },
   'mesh.explain': { query: 'source=web&destination=api' },
   'mesh.put-intention': { body: { SourceName: 'web', DestinationName: 'api', Action: 'allow' } },
@@ -171,6 +176,8 @@ function prepare({ rpc, agent }: TestHttp): void {
     NodePool: make(NodePool, { Name: 'x1' }),
   }));
   rpc.on(Ingress_GetAuthority, () => ({ ...zero(Ingress_GetAuthority.reply), CertificatePEM: 'x' }));
+  rpc.on(GitSource_Get, () => ({ ...zero(GitSource_Get.reply), Source: make(GitSource, { Name: 'x1' }) }));
+  rpc.on(GitSource_Sync, () => ({ Index: 1, Source: make(GitSource, { Name: 'x1' }) }));
   rpc.on(Notify_Get, () => ({ ...zero(Notify_Get.reply), Target: make(NotifyTarget, { Name: 'x1' }) }));
   rpc.on(KVS_Apply, () => ({ ...zero(KVS_Apply.reply), Done: true }));
   rpc.on(Keyring_GetConfig, () => ({ ...zero(Keyring_GetConfig.reply), Issuer: 'https://x1' }));

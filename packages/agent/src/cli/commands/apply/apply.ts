@@ -57,7 +57,7 @@ Exits with 0 on success and 1 on an error or a failed deployment. With -check, e
     });
     const api = connect(context, flags);
     const request = {
-      Source: flags.text('source') || `${hostname()}:${realpathSync(root)}`,
+      Source: flags.text('source') || `${hostname()}${realpathSync(root)}`,
       Prune: flags.bool('prune'),
     };
     const Objects = objects.map((object) => ({ ...object, Submission: null }));

@@ -7,6 +7,7 @@ import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { query } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
 import { attentionOf } from './attention.ts';
+import { gitSourceIssues } from './git-sources.ts';
 import type { Issue } from './issue.ts';
 import { nodeIssues } from './nodes.ts';
 import { type Category, IssueSources } from './sources.ts';
@@ -25,6 +26,7 @@ const tables = [
   'pkiAuthorities',
   'pkiHolders',
   'ingressCertificates',
+  'gitSources',
 ] as const;
 
 /** Returns the Overview.Attention endpoint, which lists the issues that need an operator's attention. */
@@ -46,7 +48,11 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
           const Attention = attentionOf({
             issues: [
               ...visibleJobs(
-                [sources.ofJobs(), hostIssues(state).filter(({ namespace }) => namespace)],
+                [
+                  sources.ofJobs(),
+                  gitSourceIssues(state),
+                  hostIssues(state).filter(({ namespace }) => namespace),
+                ],
                 guard,
                 args.Namespace,
               ),

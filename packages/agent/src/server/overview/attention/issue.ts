@@ -12,7 +12,15 @@ export type Severity = (typeof severities)[number];
 export interface Issue {
   readonly kind: string;
   readonly severity: Severity;
-  readonly object: 'job' | 'node' | 'datacenter' | 'server' | 'token' | 'certificate' | 'authority';
+  readonly object:
+    | 'job'
+    | 'node'
+    | 'datacenter'
+    | 'server'
+    | 'token'
+    | 'certificate'
+    | 'authority'
+    | 'git-source';
   readonly namespace?: string;
   readonly id: string;
   readonly name: string;

@@ -6,6 +6,7 @@ import type { StateSnapshot } from '#state';
 import type { OverviewContext } from '../context.ts';
 import { PerJobCache } from '../per-job-cache.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
+import { gitSourceIssues } from './git-sources.ts';
 import { ingressHostIssues, suppliedCertificateIssues } from './ingress.ts';
 import type { DetailSource, Issue } from './issue.ts';
 import { jobIssues } from './jobs.ts';
@@ -51,6 +52,7 @@ export class IssueSources {
     return [
       ...this.ofJobs(),
       ...this.ofHosts(state),
+      ...gitSourceIssues(state),
       ...this.categories.flatMap(({ issues }) => issues(state)),
     ];
   }

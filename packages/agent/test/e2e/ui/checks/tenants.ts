@@ -234,6 +234,15 @@ export const tenantChecks: readonly UiCheck[] = [
       await press(page, 'Save');
       await page.getByRole('row', { name: /gpu spread 0/ }).waitFor();
 
+      await visit(page, 'git-sources');
+      await press(page, 'New source');
+      await fill(page, 'Name', 'shop');
+      await fill(page, 'Repository URL', 'file:///srv/shop.git');
+      await assertAccessible(page, 'git-sources');
+      await press(page, 'Save');
+      await sees(page, 'the URL must be');
+      await press(page, 'Cancel');
+
       await visit(page, 'notifications');
       await press(page, 'New target');
       await fill(page, 'Name', 'ops');

@@ -61,6 +61,11 @@ function VersionLine({ version, diff, isCurrent }: VersionProps): JSX.Element {
         {isCurrent && <Badge tone="busy" plain label={strings.current} />}
         {version.Stable && <Badge tone="good" plain label={strings.stable} />}
         {version.Stop && <Badge tone="off" plain label={strings.stopped} />}
+        {version.Origin?.Commit && (
+          <code title={`${version.Origin.Source}: ${version.Origin.Path}`}>
+            {version.Origin.Commit.slice(0, 12)}
+          </code>
+        )}
         {version.VersionTag && (
           <span class="tag" title={version.VersionTag.Description}>
             {version.VersionTag.Name}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reads Git sources for a server: git runs in the sandbox of artifact downloads, and the files are parsed in a worker thread.
+
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ArtifactDownloader, fetchCommitName, fetchResultName } from '#artifact';
+import { AppError, type Clock, type Logger, type Random, Semaphore } from '#base';
+import { readRepositoryAsync } from '#jobspec';
+import type { ReadGitSource } from '#server';
+import { Supervisor } from '#supervisor';
+import type { AgentOptions } from '../options.ts';
+
+/** Maximum size in bytes of a Git source's newest commit, packed and checked out together. */
+const maxGitSourceBytes = 256 * 1024 * 1024;
+/** Time in milliseconds that fetching a Git source may take. */
+const gitSourceTimeoutMs = 120_000;
+
+/** Returns the function with which a server fetches and parses a Git source. It starts nothing until it is called. */
+export function gitSourceReader(
+  { dataDir, artifacts }: Pick<AgentOptions, 'dataDir' | 'artifacts'>,
+  { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Logger },
+): ReadGitSource {
+  const stateDir = join(dataDir, 'git-sources');
+  const supervisor = new Supervisor(
+    { cacheDir: join(dataDir, 'helper') },
+    { clock, log: log.child('supervisor') },
+  );
+  const limits = { ...artifacts.limits, downloadBytes: maxGitSourceBytes };
+  const timeouts = { ...artifacts.timeouts, gitMs: gitSourceTimeoutMs };
+  const downloader = new ArtifactDownloader(
+    { ...artifacts, stateDir, limits, timeouts },
+    { supervisor, clock, random },
+  );
+  // Leaves a parser thread free for requests.
+  const parsing = new Semaphore(1);
+  let cleaned: Promise<void> | undefined;
+  return async ({ url, path, ...checkout }, signal) => {
+    cleaned ??= rm(stateDir, { recursive: true, force: true });
+    await cleaned;
+    await mkdir(stateDir, { recursive: true, mode: 0o700 });
+    const directory = await mkdtemp(join(stateDir, 'checkout-'));
+    try {
+      const request = {
+        source: `git::${url}`,
+        options: {},
+        headers: {},
+        mode: 'dir',
+        fileName: '',
+        insecure: false,
+        checkout,
+      } as const;
+      await downloader
+        .get(request, { directory, owner: undefined, signal, onProgress: () => {} })
+        .catch(reword);
+      const commit = await readFile(join(directory, fetchCommitName), 'utf8');
+      if (commit === checkout.knownCommit) return { commit };
+      const input = { checkout: join(directory, fetchResultName), path };
+      return await parsing
+        .run(signal, () => readRepositoryAsync(input, { clock, signal }))
+        .then(
+          (declared) => ({ commit, declared }),
+          (error: unknown) => ({ commit, error: AppError.from(error).message }),
+        );
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
+  };
+}
+
+/** Replaces the advice for a job's artifact with that for a Git source. */
+function reword(error: unknown): never {
+  const { code, message } = AppError.from(error);
+  const text = message
+    .replace(/ \(client\.artifact\.(git_timeout|http_max_size)\)/, '')
+    .replace('as options { sshkey = … }', 'with -ssh-key')
+    .replace(/(add it to|correct its line in) \/etc\/ssh\/ssh_known_hosts/, 'pass its key with -known-hosts')
+    .replace(', or publish an archive', '')
+    .replace('this node', 'this server');
+  throw new AppError(code, text, { cause: error });
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: MPL-2.0
+// The `serai git` commands.
+
+import { resolve } from 'node:path';
+import { type GitSource, GitSourceSpec, make, routes } from '@serai/api';
+import { UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
+import { exactArgs } from '../../common-flags.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import type { FlagSpecs, Flags } from '../../flags.ts';
+import { dataFlags, printData, schemaOf } from '../../output/data.ts';
+import { formatAge } from '../../output/format.ts';
+import { formatKeyValue, formatList } from '../../output/ui.ts';
+
+/** Maximum size in bytes of a file with a Git source's keys or password. */
+const maxKeyFileBytes = 65_536;
+
+const settingFlags: FlagSpecs = {
+  url: {
+    kind: 'text',
+    hint: 'url',
+    help: 'The repository: https://host/path, ssh://user@host/path or user@host:path.',
+  },
+  branch: {
+    kind: 'text',
+    hint: 'name',
+    help: "Branch to follow. Defaults to the repository's default branch.",
+  },
+  path: {
+    kind: 'text',
+    hint: 'directory',
+    help: 'Directory in the repository to apply. Defaults to its root.',
+  },
+  interval: { kind: 'duration', help: 'Time between two syncs. Defaults to 1m.' },
+  prune: { kind: 'bool', help: 'Remove what the source created and no longer declares.' },
+  paused: { kind: 'bool', help: 'Stop syncing. -paused=false resumes.' },
+  policy: { kind: 'list', hint: 'name', help: "ACL policy of the source's token." },
+  management: {
+    kind: 'bool',
+    help: 'Give the source a management token, which namespace and policy files need.',
+  },
+  username: { kind: 'text', hint: 'name', help: 'User name for HTTP.' },
+  'password-file': {
+    kind: 'text',
+    hint: 'file',
+    help: 'File with the password or access token for HTTP, or "-" for standard input.',
+  },
+  'repository-ca': {
+    kind: 'text',
+    hint: 'file',
+    help: 'PEM file of the CA that signed the Git server’s certificate.',
+  },
+  'ssh-key': { kind: 'text', hint: 'file', help: 'Private SSH key without a passphrase.' },
+  'known-hosts': { kind: 'text', hint: 'file', help: 'Keys of the SSH server, as ssh-keyscan prints them.' },
+  signers: {
+    kind: 'text',
+    hint: 'file',
+    help: 'SSH or armored OpenPGP public keys. Only commits that one of them signed are applied.',
+  },
+};
+
+const textFlags = { url: 'URL', branch: 'Branch', path: 'Path', username: 'Username' } as const;
+const boolFlags = { prune: 'Prune', paused: 'Paused', management: 'Management' } as const;
+const fileFlags = {
+  'password-file': 'Password',
+  'repository-ca': 'CACertPEM',
+  'ssh-key': 'SSHKey',
+  'known-hosts': 'KnownHosts',
+  signers: 'Signers',
+} as const;
+
+/** Returns the settings whose flags were given. An empty file name clears a setting. */
+async function givenSettings(context: CommandContext, flags: Flags): Promise<Partial<GitSourceSpec>> {
+  const given = (table: Readonly<Record<string, string>>) =>
+    Object.entries(table).filter(([flag]) => flags.has(flag));
+  const read = async (path: string): Promise<string> => {
+    if (path === '') return '';
+    const text = (
+      await context.readInput(path === '-' ? path : resolve(context.cwd, path), maxKeyFileBytes)
+    ).trim();
+    if (text === '') throw new UsageError(`${JSON.stringify(path)} is empty`);
+    return text;
+  };
+  return {
+    ...(flags.has('policy') && { Policies: flags.list('policy'), Management: false }),
+    ...(flags.bool('management') && !flags.has('policy') && { Policies: null }),
+    ...(flags.has('interval') && { Interval: flags.durationMs('interval') * 1e6 }),
+    ...(flags.has('namespace') && { Namespace: flags.text('namespace') }),
+    ...Object.fromEntries([
+      ...given(textFlags).map(([flag, field]) => [field, flags.text(flag)]),
+      ...given(boolFlags).map(([flag, field]) => [field, flags.bool(flag)]),
+      ...(await Promise.all(
+        given(fileFlags).map(async ([flag, field]) => [field, await read(flags.text(flag))]),
+      )),
+    ]),
+  };
+}
+
+function nameOf(args: readonly string[]): { params: { name: string } } {
+  exactArgs(args, 1, 'the name of the source');
+  return { params: { name: args[0] ?? '' } };
+}
+
+async function save(
+  context: CommandContext,
+  { client }: Api,
+  input: { params: { name: string }; body: GitSourceSpec },
+): Promise<number> {
+  await client.value(routes.gitSources.put, input);
+  context.ui.output(`Saved Git source "${input.params.name}"`);
+  return input.body.Paused
+    ? 0
+    : show(context, await client.value(routes.gitSources.sync, { params: input.params }));
+}
+
+const short = (commit: string): string => commit.slice(0, 12) || 'none';
+
+function stateOf({ Paused, Error: error, Held, AppliedCommit }: GitSource): string {
+  if (Paused) return 'paused';
+  if (error !== '') return 'failing';
+  if (AppliedCommit === '') return 'pending';
+  return Held?.length ? 'held' : 'synced';
+}
+
+/** Prints a source and returns the exit code for its last sync. */
+function show({ ui, clock }: CommandContext, source: GitSource): number {
+  const age =
+    source.AppliedCommit === '' ? '' : ` (${formatAge(Date.parse(source.AppliedAt), clock.nowMs())})`;
+  ui.output(
+    formatKeyValue([
+      ['Name', source.Name],
+      ['Namespace', source.Namespace],
+      ['URL', source.URL],
+      ['Branch', source.Branch || '(default)'],
+      ['Path', source.Path || '/'],
+      ['Interval', `${source.Interval / 1e9}s`],
+      ['Prune', String(source.Prune)],
+      ['Permissions', source.Policies?.join(', ') || 'management'],
+      ['Signed Only', String(source.Signers !== '')],
+      ['Applied Commit', `${short(source.AppliedCommit)}${age}`],
+      ['Status', stateOf(source)],
+    ]),
+  );
+  for (const text of source.Held ?? []) ui.output(`Held: ${text}`);
+  for (const text of source.Warnings ?? []) ui.warn(`Warning: ${text}`);
+  if (source.Error !== '') ui.error(source.Error);
+  return source.Error === '' ? 0 : 1;
+}
+
+/** The `serai git create` command. */
+export const create: Command = {
+  usage: 'git create [options] -url=<url> -policy=<name> <name>',
+  help: `
+Makes the cluster follow a Git repository: the leader applies its files as "serai apply" does, at every interval, with an
+ACL token of the source's own. -namespace applies to objects that name none. Needs a management token.
+
+Credentials are stored encrypted and never shown again. Exits with 1 if the first sync fails; the source is kept.`,
+  flags: settingFlags,
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    const named = nameOf(args);
+    const api = connect(context, flags);
+    const body = make(GitSourceSpec, { Namespace: api.namespace, ...(await givenSettings(context, flags)) });
+    return save(context, api, { ...named, body });
+  },
+};
+
+/** The `serai git update` command. */
+export const update: Command = {
+  usage: 'git update [options] <name>',
+  help: 'Changes the given settings of a Git source and syncs it. A new -url discards its password and SSH key.',
+  flags: settingFlags,
+  usesApi: true,
+  flagsAnywhere: true,
+  run: async (context, flags, args) => {
+    const named = nameOf(args);
+    const api = connect(context, flags);
+    const before = await api.client.value(routes.gitSources.get, named);
+    const blank = make(GitSourceSpec, {});
+    const kept = Object.fromEntries(Object.entries(before).filter(([field]) => field in blank));
+    return save(context, api, {
+      ...named,
+      body: { ...blank, ...kept, ...(await givenSettings(context, flags)) },
+    });
+  },
+};
+
+/** The `serai git status` command. */
+export const status: Command = {
+  usage: 'git status [options] [<name>]',
+  help: 'Lists the Git sources of all readable namespaces, or shows one with the result of its last sync.',
+  flags: { ...dataFlags },
+  usesApi: true,
+  run: async (context, flags, args) => {
+    const { client, namespace, namespaceGiven } = connect(context, flags);
+    if (args.length > 0) {
+      const value = await client.value(routes.gitSources.get, nameOf(args));
+      if (!(await printData(context, flags, { value, schema: schemaOf(routes.gitSources.get) })))
+        show(context, value);
+      return 0;
+    }
+    const value =
+      (await client.value(routes.gitSources.list, {
+        options: { namespace: namespaceGiven ? namespace : '*' },
+      })) ?? [];
+    if (await printData(context, flags, { value, schema: schemaOf(routes.gitSources.list) })) return 0;
+    const rows = value.map((each) => [
+      each.Name,
+      each.Namespace,
+      each.URL,
+      short(each.AppliedCommit),
+      stateOf(each),
+    ]);
+    context.ui.output(
+      rows.length === 0
+        ? 'No Git sources found'
+        : formatList([['Name', 'Namespace', 'URL', 'Commit', 'Status'], ...rows]),
+    );
+    return 0;
+  },
+};
+
+/** The `serai git sync` command. */
+export const sync: Command = {
+  usage: 'git sync [options] <name>',
+  help: 'Fetches and applies a Git source now, without waiting for deployments. Exits with 1 if that fails.',
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    const named = nameOf(args);
+    return show(context, await connect(context, flags).client.value(routes.gitSources.sync, named));
+  },
+};
+
+/** The `serai git delete` command. */
+export const remove: Command = {
+  usage: 'git delete [options] <name>',
+  help: 'Deletes a Git source and its ACL token. The objects that it applied stay as they are.',
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    const named = nameOf(args);
+    await connect(context, flags).client.value(routes.gitSources.delete, named);
+    context.ui.output(`Deleted Git source "${named.params.name}"`);
+    return 0;
+  },
+};

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MPL-2.0
+// GitSource.*: creating, reading, syncing and deleting Git sources.
+
+import {
+  ACL_DeleteTokens,
+  ACL_UpsertTokens,
+  ACLToken,
+  GitSource,
+  GitSource_Delete,
+  GitSource_Get,
+  GitSource_List,
+  GitSource_Put,
+  GitSource_Sync,
+  type GitSourceSpec,
+  make,
+} from '@serai/api';
+import { AppError, must } from '#base';
+import { equalObjects } from '#model';
+import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, type StateReader } from '#state';
+import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
+import { queryMetaAt } from '../core/query.ts';
+import type { ApplyContext } from './context.ts';
+import { checkGitSourceSpec, openGitSecrets, sealGitSecrets } from './git-settings.ts';
+import { rejectInvalidObject } from './kind.ts';
+
+/** Maximum number of Git sources in a region. */
+const maxGitSources = 64;
+
+const toApi = ({ Sealed: _, ...source }: GitSourceRow): GitSource => source;
+const notFound = (name: string): AppError =>
+  new AppError('not-found', `Git source ${JSON.stringify(name)} not found`);
+
+/** Returns the RPC endpoints of Git sources. */
+export function gitSourceEndpoints(context: ApplyContext): readonly Endpoint[] {
+  const { store, writes } = context;
+  const find = (name: string): GitSourceRow | undefined => store.snapshot().get('gitSources', name);
+  return [
+    endpoint(GitSource_List, (_, { guard }) => {
+      const state = store.snapshot();
+      return {
+        Sources: [...state.list('gitSources')].filter(guard.listFilter()).map(toApi),
+        ...queryMetaAt(state.index),
+      };
+    }),
+    endpoint(GitSource_Get, ({ Name }, { guard }) => {
+      const row = guard.ifVisible(find(Name));
+      return { Source: row ? toApi(row) : null, ...queryMetaAt(store.index) };
+    }),
+    endpoint(GitSource_Put, async (args) => ({ Index: await putSource(context, args) })),
+    endpoint(GitSource_Delete, async ({ Name, AuthToken }) => {
+      const row = find(Name);
+      if (!row) throw notFound(Name);
+      // The token goes first, which also ends a sync in progress.
+      await revoke(context, row.AccessorID, AuthToken);
+      const { index } = await writes.write('delete Git source', (tx) => deleteGitSource(tx, row));
+      return { Index: index };
+    }),
+    endpoint(GitSource_Sync, async ({ Name }, { guard, signal }) => {
+      const before = guard.ifVisible(find(Name));
+      if (!before) throw notFound(Name);
+      if (before.Paused) throw new AppError('conflict', `Git source ${JSON.stringify(Name)} is paused`);
+      await context.syncGitSource(Name, signal);
+      const row = guard.ifVisible(find(Name));
+      if (!row) throw notFound(Name);
+      return { Source: toApi(row), Index: store.index };
+    }),
+  ];
+}
+
+async function putSource(
+  context: ApplyContext,
+  { Name, Source, AuthToken }: Args<typeof GitSource_Put>,
+): Promise<number> {
+  const { store, writes, keyring, options } = context;
+  const spec = checkGitSourceSpec(Name, Source, options.acl.enabled);
+  const before = replacedSource(store.snapshot(), Name, spec);
+  const old = before && openGitSecrets(keyring, before);
+  const known = before && aclToken(store.snapshot(), before.AccessorID);
+  const keepsToken =
+    known && equalObjects(known.Policies, spec.Policies) && (known.Type === 'management') === spec.Management;
+  const token = keepsToken
+    ? { AccessorID: known.AccessorID, SecretID: old?.Token ?? '' }
+    : await createToken(context, { Name, Source: spec, AuthToken });
+  // Credentials are never sent to another repository than the one that they were given for.
+  const kept = before?.URL === spec.URL ? old : undefined;
+  const { Password, SSHKey, ...settings } = spec;
+  const secrets = {
+    Password: Password || (kept?.Password ?? ''),
+    SSHKey: SSHKey || (kept?.SSHKey ?? ''),
+    Token: token.SecretID,
+  };
+  const { index } = await writes
+    .write('put Git source', (tx) =>
+      tx.put('gitSources', {
+        ...(replacedSource(tx, Name, spec) ?? make(GitSource, { Name, CreateIndex: tx.index })),
+        ...settings,
+        AccessorID: token.AccessorID,
+        Sealed: sealGitSecrets(keyring, Name, secrets),
+        ModifyIndex: tx.index,
+      }),
+    )
+    .catch(async (error: unknown) => {
+      if (!keepsToken) await revoke(context, token.AccessorID, AuthToken);
+      throw error;
+    });
+  if (before && !keepsToken) await revoke(context, before.AccessorID, AuthToken);
+  return index;
+}
+
+/** Checks a source's settings against the state, and returns the source that they replace. */
+function replacedSource(state: StateReader, name: string, spec: GitSourceSpec): GitSourceRow | undefined {
+  const before = state.get('gitSources', name);
+  if (spec.ModifyIndex !== (before?.ModifyIndex ?? 0))
+    throw new AppError(
+      'conflict',
+      `Git source "${name}" ${spec.ModifyIndex === 0 ? 'already exists' : 'was changed meanwhile'}`,
+    );
+  if (!before && state.count('gitSources') >= maxGitSources)
+    rejectInvalidObject([`a region has at most ${maxGitSources} Git sources`]);
+  if (before && before.Namespace !== spec.Namespace)
+    rejectInvalidObject(["a source's namespace cannot be changed"]);
+  if (!before && !state.namespace(spec.Namespace))
+    rejectInvalidObject([`namespace ${JSON.stringify(spec.Namespace)} does not exist`]);
+  rejectInvalidObject(
+    (spec.Policies ?? [])
+      .filter((policy) => !aclPolicy(state, policy))
+      .map((policy) => `policy ${JSON.stringify(policy)} does not exist`),
+  );
+  return before;
+}
+
+async function createToken(
+  { options, self, stopping }: ApplyContext,
+  {
+    Name,
+    Source: { Management, Policies },
+    AuthToken,
+  }: Pick<Args<typeof GitSource_Put>, 'Name' | 'Source' | 'AuthToken'>,
+): Promise<Pick<ACLToken, 'AccessorID' | 'SecretID'>> {
+  if (!options.acl.enabled) return { AccessorID: '', SecretID: '' };
+  const Tokens = [
+    make(ACLToken, { Name: `git:${Name}`, Type: Management ? 'management' : 'client', Policies }),
+  ];
+  const args = make(ACL_UpsertTokens.request, { Tokens, AuthToken, Region: options.region });
+  return must((await self().call(ACL_UpsertTokens, args, { signal: stopping })).Tokens?.[0], 'the new token');
+}
+
+async function revoke(
+  { options, store, self, stopping }: ApplyContext,
+  id: string,
+  AuthToken: string,
+): Promise<void> {
+  if (!aclToken(store.snapshot(), id)) return;
+  const args = make(ACL_DeleteTokens.request, { AccessorIDs: [id], AuthToken, Region: options.region });
+  await self().call(ACL_DeleteTokens, args, { signal: stopping });
+}

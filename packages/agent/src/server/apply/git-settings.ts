@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// Validates a Git source's settings, and encrypts its secrets.
+
+import { decode, type GitSourceSpec, type Static, str, struct } from '@serai/api';
+import type { GitSourceRow } from '#state';
+import type { Keyring } from '../keyring/keyring.ts';
+import { gitSourcePurpose } from '../keyring/sealed-fields.ts';
+import { rejectInvalidObject } from './kind.ts';
+
+/** Maximum size in characters of a Git source's settings together, as JSON. */
+const maxGitSettingsLength = 65_536;
+/** Bounds and default of the time between two syncs of a Git source, in nanoseconds. */
+const interval = { min: 5e9, default: 60e9, max: 24 * 3_600e9 } as const;
+
+const Secrets = struct('GitSourceSecrets', { Password: str, SSHKey: str, Token: str });
+
+/** Encrypts a Git source's credentials and ACL token for its row. */
+export const sealGitSecrets = (keyring: Keyring, name: string, secrets: Static<typeof Secrets>): string =>
+  keyring.seal(JSON.stringify(secrets), gitSourcePurpose(name));
+
+/** Decrypts a Git source's credentials and ACL token. */
+export const openGitSecrets = (keyring: Keyring, { Name, Sealed }: GitSourceRow): Static<typeof Secrets> =>
+  decode(Secrets, JSON.parse(keyring.open(Sealed, gitSourcePurpose(Name))));
+
+const httpUrl = /^https?:\/\/[^\s/@?#]+(\/[^\s/?#]+)+\/?$/;
+const sshUrl =
+  /^(ssh:\/\/(\w[\w.-]*@)?[\w[][\w.:[\]-]*\/|\w[\w.-]*@\w[\w.-]*:\/?)[^\s/?#]+(\/[^\s/?#]+)*\/?$/;
+const publicKey = /(?:ssh|ecdsa|sk)-\S+ AAAA|-----BEGIN PGP PUBLIC KEY BLOCK-----/;
+
+/** Returns a Git source's settings with their defaults. @throws AppError `invalid` */
+export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: boolean): GitSourceSpec {
+  const spec = {
+    ...given,
+    Namespace: given.Namespace || 'default',
+    Interval: given.Interval || interval.default,
+  };
+  const {
+    URL,
+    Branch,
+    Path,
+    Interval,
+    Username,
+    Password,
+    SSHKey,
+    KnownHosts,
+    CACertPEM,
+    Signers,
+    Management,
+  } = spec;
+  if (JSON.stringify(spec).length > maxGitSettingsLength)
+    rejectInvalidObject([`the settings have more than ${maxGitSettingsLength} characters`]);
+  const [isHttp, isSsh] = [httpUrl.test(URL), sshUrl.test(URL)];
+  const hasPolicies = Boolean(spec.Policies?.length);
+  const rules: readonly (readonly [boolean, string])[] = [
+    [/^[a-zA-Z0-9][\w-]{0,63}$/.test(name), 'the name must have 1 to 64 letters, digits, "-" and "_"'],
+    [
+      isHttp || isSsh,
+      'the URL must be https://host/path, ssh://user@host/path or user@host:path, without credentials or a query',
+    ],
+    [/^(\w[\w./+@-]*)?$/.test(Branch), `${JSON.stringify(Branch)} is not a branch name`],
+    [!Path.split('/').includes('..'), 'the path must not contain ".."'],
+    [Interval >= interval.min && Interval <= interval.max, 'the interval must be between 5s and 24h'],
+    [
+      !isSsh || Username + Password + CACertPEM === '',
+      'a user name, password or CA applies only to an HTTP URL',
+    ],
+    [!isHttp || SSHKey + KnownHosts === '', 'an SSH key or known hosts apply only to an SSH URL'],
+    [!/[\r\n\0]/.test(Username + Password), 'the user name and password must have one line'],
+    [SSHKey === '' || SSHKey.startsWith('-----BEGIN '), 'the SSH key must be a private key'],
+    [
+      CACertPEM === '' || CACertPEM.includes('-----BEGIN CERTIFICATE-----'),
+      'the CA must be a PEM certificate',
+    ],
+    [
+      Signers === '' || (publicKey.test(Signers) && !Signers.includes('PRIVATE KEY')),
+      'the signers must be SSH or armored OpenPGP public keys',
+    ],
+    [
+      !hasAcls || hasPolicies !== Management,
+      'the source needs either policies (-policy) or a management token (-management)',
+    ],
+    [hasAcls || !hasPolicies, 'ACLs are disabled, so policies would not limit the source'],
+  ];
+  rejectInvalidObject(rules.filter(([holds]) => !holds).map(([, message]) => message));
+  return spec;
+}

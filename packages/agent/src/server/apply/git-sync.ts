@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: MPL-2.0
+// The leader's duty of following Git sources: it fetches each at its interval and applies it with the source's own token.
+
+import { Apply_Run, type GitSource, make, zeroTime } from '@serai/api';
+import { AppError, KeyedSemaphore, must, type TaskSet } from '#base';
+import { equalObjects } from '#model';
+import { appliedObjectId, type GitSourceRow } from '#state';
+import type { ApplyContext, CommitObjects } from './context.ts';
+import { openGitSecrets } from './git-settings.ts';
+
+/** Maximum number of Git sources that are synced at once. */
+const maxConcurrentSyncs = 4;
+/** Maximum length in characters of the error, and of each warning, that a Git source stores. */
+const maxMessageLength = 2_000;
+/** Maximum number of warnings, and of held objects, that a Git source stores. */
+const maxMessages = 20;
+
+/** What the leader keeps in memory for one version of a source's settings. */
+interface SourceProgress {
+  readonly modifyIndex: number;
+  dueMs: number;
+  /** Each commit is parsed once, so that functions such as `uuidv4()` do not change a job at every sync. */
+  parsed?: CommitObjects & { readonly commit: string };
+}
+
+type SyncStatus = Partial<
+  Pick<GitSource, 'FetchedCommit' | 'AppliedCommit' | 'AppliedAt' | 'Held' | 'Warnings'>
+> &
+  Pick<GitSource, 'Error'>;
+
+/** Keeps the cluster in line with its Git sources while this server leads. */
+export class GitSourceSync {
+  readonly #context: ApplyContext;
+  readonly #running = new KeyedSemaphore({ total: maxConcurrentSyncs, perKey: 1 });
+  readonly #progress = new Map<string, SourceProgress>();
+
+  constructor(context: ApplyContext) {
+    this.#context = context;
+  }
+
+  /** Starts the syncs that are due. Call it about once a second. They end with `tasks`. */
+  tick(tasks: TaskSet): void {
+    const { store, clock } = this.#context;
+    const state = store.snapshot();
+    for (const name of this.#progress.keys()) if (!state.get('gitSources', name)) this.#progress.delete(name);
+    for (const source of state.list('gitSources')) {
+      const progress = this.#progressOf(source);
+      if (source.Paused || progress.dueMs > clock.monotonicMs()) continue;
+      progress.dueMs = Number.POSITIVE_INFINITY;
+      tasks.run(`Git source ${source.Name}`, (signal) =>
+        this.sync(source.Name, signal).finally(() => {
+          progress.dueMs = clock.monotonicMs() + source.Interval / 1e6;
+        }),
+      );
+    }
+  }
+
+  /** Fetches and applies a source, after any sync of it that is in progress, and stores the result. */
+  sync(name: string, signal: AbortSignal): Promise<void> {
+    return this.#running.for(name).run(signal, async () => {
+      const source = this.#context.store.snapshot().get('gitSources', name);
+      if (!source || source.Paused) return;
+      const status = await this.#apply(source, signal).catch((error: unknown) => ({
+        Error: AppError.from(error).message,
+      }));
+      signal.throwIfAborted();
+      await this.#record(source, status);
+    });
+  }
+
+  #progressOf({ Name, ModifyIndex }: GitSourceRow): SourceProgress {
+    const known = this.#progress.get(Name);
+    const progress = known?.modifyIndex === ModifyIndex ? known : { modifyIndex: ModifyIndex, dueMs: 0 };
+    this.#progress.set(Name, progress);
+    return progress;
+  }
+
+  async #apply(source: GitSourceRow, signal: AbortSignal): Promise<SyncStatus> {
+    const { keyring, readGitSource, store, options, clock, self } = this.#context;
+    const { Password, SSHKey, Token } = openGitSecrets(keyring, source);
+    const progress = this.#progressOf(source);
+    const request = {
+      ...{ url: source.URL, branch: source.Branch, path: source.Path, signers: source.Signers },
+      ...{ username: source.Username, password: Password, caCertPem: source.CACertPEM },
+      ...{ sshKey: SSHKey, knownHosts: source.KnownHosts, knownCommit: progress.parsed?.commit ?? '' },
+    };
+    const { commit, declared, error } = await must(readGitSource, 'Git support')(request, signal);
+    const failed = (text: string): SyncStatus => ({
+      FetchedCommit: commit,
+      Error: `commit ${commit.slice(0, 12)}: ${text}`,
+    });
+    if (error !== undefined) return failed(error);
+    if (declared) progress.parsed = { ...declared, commit };
+    // The source may have been paused, changed or deleted during the fetch.
+    if (store.snapshot().get('gitSources', source.Name)?.ModifyIndex !== source.ModifyIndex)
+      return { Error: '' };
+    const { objects, warnings } = must(progress.parsed, 'the parsed commit');
+    const Apply = {
+      Source: `git:${source.Name}`,
+      Objects: objects,
+      Prune: source.Prune,
+      DryRun: false,
+      PlanID: '',
+    };
+    const args = {
+      ...make(Apply_Run.request, {
+        Commit: commit,
+        AuthToken: Token,
+        Namespace: source.Namespace,
+        Region: options.region,
+      }),
+      Apply,
+    };
+    try {
+      const { Result } = await self().call(Apply_Run, args, { signal });
+      if (Result.Error !== '') return failed(Result.Error);
+      const changes = Result.Changes ?? [];
+      const isNews = commit !== source.AppliedCommit || changes.some(({ Done }) => Done);
+      return {
+        FetchedCommit: commit,
+        AppliedCommit: commit,
+        Error: '',
+        Held: shortened(
+          changes
+            .filter(({ Action }) => Action === 'hold')
+            .map((change) => `${appliedObjectId(change)}: ${change.Details?.[0]}`),
+        ),
+        // Admission warns only when a job is submitted, so its warnings are kept until the next change.
+        ...(isNews && {
+          AppliedAt: clock.nowIso(),
+          Warnings: shortened([...warnings, ...(Result.Warnings ?? [])]),
+        }),
+      };
+    } catch (cause) {
+      return failed(AppError.from(cause).message);
+    }
+  }
+
+  async #record(source: GitSourceRow, status: SyncStatus): Promise<void> {
+    const { writes, clock, log } = this.#context;
+    const error = status.Error.slice(0, maxMessageLength);
+    const since = source.Error === '' ? clock.nowIso() : source.FailingSince;
+    const fields = { ...status, Error: error, FailingSince: error === '' ? zeroTime : since };
+    if (equalObjects(source, { ...source, ...fields })) return;
+    if (error !== '') log.warn('failed to sync a Git source', { source: source.Name, error });
+    await writes.write('record Git sync', (tx) => {
+      const stored = tx.get('gitSources', source.Name);
+      if (stored?.ModifyIndex === source.ModifyIndex) tx.put('gitSources', { ...stored, ...fields });
+    });
+  }
+}
+
+const shortened = (messages: readonly string[]): string[] =>
+  messages.slice(0, maxMessages).map((text) => text.slice(0, maxMessageLength));

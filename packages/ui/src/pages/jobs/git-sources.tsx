@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: MPL-2.0
+// The page of Git sources.
+
+import { type GitSource, GitSourceSpec, make, routes } from '@serai/api';
+import type { JSX } from 'preact';
+import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
+import { Badge, type Column, PageHeader, parseTimestamp, Time } from '../../design/index.ts';
+import { useLive } from '../../live/index.ts';
+import { gitSourceStrings as strings } from '../../strings/git-sources.ts';
+import { pageTitles } from '../../strings/pages.ts';
+import { recordStrings } from '../../strings/records.ts';
+import { commaList, type RecordField, type RecordKind, RecordList } from '../../widgets/records/index.ts';
+
+type Draft = GitSourceSpec & { readonly Name: string };
+type KeysOf<V> = { [K in keyof Draft]: Draft[K] extends V ? K : never }[keyof Draft];
+
+/** Syncs cause no events, so the list is fetched at this interval in milliseconds. */
+const refreshMs = 5_000;
+
+const text = (name: KeysOf<string>) => ({
+  get: (draft: Draft) => draft[name],
+  set: (draft: Draft, value: string) => ({ ...draft, [name]: value.trim() }),
+});
+const choice = (name: KeysOf<boolean>) => ({
+  get: (draft: Draft) => String(draft[name]),
+  set: (draft: Draft, value: string) => ({ ...draft, [name]: value === 'true' }),
+});
+
+const fields: readonly RecordField<Draft>[] = [
+  { label: recordStrings.name, isFixed: true, ...text('Name') },
+  { label: strings.namespace, isFixed: true, ...text('Namespace') },
+  { label: strings.url, ...text('URL') },
+  { label: strings.branch, hint: strings.branchHint, ...text('Branch') },
+  { label: strings.path, ...text('Path') },
+  {
+    label: strings.policies,
+    hint: strings.policiesHint,
+    get: ({ Policies }) => (Policies ?? []).join(', '),
+    set: (draft, value) => ({ ...draft, Policies: commaList(value), Management: false }),
+  },
+  { label: strings.prune, options: strings.pruneOptions, ...choice('Prune') },
+  { label: strings.paused, options: strings.pausedOptions, ...choice('Paused') },
+  { label: strings.username, ...text('Username') },
+  { label: strings.password, hint: strings.secretHint, ...text('Password') },
+  { label: strings.sshKey, hint: strings.secretHint, lines: 2, ...text('SSHKey') },
+  { label: strings.knownHosts, lines: 2, ...text('KnownHosts') },
+  { label: strings.signers, hint: strings.signersHint, lines: 2, ...text('Signers') },
+];
+
+const blank: Draft = { ...make(GitSourceSpec, { Namespace: 'default' }), Name: '' };
+
+const kind: RecordKind<Draft> = {
+  strings,
+  idOf: ({ Name }) => Name,
+  permission: () => 'management',
+  blank,
+  fields,
+  read: async (name) => {
+    const source = await client().value(routes.gitSources.get, { params: { name } });
+    return { ...blank, ...Object.fromEntries(Object.entries(source).filter(([field]) => field in blank)) };
+  },
+  save: ({ Name: name, ...body }) => client().value(routes.gitSources.put, { params: { name }, body }),
+  remove: (name) => client().value(routes.gitSources.delete, { params: { name } }),
+};
+
+/** The page that lists, creates, edits, syncs and deletes Git sources. */
+export function Page(): JSX.Element {
+  return (
+    <>
+      <PageHeader title={pageTitles.gitSources} />
+      <RecordList
+        title={pageTitles.gitSources}
+        kind={kind}
+        result={useLive(routes.gitSources.list, { options: { namespace: '*' } }, { everyMs: refreshMs })}
+        idOf={({ Name }) => Name}
+        columns={columns}
+      />
+    </>
+  );
+}
+
+const columns: readonly Column<GitSource>[] = [
+  { key: 'name', title: recordStrings.name, cell: ({ Name }) => <strong>{Name}</strong> },
+  { key: 'namespace', title: strings.namespace, cell: ({ Namespace }) => Namespace },
+  {
+    key: 'repository',
+    title: strings.repository,
+    cell: ({ URL, Branch, Path }) => [URL, Branch, Path].filter(Boolean).join(' · '),
+  },
+  { key: 'commit', title: strings.commit, cell: (source) => <Commit source={source} /> },
+  { key: 'status', title: strings.status, wide: true, cell: (source) => <Status source={source} /> },
+  { key: 'sync', title: '', end: true, cell: (source) => !source.Paused && <SyncNow source={source} /> },
+];
+
+interface Props {
+  readonly source: GitSource;
+}
+
+function Commit({ source }: Props): JSX.Element | null {
+  const at = parseTimestamp(source.AppliedAt);
+  return at === undefined ? null : (
+    <>
+      <code>{source.AppliedCommit.slice(0, 12)}</code> <Time at={at} />
+    </>
+  );
+}
+
+function Status({ source: { Paused, Error: error, Held, Warnings, AppliedCommit } }: Props): JSX.Element {
+  const { states } = strings;
+  if (Paused || (error === '' && AppliedCommit === ''))
+    return <Badge tone="off" label={Paused ? states.paused : states.pending} />;
+  const good = Held?.length ? (
+    <Badge tone="busy" label={states.held} />
+  ) : (
+    <Badge tone="good" label={states.synced} />
+  );
+  return (
+    <>
+      {error === '' ? good : <Badge tone="bad" label={states.failing} />}{' '}
+      {error || [...(Held ?? []), ...(Warnings ?? [])].join('; ')}
+    </>
+  );
+}
+
+function SyncNow({ source: { Name: name, Namespace } }: Props): JSX.Element {
+  const { act } = useClusterActions();
+  const sync = async (): Promise<void> => {
+    const { Error: error } = await client().value(routes.gitSources.sync, { params: { name } });
+    if (error !== '') throw new Error(error);
+  };
+  return (
+    <GuardedButton
+      permission={`submit-job on namespace ${Namespace}`}
+      small
+      onClick={() => void act(sync, strings.synced(name))}
+    >
+      {strings.sync}
+    </GuardedButton>
+  );
+}

@@ -183,10 +183,7 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   await fails(/is not signed by one of/);
   commit({ 'jobs/x.nomad.hcl': idle('x', 'namespace = "blog"') });
   await fails(/Permission denied: x\.nomad\.hcl/);
-  assert.match(
-    (await run('attention -namespace=shop', tenant)).stdout,
-    /Git source site cannot be applied/,
-  );
+  assert.match((await run('attention -namespace=shop', tenant)).stdout, /Git source site cannot be applied/);
   assert.doesNotMatch(await ok('job status -namespace=shop extra'), /stopped/);
 
   const bad = commit({ 'jobs/x.nomad.hcl': null, 'jobs/web.nomad.hcl': job('web', { command: 'exit 3' }) });

@@ -283,6 +283,14 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'client.gc_disk_usage_threshold':
     'Disk usage in percent above which the oldest terminal allocations are removed. `-dev`: 99.',
   'client.gc_inode_usage_threshold': 'Like `gc_disk_usage_threshold`, for inodes. `-dev`: 99.',
+  'client.log_retention.enabled':
+    'Keeps task logs after their allocation is garbage collected. `false` also deletes those already kept.',
+  'client.log_retention.max_age':
+    "Time after an allocation's last output at which its retained logs are deleted.",
+  'client.log_retention.max_size':
+    'Total size of retained logs. Above it, the namespace that uses the most loses its oldest.',
+  'client.log_retention.max_namespace_size':
+    "Size of one namespace's retained logs. One allocation keeps at most a quarter of it.",
   'client.gc_max_allocs': 'Number of allocations above which the oldest terminal ones are removed.',
   'client.cni_path':
     'Colon-separated directories of CNI plugins. `/opt/cni/bin`, `/usr/lib/cni` and `/usr/libexec/cni` are also searched.',

@@ -28,6 +28,7 @@ export * from './objects/import.ts';
 export * from './objects/ingress.ts';
 export * from './objects/job.ts';
 export * from './objects/job-overview.ts';
+export * from './objects/log-search.ts';
 export * from './objects/mesh.ts';
 export * from './objects/node.ts';
 export * from './objects/notify.ts';

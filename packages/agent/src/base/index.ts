@@ -33,6 +33,7 @@ export * from './snappy.ts';
 export * from './tar/index.ts';
 export * from './text/byte-size.ts';
 export * from './text/glob.ts';
+export * from './text/log-timestamp.ts';
 export * from './text/regex-size.ts';
 export * from './text/shell-quote.ts';
 export * from './text/suggestion.ts';

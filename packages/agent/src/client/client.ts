@@ -25,6 +25,7 @@ import { IdentitySigner } from './identity/identity-signer.ts';
 import { TaskApi } from './identity/task-api.ts';
 import { awaitIngressDrain } from './ingress/drain.ts';
 import { NodeIngress } from './ingress/node-ingress.ts';
+import { TaskLogs } from './logs/task-logs.ts';
 import { NodeMesh } from './mesh/node-mesh.ts';
 import { buildNetworks, type ClientNetworks } from './networks/build-networks.ts';
 import { DynamicMeta } from './node/dynamic-meta.ts';
@@ -113,6 +114,7 @@ export class Client {
     this.#lifecycle.onStop('CSI plugins', () => parts.csi.plugins.stop());
     await this.#lifecycle.start('service mesh', this.#mesh);
     await parts.allocs.restore();
+    await this.#lifecycle.start('task logs', parts.logs);
     this.#lifecycle.onStop('allocations', () => this.#stopAllocs(parts));
     await this.#lifecycle.start('alloc sync', parts.sync);
     await this.#lifecycle.start('service sync', parts.services);
@@ -280,6 +282,7 @@ export class Client {
       services,
       watcher,
       collector,
+      logs: new TaskLogs(options, { ...this.#deps, host: this.#host, runners: () => allocs.runners() }),
       ...buildStats(options, { ...this.#deps, ...measured }),
     };
   }
@@ -373,6 +376,7 @@ export class Client {
         confirmed: (signal) => registration.untilRegistered(signal),
         isHeldElsewhere: () => registration.isRefused,
         reap: (taskStateDir) => this.#orphans.reap(taskStateDir),
+        releaseLogs: (runner) => this.#running.logs.release(runner),
         store: new AllocStore({ stateDir }, { log }),
         secrets: openSecrets(allocDir, { ...this.#deps, mounter: csi.mounter, log }),
         readDisk: diskReader({ region, secretId: () => this.node.SecretID }, this.#deps),

@@ -14,6 +14,7 @@ import type { TaskDownloads } from './artifacts/task-downloads.ts';
 import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
 import type { ClientIngressOptions, WebUiPort } from './ingress/options.ts';
+import type { TaskLogOptions } from './logs/task-logs.ts';
 import type { NodeHttpRequest } from './task/disk-reader.ts';
 import type { TaskResolvers } from './task/task-resolvers.ts';
 import { defaultTemplateSettings, type TemplateSettings } from './templates/settings.ts';
@@ -51,7 +52,7 @@ export interface GcOptions {
 }
 
 /** The configuration of an agent's client role. */
-export interface ClientOptions {
+export interface ClientOptions extends TaskLogOptions {
   readonly region: string;
   readonly datacenter: string;
   /** Empty for the host name. */

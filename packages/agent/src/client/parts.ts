@@ -5,6 +5,7 @@ import type { HostVolumes } from '#volumes';
 import type { Allocs } from './allocs.ts';
 import type { FingerprintManager } from './fingerprint/fingerprint-manager.ts';
 import type { AllocCollector } from './gc/collector.ts';
+import type { TaskLogs } from './logs/task-logs.ts';
 import type { DynamicMeta } from './node/dynamic-meta.ts';
 import type { NodeEvents } from './node/node-events.ts';
 import type { NodeIdentity } from './node/node-identity.ts';
@@ -37,4 +38,5 @@ export interface ClientParts {
   readonly hostStats: HostStatsCollector;
   readonly publisher: StatsPublisher;
   readonly usage: UsageRecorder;
+  readonly logs: TaskLogs;
 }

@@ -39,6 +39,7 @@ import { jobWriteEndpoints } from './jobs/job-writes.ts';
 import { launchEndpoints } from './jobs/launch/launch-endpoints.ts';
 import { scalingEndpoints } from './jobs/scaling.ts';
 import { keyringEndpoints } from './keyring/keyring-endpoints.ts';
+import { logSearchEndpoint } from './logs/endpoints.ts';
 import { meshEndpoints } from './mesh/endpoints.ts';
 import { importEndpoints } from './migrate/import-endpoint.ts';
 import { hasJwt, withNodeSecret } from './migrate/node-identity.ts';
@@ -80,6 +81,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...postureEndpoints(context),
     ...overviewEndpoints(context),
     ...usageEndpoints(context),
+    logSearchEndpoint(context),
     ...jobReadEndpoints(context),
     ...jobWriteEndpoints(context),
     ...jobActionEndpoints(context),

@@ -6,9 +6,11 @@ import { Change, RecentCalls } from '../objects/changes.ts';
 import { NodeMap } from '../objects/fleet-map.ts';
 import { Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
+import { LogSearchResult } from '../objects/log-search.ts';
 import { GroupPlacement } from '../objects/placement.ts';
 import { allOf, anyOf } from '../permissions/requirement.ts';
 import { FileSystem_Logs } from '../rpc/file-system.ts';
+import { Logs_Search } from '../rpc/log-search.ts';
 import {
   Job_LaunchTimes,
   Job_Overview,
@@ -111,6 +113,17 @@ export const overviewRoutes = {
     path: '/v1/operator/calls',
     query: { operation: text, outcome: text, accessor: text, since: time },
     response: json(RecentCalls),
+    blocking: false,
+    security: { ...question.security, rate: 'expensive' },
+  }),
+  /** Serai extension: searches a job's task logs on all nodes, including those of garbage-collected allocations. */
+  searchLogs: route({
+    ...question,
+    name: 'overview.log-search',
+    by: Logs_Search,
+    path: '/v1/job/:id/log-search',
+    query: { text, since: text, until: text, group: text, task: text, type: text, limit: wholeOr(1_000) },
+    response: json(LogSearchResult),
     blocking: false,
     security: { ...question.security, rate: 'expensive' },
   }),

@@ -25,6 +25,7 @@ export * from './file-system.ts';
 export * from './host-volume.ts';
 export * from './ingress.ts';
 export * from './job.ts';
+export * from './log-search.ts';
 export * from './mesh.ts';
 export * from './method.ts';
 export * from './namespace.ts';

@@ -32,6 +32,8 @@ const byRoute: Readonly<Record<string, readonly string[]>> = {
   // So that the first sample appears as soon as the allocation runs.
   'usage.allocation': ['Allocation'],
   'usage.job': ['Deployment'],
+  // A search reaches every node, so no event repeats it.
+  'overview.log-search': [],
   'overview.changes': ['Job', 'Node'],
   'overview.launch-times': ['Job'],
   'jobs.get': ['Job'],

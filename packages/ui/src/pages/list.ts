@@ -103,6 +103,12 @@ export const pages: readonly PageEntry[] = [
     load: () => import('./evaluations/evaluations.tsx'),
     menu: { group: 'run', icon: 'events', key: 'e' },
   },
+  {
+    path: 'logs/search',
+    title: pageTitles.logSearch,
+    load: () => import('./logs/search.tsx'),
+    menu: { group: 'search', icon: 'logs' },
+  },
   { path: 'logs', title: pageTitles.logs, load: () => import('./logs/logs.tsx') },
   {
     path: 'allocations/:id',

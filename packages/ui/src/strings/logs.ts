@@ -42,6 +42,19 @@ export const logStrings = {
   unreadable: 'Some logs can’t be read',
 } as const;
 
+/** UI strings of the page that searches a job's logs. */
+export const logSearchStrings = {
+  title: pageTitles.logSearch,
+  open: 'Search older logs',
+  fields: { job: 'Job', namespace: 'Namespace', text: 'Text', since: 'Since', until: 'Until' },
+  timeHint: '2h, or 2026-01-31T08:00:00Z',
+  search: 'Search',
+  noMatch: logStrings.noMatch,
+  truncated: 'Older lines match too. Narrow the search to see them.',
+  missing: (count: number): string =>
+    `Lines may be missing: ${pluralize(count, 'node')} could not be fully searched`,
+} as const;
+
 /** UI strings of the browser terminal that runs a command in a task. */
 export const terminalStrings = {
   leave: 'Press Shift-Tab to leave the terminal',

@@ -90,6 +90,7 @@ export function clientOptions(
       maxAllocs: client.gcMaxAllocs,
       parallelDestroys: client.gcParallelDestroys,
     },
+    logRetention: client.logRetention.enabled ? client.logRetention : undefined,
     devMode: config.dev,
     destroyAllocsOnStop: config.dev,
     ...publishing(telemetry),

@@ -19,22 +19,35 @@ export const jobLogFlags: FlagSpecs = {
   json: { kind: 'bool', help: 'Print one JSON object per line.' },
 };
 
-/** Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those. */
+/**
+ * Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those.
+ * Returns the number of lines that tasks wrote.
+ */
 export async function printJobLogs(
   ui: Ui,
   chunks: AsyncIterable<string>,
   { json, tasks = [] }: { readonly json: boolean; readonly tasks?: readonly string[] },
-): Promise<void> {
+): Promise<number> {
   let rest = '';
+  let printed = 0;
   for await (const text of chunks) {
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
       const found = JSON.parse(line) as Partial<JobLogLine>;
       if (found.Alloc === undefined || (tasks.length > 0 && !tasks.includes(found.Task ?? ''))) continue;
-      const color = colors[Number.parseInt(found.Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
-      const lineText = found.Error ? `(log ended: ${found.Error})` : found.Text;
-      ui.output(json ? line : `${paint(ui, color, `${shortId(found.Alloc)} ${found.Task}`)} | ${lineText}`);
+      ui.output(json ? line : formatJobLogLine(ui, found));
+      if (!found.Error) printed += 1;
     }
   }
+  return printed;
+}
+
+/** Formats a line of a job's logs for the terminal, prefixed with its allocation and task. */
+export function formatJobLogLine(
+  ui: Ui,
+  { Alloc = '', Task, Text, Error: failure }: Partial<JobLogLine>,
+): string {
+  const color = colors[Number.parseInt(Alloc.slice(0, 2), 16) % colors.length] ?? 'cyan';
+  return `${paint(ui, color, `${shortId(Alloc)} ${Task}`)} | ${failure ? `(log ended: ${failure})` : Text}`;
 }

@@ -2,6 +2,7 @@
 // The options and dependencies of an allocation runner.
 
 import type { Allocation } from '@serai/api';
+import type { LoggedAlloc } from '../logs/stream-files.ts';
 import type { ServiceRegistry } from '../services/alloc-services.ts';
 import type { AllocRecord } from '../store/alloc-record.ts';
 import type { AllocStore } from '../store/alloc-store.ts';
@@ -41,6 +42,8 @@ export interface AllocRunnerDependencies
   readonly services: ServiceRegistry;
   /** Without it, task secrets are stored on disk. */
   readonly secrets?: SecretsMounts;
+  /** Retains and ships the allocation's logs before its directory is removed. */
+  readonly releaseLogs?: (alloc: LoggedAlloc) => Promise<void>;
   /** In execution order. */
   readonly allocHooks: readonly AllocHook[];
   /** Called when there is a change to report to the servers. An urgent one is sent immediately. */

@@ -238,6 +238,7 @@ export class AllocRunner {
     await this.#services.destroy();
     await this.detach();
     await this.dir.dropSecrets([...this.tasks.keys()]);
+    await this.#deps.releaseLogs?.(this);
     await this.dir.destroy();
     await this.#deps.store.remove(this.id);
   }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The list of all RPC endpoints that a client serves.
 
-import { ClientUsage_Read, type HostStats } from '@serai/api';
+import { ClientLogs_Search, ClientUsage_Read, type HostStats } from '@serai/api';
 import type { Clock, Logger, Metrics } from '#base';
 import type { AgentDiagnostics, Router } from '#rpc';
 import type { HostVolumes } from '#volumes';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs.ts';
 import type { AllocCollector } from '../gc/collector.ts';
+import type { TaskLogs } from '../logs/task-logs.ts';
 import type { DynamicMeta } from '../node/dynamic-meta.ts';
 import type { UsageRecorder } from '../stats/usage-recorder.ts';
 import type { CsiVolumes } from '../volumes/open-csi.ts';
@@ -37,6 +38,7 @@ export interface ServedClient {
     readonly csi: CsiVolumes;
     readonly meta: DynamicMeta;
     readonly usage: UsageRecorder;
+    readonly logs: TaskLogs;
   };
   readonly stats: () => Promise<HostStats>;
   readonly onMetaChange: () => void;
@@ -59,6 +61,7 @@ export function registerClient(router: Router, client: ServedClient): void {
   registerAgent(router, { ...own, clock, nodeId, diagnostics });
   registerClientStats(router, { ...own, stats: client.stats });
   router.handle(ClientUsage_Read, (args) => parts().usage.read(args));
+  router.handle(ClientLogs_Search, (args) => parts().logs.search(args));
   registerHostVolumes(router, { ...own, volumes: () => parts().volumes });
   registerCsi(router, { ...own, csi: () => parts().csi });
   registerNodeMeta(router, { ...own, meta: () => parts().meta, onChange: client.onMetaChange });

@@ -10,6 +10,7 @@ import {
   float,
   integer,
   named,
+  positive,
   type Shape,
   secret,
   size,
@@ -73,6 +74,16 @@ const artifact = {
   set_environment_variables: text(''),
 } satisfies Shape;
 
+const retainedSize = (initialBytes: number): ReturnType<typeof size> =>
+  size(initialBytes, { explicit: true, check: (each) => (each >= 1e6 ? undefined : 'must be at least 1MB') });
+
+const logRetention = {
+  enabled: flag(true),
+  max_age: duration(72 * hour, { explicit: true, check: positive }),
+  max_size: retainedSize(1_000_000_000),
+  max_namespace_size: retainedSize(250_000_000),
+} satisfies Shape;
+
 /** What a task without its own root file system sees of the host: source to destination. '' : the built-in list. */
 const chroot = stringMap();
 
@@ -125,6 +136,7 @@ export const client = {
   gc_inode_usage_threshold: float(70),
   gc_max_allocs: integer(50),
   gc_volumes_on_node_gc: flag(false),
+  log_retention: block(logRetention),
   node_max_allocs: integer(0, { check: between(0) }),
   no_host_uuid: flag(true),
   disable_remote_exec: flag(false),

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JobLogLine } from '@serai/api';
-import { systemClock } from '#base';
+import { systemClock, timestampInLogLine } from '#base';
 import { JobLog, maxBufferedLogChars } from './job-log.ts';
-import { LineSplitter, maxLineLength, timeIn } from './lines.ts';
+import { LineSplitter, maxLineLength } from './lines.ts';
 
 const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
   of: { Alloc: 'a', Group: 'g', Task, Node: 'n', Stream: 'stdout' },
@@ -58,9 +58,9 @@ test('times that lines begin with, or name', () => {
     `{"time":${ms}}`,
     'level=info time=2026-01-02T03:04:05Z msg=x',
   ])
-    assert.equal(timeIn(line), ms, line);
+    assert.equal(timestampInLogLine(line), ms, line);
   for (const line of ['', 'hello', '2026 was a year', '{"time":"soon"}'])
-    assert.equal(timeIn(line), undefined, line);
+    assert.equal(timestampInLogLine(line), undefined, line);
 });
 
 test('a large log is read only as fast as it is delivered, in small batches, and completely', async () => {

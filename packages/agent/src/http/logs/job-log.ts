@@ -2,8 +2,8 @@
 // Merges the logs of many tasks: existing lines in the order of their timestamps, then new lines as they arrive.
 
 import type { JobLogLine } from '@serai/api';
-import type { Clock, Timer } from '#base';
-import { LineSplitter, timeIn } from './lines.ts';
+import { type Clock, type Timer, timestampInLogLine } from '#base';
+import { LineSplitter } from './lines.ts';
 
 /** One task's log stream that is merged into a job's logs. */
 export interface LogSource {
@@ -56,7 +56,7 @@ export class JobLog {
     let atMs: number | undefined;
     const take = async (texts: readonly string[]): Promise<void> => {
       for (const Text of texts) {
-        const loggedMs = timeIn(Text);
+        const loggedMs = timestampInLogLine(Text);
         atMs = loggedMs ?? atMs;
         const shownMs = this.#before ? atMs : (loggedMs ?? this.#clock.nowMs());
         const Time = shownMs === undefined ? '' : new Date(shownMs).toISOString();

@@ -15,6 +15,7 @@ import type { HandlersOf } from '../request/call.ts';
 import { json } from '../response/outcome.ts';
 import { found } from './found.ts';
 import { jobLogs } from './job-logs.ts';
+import { searchJobLogs } from './log-search.ts';
 
 /** HTTP handlers for cluster overviews, such as the issues that need attention. */
 export const overviewHandlers: HandlersOf<typeof routes.overview> = {
@@ -80,4 +81,5 @@ export const overviewHandlers: HandlersOf<typeof routes.overview> = {
   },
 
   logs: (call) => jobLogs(call, FileSystem_Logs),
+  searchLogs: searchJobLogs,
 };

@@ -2,19 +2,7 @@
 // Requests recorded usage from many nodes at once.
 
 import { ClientUsage_Read, make, type ReplyOf, type RequestOf, type RpcMethod } from '@serai/api';
-import { isNomadNode } from '#model';
-import type { ClusterContext } from '../cluster/context.ts';
-import type { CoreContext } from '../core/context.ts';
-
-/** Maximum number of nodes that one usage request queries at the same time. */
-const maxUsageNodesAtOnce = 32;
-/** Time for one node to report its usage, in milliseconds. Slower nodes are counted as missing. */
-const nodeUsageTimeoutMs = 5_000;
-/** Time after which a usage request queries no further nodes, in milliseconds. The rest are counted as missing. */
-const usageRequestTimeoutMs = 10_000;
-
-/** The server's services that the usage history endpoints need to reach nodes. */
-export type UsageContext = CoreContext & Pick<ClusterContext, 'calls' | 'servers'>;
+import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 
 /** What one node reports about its recorded usage. */
 export type NodeUsageReport = Pick<ReplyOf<typeof ClientUsage_Read>, 'Points' | 'Tasks' | 'Rows'>;
@@ -34,39 +22,23 @@ interface UsageCall {
  * from another server is limited to the node that it names, and is not forwarded again.
  */
 export async function askNodesForUsage(
-  context: UsageContext,
+  context: AskNodesContext,
   queries: NodeUsageQueries,
   { method, args, signal }: UsageCall,
 ): Promise<ReadonlyMap<string, NodeUsageReport>> {
-  const { clock, nodes, servers, calls } = context;
-  const options = { signal, timeoutMs: nodeUsageTimeoutMs };
-  const ask = async (nodeId: string): Promise<NodeUsageReport | undefined> => {
-    const node = context.store.snapshot().node(nodeId);
-    if (!node || node.Status === 'down' || isNomadNode(node)) return undefined;
-    if (nodes.established(nodeId) !== undefined) {
+  const reports = new Map<string, NodeUsageReport>();
+  await askNodes<NodeUsageReport>(context, [...queries.keys()], {
+    method,
+    args,
+    signal,
+    callNode: (nodeId, options) => {
       const query = make(ClientUsage_Read.request, {
         ...queries.get(nodeId),
         Region: context.options.region,
       });
-      return await nodes.callNode(nodeId, ClientUsage_Read, query, options);
-    }
-    if (args.ViaNodeID !== '') return undefined;
-    const peer = await servers.serverConnectedTo(nodeId, signal);
-    const forwarded = { ...args, ViaNodeID: nodeId, Forwarded: true, AllowStale: true };
-    return (await calls.to(peer).call(method, forwarded as never, options)) as NodeUsageReport;
-  };
-  const reports = new Map<string, NodeUsageReport>();
-  const queue = [...queries.keys()].filter((id) => args.ViaNodeID === '' || id === args.ViaNodeID).values();
-  const untilMs = clock.monotonicMs() + usageRequestTimeoutMs;
-  const worker = async (): Promise<void> => {
-    for (const nodeId of queue) {
-      if (signal.aborted || clock.monotonicMs() > untilMs) return;
-      const report = await ask(nodeId).catch((error: unknown) =>
-        context.log.debug('a node did not report its usage', { node_id: nodeId, error }),
-      );
-      if (report) reports.set(nodeId, report);
-    }
-  };
-  await Promise.all(Array.from({ length: maxUsageNodesAtOnce }, worker));
+      return context.nodes.callNode(nodeId, ClientUsage_Read, query, options);
+    },
+    onReport: (nodeId, report) => reports.set(nodeId, report),
+  });
   return reports;
 }

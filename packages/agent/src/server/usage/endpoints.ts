@@ -16,14 +16,10 @@ import {
 import { AppError } from '#base';
 import type { StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
+import type { AskNodesContext } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
-import {
-  askNodesForUsage,
-  type NodeUsageQueries,
-  type NodeUsageReport,
-  type UsageContext,
-} from './ask-nodes.ts';
+import { askNodesForUsage, type NodeUsageQueries, type NodeUsageReport } from './ask-nodes.ts';
 import { addUsage, mergeUsagePoints, parseUsageRange, suggestTaskSizes, usageOrder } from './merge.ts';
 
 /** Maximum number of rows in a list that is sorted by usage. */
@@ -55,7 +51,7 @@ type HistoryRequest = RequestOf<typeof Usage_Job>;
 type RankingRequest = RequestOf<typeof Usage_TopNodes>;
 
 /** Returns the RPC endpoints for the usage history of allocations, jobs and nodes, and for lists sorted by usage. */
-export function usageEndpoints(context: UsageContext): readonly Endpoint[] {
+export function usageEndpoints(context: AskNodesContext): readonly Endpoint[] {
   return [
     historyEndpoint(context, Usage_Allocation, (state, { ID }, guard) => {
       const alloc = guard.ifVisible(state.alloc(ID));
@@ -134,7 +130,7 @@ function reportOf(reports: ReadonlyMap<string, NodeUsageReport>, nodeId: string)
 }
 
 function historyEndpoint(
-  context: UsageContext,
+  context: AskNodesContext,
   method: typeof Usage_Allocation | typeof Usage_Job | typeof Usage_Node,
   sourcesOf: Sources<HistoryRequest, HistorySources>,
 ): Endpoint {
@@ -164,7 +160,7 @@ function historyEndpoint(
 }
 
 function rankingEndpoint(
-  context: UsageContext,
+  context: AskNodesContext,
   method: typeof Usage_TopWorkloads | typeof Usage_TopNodes,
   sourcesOf: Sources<RankingRequest, RankingSources>,
 ): Endpoint {

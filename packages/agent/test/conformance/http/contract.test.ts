@@ -95,6 +95,7 @@ const ours = new Set([
   'DELETE /v1/acl/session',
   'DELETE /v1/acl/session/:x',
   'GET /v1/acl/sessions',
+  'GET /v1/job/:x/log-search',
   'GET /v1/job/:x/logs',
   'GET /v1/job/:x/placement',
   'PUT /v1/job/:x/restart',

@@ -43,7 +43,7 @@ test('every route takes the parameters of the table', () => {
 test('a route with parameters of its own, or that blocks, stands in the table', () => {
   // what Nomad does not have: certificates, and settings of this program
   const ours =
-    /^\/(\.well-known|v1\/(pki|usage|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs)|job\/:id\/(actions|dispatch\/payload)))/;
+    /^\/(\.well-known|v1\/(pki|usage|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs|log-search)|job\/:id\/(actions|dispatch\/payload)))/;
   const listed = new Set(rows.map(({ route }) => route.name));
   const missing = allRoutes.filter(
     ({ name, path, query, blocking }) =>

@@ -7,7 +7,7 @@ import { linkTo, type PageProps, to, useTitle } from '../../app/index.ts';
 import { PageHeader } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { allocationPageStrings } from '../../strings/allocations.ts';
-import { logStrings as strings } from '../../strings/logs.ts';
+import { logSearchStrings, logStrings as strings } from '../../strings/logs.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 
 /** The page that streams the logs of all of a job's allocations in one view. */
@@ -21,6 +21,7 @@ export function Page({ query }: PageProps): JSX.Element {
     <>
       <PageHeader
         title={strings.of(job)}
+        actions={<a href={to('logs/search', { job, namespace })}>{logSearchStrings.open}</a>}
         crumbs={[
           { text: allocationPageStrings.jobs, href: to('jobs') },
           { text: job, href: linkTo.job({ ID: job, Namespace: namespace }) },

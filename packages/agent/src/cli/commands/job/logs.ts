@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { routes } from '@serai/api';
-import { UsageError } from '#base';
-import type { Command } from '../../command.ts';
+import { shellQuote, UsageError } from '#base';
+import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
 import { findJob, jobTarget } from '../../connection/find.ts';
-import { jobLogFlags, printJobLogs } from '../../output/job-logs.ts';
+import type { Flags } from '../../flags.ts';
+import { formatJobLogLine, jobLogFlags, printJobLogs } from '../../output/job-logs.ts';
+
+const searchFlags = ['since', 'until', 'grep', 'limit'];
 
 /** The `serai job logs` command. */
 export const command: Command = {
@@ -14,7 +17,11 @@ export const command: Command = {
   help: `
 Merges the standard output and standard error of all allocations of a job, including stopped ones, into one stream.
 Each line is prefixed with its allocation and task. Existing lines are ordered by the timestamps that they contain. -f
-follows the logs, including those of new allocations.`,
+follows the logs, including those of new allocations.
+
+-since, -until, -grep and -limit search the logs on all nodes instead, including those of garbage-collected allocations,
+purged jobs, and launched or dispatched jobs. A search takes the job's full ID, and prints the newest matches with their
+times. It exits with 2 if a node could not be searched.`,
   flags: {
     f: { kind: 'bool', help: 'Follow the logs until interrupted.' },
     group: { kind: 'text', hint: 'name', help: 'Only this task group.' },
@@ -22,6 +29,19 @@ follows the logs, including those of new allocations.`,
     stdout: { kind: 'bool', help: 'Only standard output.' },
     stderr: { kind: 'bool', help: 'Only standard error.' },
     running: { kind: 'bool', help: 'Only running allocations.' },
+    since: {
+      kind: 'text',
+      hint: 'time',
+      help: 'Search lines from this RFC 3339 time, or this long ago, such as 2h.',
+    },
+    until: { kind: 'text', hint: 'time', help: 'Search lines up to this RFC 3339 time, or this long ago.' },
+    grep: { kind: 'text', hint: 'text', help: 'Search lines that contain this text, ignoring case.' },
+    limit: {
+      kind: 'int',
+      hint: 'number',
+      default: 1_000,
+      help: 'Maximum number of lines that a search prints.',
+    },
     ...jobLogFlags,
   },
   usesApi: true,
@@ -30,17 +50,50 @@ follows the logs, including those of new allocations.`,
     if (flags.bool('stdout') && flags.bool('stderr'))
       throw new UsageError('specify either -stdout or -stderr, not both');
     const api = connect(context, flags);
-    const target = jobTarget(api, await findJob(api, args[0] ?? ''));
+    const id = args[0] ?? '';
+    if (searchFlags.some((name) => flags.has(name))) return await search(context, flags, { api, id });
+    const hint = `To search the logs of garbage-collected allocations: serai job logs -since 72h ${shellQuote(id)}`;
+    const job = await findJob(api, id).catch((error: unknown) => {
+      context.ui.warn(hint);
+      throw error;
+    });
     const query = {
-      group: flags.text('group'),
-      task: flags.text('task'),
-      type: flags.bool('stdout') ? 'stdout' : flags.bool('stderr') ? 'stderr' : '',
+      ...filterOf(flags),
       follow: flags.bool('f'),
       ended: !flags.bool('running'),
       bytes: flags.int('bytes'),
     };
-    const response = await api.client.open(routes.overview.logs, { ...target, query });
-    await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json') });
+    const response = await api.client.open(routes.overview.logs, { ...jobTarget(api, job), query });
+    const printed = await printJobLogs(context.ui, response.textChunks(), { json: flags.bool('json') });
+    if (printed === 0 && job.Status === 'dead') context.ui.warn(hint);
     return 0;
   },
 };
+
+function filterOf(flags: Flags): { group: string; task: string; type: string } {
+  const type = flags.bool('stdout') ? 'stdout' : flags.bool('stderr') ? 'stderr' : '';
+  return { group: flags.text('group'), task: flags.text('task'), type };
+}
+
+async function search(
+  { ui }: CommandContext,
+  flags: Flags,
+  { api, id }: { api: Api; id: string },
+): Promise<number> {
+  const conflict = ['f', 'running', 'bytes'].find((name) => flags.has(name));
+  if (conflict) throw new UsageError(`-${conflict} can't be combined with -since, -until, -grep or -limit`);
+  const range = { since: flags.text('since'), until: flags.text('until'), limit: flags.int('limit') };
+  const { Lines, Truncated, MissingNodes } = await api.client.value(routes.overview.searchLogs, {
+    params: { id },
+    query: { ...filterOf(flags), ...range, text: flags.text('grep') },
+    options: { namespace: api.namespace },
+  });
+  for (const line of Lines ?? [])
+    ui.output(flags.bool('json') ? JSON.stringify(line) : `${line.Time} ${formatJobLogLine(ui, line)}`);
+  if (!Lines?.length)
+    ui.warn(`No matching lines for job ${JSON.stringify(id)} in namespace "${api.namespace}".`);
+  if (Truncated) ui.warn(`Older lines match too. Raise -limit, or add -until ${Lines?.[0]?.Time}.`);
+  if (MissingNodes === 0) return 0;
+  ui.warn(`Lines may be missing: ${MissingNodes} node(s) are down, did not respond or ran out of time.`);
+  return 2;
+}

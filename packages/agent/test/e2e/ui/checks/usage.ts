@@ -9,6 +9,25 @@ import { fill, press, read, request, sees, setUpTenants } from './tenants.ts';
 /** Browser checks of usage charts and lists, and of the two ways to start without a job file. */
 export const usageChecks: readonly UiCheck[] = [
   {
+    name: 'the log search finds lines by text and time, and rejects an invalid time',
+    run: async (stage) => {
+      await using opened = await open(stage, 'logs?job=shop/checkout');
+      const { page } = opened;
+      await page.getByRole('link', { name: 'Search older logs' }).click();
+      await page
+        .getByText(/^[0-9a-f]{8} server/)
+        .first()
+        .waitFor();
+      await assertAccessible(page, 'the log search');
+      await fill(page, 'Text', 'no task writes this');
+      await page.getByLabel('Since').press('Enter');
+      await sees(page, 'No matching lines');
+      await fill(page, 'Since', 'yesterday');
+      await page.getByLabel('Since').press('Enter');
+      await sees(page, 'since must be a duration');
+    },
+  },
+  {
     name: 'usage has history and sorts, and a token sees only that of its namespace',
     run: async (stage) => {
       const tenant = await setUpTenants(stage);

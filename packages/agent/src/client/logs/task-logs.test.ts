@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Allocation, ClientLogs_Search, make, type RequestOf } from '@serai/api';
+import { type Clock, nullLogger, nullMetrics, systemClock } from '#base';
+import { mockJob } from '#testing';
+import type { HostReader } from '../host/host-reader.ts';
+import { planLogRemoval } from './retention-plan.ts';
+import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
+import { TaskLogs } from './task-logs.ts';
+import { extendTimeIndex } from './time-index.ts';
+
+const limits = { maxAgeMs: 3_600_000, maxSizeBytes: 4e6, maxNamespaceSizeBytes: 1e6 };
+const startMs = Math.floor(Date.now() / 1000) * 1000 - 600_000;
+
+function setUp(t: TestContext, usage: HostReader['usage'] = async () => undefined) {
+  const stateDir = mkdtempSync(join(tmpdir(), 'serai-logs-'));
+  t.after(() => rmSync(stateDir, { recursive: true }));
+  const runners = new Set<LoggedAlloc>();
+  // Searches run out of time only if a test says so.
+  const time = { elapsedMs: 0, stepMs: 0 };
+  const monotonicMs = (): number => {
+    time.elapsedMs += time.stepMs;
+    return time.elapsedMs;
+  };
+  const clock: Clock = Object.create(systemClock, { monotonicMs: { value: monotonicMs } });
+  const deps = { clock, log: nullLogger, metrics: nullMetrics, host: { usage } };
+  const logs = new TaskLogs({ stateDir, logRetention: limits }, { ...deps, runners: () => [...runners] });
+  const add = (fields: Partial<Allocation> = {}) => {
+    const id = randomUUID();
+    const path = join(stateDir, id);
+    mkdirSync(`${path}/alloc/logs`, { recursive: true });
+    const alloc = make(Allocation, {
+      Namespace: 'shop',
+      JobID: 'web',
+      CreateIndex: 5,
+      CreateTime: startMs * 1e6,
+      ...fields,
+    });
+    const runner = { id, alloc, isOver: false, dir: { path }, tasks: new Map([['app', 0]]) };
+    runners.add(runner);
+    return {
+      path: `${path}/alloc/logs`,
+      write: async (text: string, second: number, name = 'app.stdout.0') => {
+        appendFileSync(`${path}/alloc/logs/${name}`, text);
+        utimesSync(`${path}/alloc/logs/${name}`, 0, startMs / 1000 + second);
+        await extendTimeIndex(join(stateDir, 'task-logs/times', id), await listLogStreams(runner), 0);
+      },
+      collect: async () => {
+        await logs.release(runner);
+        rmSync(path, { recursive: true });
+        runners.delete(runner);
+      },
+    };
+  };
+  const search = async (query: Partial<RequestOf<typeof ClientLogs_Search>> = {}) =>
+    (
+      await logs.search(
+        make(ClientLogs_Search.request, { Namespace: 'shop', JobID: 'web', Limit: 5000, ...query }),
+      )
+    ).Result;
+  const texts = async (query: Parameters<typeof search>[0] = {}) =>
+    (await search(query)).Lines?.map(({ Text }) => Text);
+  return { stateDir, time, add, search, texts };
+}
+
+test('lines are found by time and text, before and after their allocation is collected', async (t) => {
+  const { add, search, texts } = setUp(t);
+  const alloc = add();
+  const stamped = `${new Date(startMs + 15_000).toISOString()} Error two`;
+  await alloc.write('one\n\n', 10);
+  await alloc.write(`${stamped}\n1999-01-01 00:00:00 wrong clock\n`, 20);
+  await alloc.write('error three', 30, 'app.stdout.1');
+  for (const step of [async () => {}, alloc.collect]) {
+    await step();
+    const times = (await search()).Lines?.map(({ Time }) => (Date.parse(Time) - startMs) / 1000);
+    assert.deepEqual(times, [10, 10, 15, 20, 30]);
+    assert.deepEqual(await texts({ Text: 'ERROR' }), [stamped, 'error three']);
+    assert.deepEqual(await texts({ SinceMs: startMs + 11_000, UntilMs: startMs + 16_000 }), [stamped]);
+    assert.deepEqual(await texts({ Stream: 'stderr' }), []);
+    assert.deepEqual(
+      [await texts({ Limit: 1 }), (await search({ Limit: 1 })).Truncated],
+      [['error three'], true],
+    );
+    assert.equal((await search({ Limit: 5 })).Truncated, false);
+  }
+});
+
+test('a search includes launched jobs, but no other namespace, deleted namespace or linked file', async (t) => {
+  const { stateDir, add, texts } = setUp(t);
+  const own = add({ JobID: 'web/periodic-1', Job: mockJob({ ParentID: 'web' }) });
+  const others = [add({ Namespace: 'blog' }), add({ JobID: 'web2' })];
+  await own.write('own\n', 1);
+  for (const other of others) await other.write('other\n', 1);
+  writeFileSync(join(stateDir, 'outside'), 'outside\n');
+  symlinkSync(join(stateDir, 'outside'), join(own.path, 'app.stderr.0'));
+  assert.deepEqual(await texts(), ['own']);
+  for (const alloc of [own, ...others]) await alloc.collect();
+  assert.deepEqual(await texts(), ['own']);
+  assert.deepEqual(await texts({ NamespaceCreateIndex: 6 }), []);
+});
+
+test('a noisy namespace loses its own oldest logs, and a noisy stream does not displace a quiet one', async (t) => {
+  const { add, texts } = setUp(t);
+  const quiet = add({ Namespace: 'blog' });
+  await quiet.write('quiet\n', 0);
+  await quiet.collect();
+  const noise = Array.from({ length: 4000 }, (_, at) => `${at} ${'x'.repeat(99)}`);
+  for (let run = 1; run <= 6; run++) {
+    const alloc = add();
+    await alloc.write(`run ${run}\n`, run, 'app.stderr.0');
+    await alloc.write(`${noise.join('\n')}\n`, run);
+    await alloc.collect();
+  }
+  assert.deepEqual(await texts({ Text: 'run' }), ['run 4', 'run 5', 'run 6']);
+  assert.deepEqual(await texts({ Stream: 'stdout', Limit: 2000 }), noise.slice(-2000));
+  assert.deepEqual(await texts({ Namespace: 'blog' }), ['quiet']);
+});
+
+test('nothing is retained on a disk that is almost full', async (t) => {
+  const { add, texts } = setUp(t, async () => ({
+    size: 1e9,
+    free: 1e7,
+    available: 1e7,
+    inodes: 0,
+    inodesFree: 0,
+  }));
+  const alloc = add();
+  await alloc.write('lost\n', 1);
+  await alloc.collect();
+  assert.deepEqual(await texts(), []);
+});
+
+test('expired logs are deleted, and a full node takes from the namespace that uses the most', () => {
+  const of = (namespace: string, endedMs: number, bytes: number) => ({ namespace, endedMs, bytes });
+  const all = [of('a', 1, 1), of('a', 50, 30), of('b', 60, 40), of('b', 70, 40)];
+  assert.deepEqual(
+    planLogRemoval(all, { maxAgeMs: 90, maxSizeBytes: 100, maxNamespaceSizeBytes: 100 }, 100),
+    [
+      { logs: all[0], reason: 'age' },
+      { logs: all[2], reason: 'size' },
+    ],
+  );
+});
+
+test('a search that runs out of time is marked as incomplete', async (t) => {
+  const { time, add, search } = setUp(t);
+  await add().write('line\n', 1);
+  time.stepMs = 60_000;
+  assert.equal((await search()).MissingNodes, 1);
+});

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: MPL-2.0
+// A client's handling of task logs beyond their files: the time index, retention, search and shipping.
+
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ClientLogs_Search, make, type ReplyOf, type RequestOf } from '@serai/api';
+import { AppError, type Clock, KeyedSemaphore, type Logger, type Metrics, TaskSet } from '#base';
+import { NewestLogLines } from '#model';
+import type { HostReader } from '../host/host-reader.ts';
+import { type AllocLogs, currentLogsOf, LogArchive, namesIn } from './archive.ts';
+import type { LogRetentionOptions } from './retention-plan.ts';
+import { type LogSearch, oldestWantedMs, searchAllocLogs } from './search.ts';
+import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
+import { extendTimeIndex, readTimeIndex } from './time-index.ts';
+
+/** Interval in milliseconds at which growing logs are indexed, and so the precision of lines without a timestamp. */
+const indexIntervalMs = 10_000;
+/** Retention limits are applied after this many rounds of indexing. */
+const roundsPerPruning = 6;
+/** Time in milliseconds that a node spends on one log search. It then returns what it has, marked as incomplete. */
+const logSearchTimeoutMs = 3_500;
+/** Maximum number of log searches that run on a node at the same time. One namespace gets half. Others wait. */
+const maxLogSearchesAtOnce = 4;
+
+/** The client options for retaining and shipping task logs. */
+export interface TaskLogOptions {
+  readonly stateDir: string;
+  /** Without it, logs are deleted with their allocation. */
+  readonly logRetention?: LogRetentionOptions | undefined;
+}
+
+interface TaskLogDependencies {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly host: Pick<HostReader, 'usage'>;
+  readonly runners: () => readonly LoggedAlloc[];
+}
+
+/** Indexes, retains, searches and ships the task logs of a node. */
+export class TaskLogs {
+  readonly #options: TaskLogOptions;
+  readonly #deps: TaskLogDependencies;
+  readonly #log: Logger;
+  readonly #work: TaskSet;
+  readonly #archive: LogArchive | undefined;
+  readonly #searches = new KeyedSemaphore({ total: maxLogSearchesAtOnce, perKey: maxLogSearchesAtOnce / 2 });
+
+  constructor(options: TaskLogOptions, dependencies: TaskLogDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+    this.#log = dependencies.log.child('task_logs');
+    this.#work = new TaskSet(this.#log);
+    const { logRetention } = options;
+    this.#archive = logRetention && new LogArchive(this.#path('retained'), logRetention, dependencies);
+  }
+
+  async start(): Promise<void> {
+    if (!this.#archive) await rm(this.#path('retained'), { recursive: true, force: true });
+    this.#work.run('task logs', (signal) => this.#maintain(signal));
+  }
+
+  async stop(): Promise<void> {
+    await this.#work.stop();
+  }
+
+  /** Retains an allocation's logs before its directory is removed. Never rejects, since the removal must go on. */
+  async release(runner: LoggedAlloc): Promise<void> {
+    try {
+      await this.#archive?.keep(runner, await this.#current(runner));
+    } catch (error) {
+      this.#deps.metrics.incr('nomad.client.logs.removed', 1, {
+        namespace: runner.alloc.Namespace,
+        reason: 'error',
+      });
+      this.#log.warn('could not retain the logs of an allocation', { alloc_id: runner.id, error });
+    }
+  }
+
+  /** Serves `ClientLogs.Search`. */
+  async search(query: RequestOf<typeof ClientLogs_Search>): Promise<ReplyOf<typeof ClientLogs_Search>> {
+    const { clock } = this.#deps;
+    const deadlineMs = clock.monotonicMs() + logSearchTimeoutMs;
+    const checkDeadline = (): void => {
+      if (clock.monotonicMs() > deadlineMs) throw new AppError('limit', 'the log search took too long');
+    };
+    const found = new NewestLogLines(query.Limit);
+    const isComplete = await this.#searches
+      .for(query.Namespace)
+      .run(this.#work.signal, () => this.#search({ query, found, checkDeadline }));
+    const Result = { Lines: found.lines, Truncated: found.isTruncated, MissingNodes: isComplete ? 0 : 1 };
+    return make(ClientLogs_Search.reply, { Result });
+  }
+
+  /** Returns whether all logs were searched. */
+  async #search(search: LogSearch): Promise<boolean> {
+    const { Namespace, JobID, NamespaceCreateIndex } = search.query;
+    const current = this.#deps
+      .runners()
+      .filter(
+        ({ alloc }) => alloc.Namespace === Namespace && [alloc.JobID, alloc.Job?.ParentID].includes(JobID),
+      );
+    const retained = (await this.#archive?.ofJob(Namespace, JobID)) ?? [];
+    let isComplete = true;
+    const read = async (allocId: string, open: () => Promise<AllocLogs | undefined>): Promise<void> => {
+      try {
+        search.checkDeadline();
+        const logs = await open();
+        if (logs) await searchAllocLogs(search, allocId, logs);
+      } catch (error) {
+        if (isComplete) this.#log.debug('a log search is incomplete', { alloc_id: allocId, error });
+        isComplete = false;
+      }
+    };
+    // An allocation that is being removed is in both lists.
+    for (const runner of current.toReversed())
+      if (!retained.some(({ allocId }) => allocId === runner.id))
+        await read(runner.id, () => this.#current(runner));
+    for (const each of retained.sort((a, b) => b.endedMs - a.endedMs)) {
+      if (each.endedMs < oldestWantedMs(search)) break;
+      await read(each.allocId, async () => {
+        const logs = await this.#archive?.open(each);
+        return logs && logs.createIndex >= NamespaceCreateIndex ? logs : undefined;
+      });
+    }
+    return isComplete;
+  }
+
+  async #current(runner: LoggedAlloc): Promise<AllocLogs> {
+    return await currentLogsOf(runner, await readTimeIndex(this.#path('times', runner.id)));
+  }
+
+  async #maintain(signal: AbortSignal): Promise<void> {
+    const { clock, runners } = this.#deps;
+    for (let round = 0, sinceMs = 0; !signal.aborted; round++) {
+      // File times come from a coarser clock.
+      const startedMs = clock.nowMs() - 100;
+      for (const runner of runners().filter(({ isOver }) => !isOver))
+        await listLogStreams(runner)
+          .then((streams) => extendTimeIndex(this.#path('times', runner.id), streams, sinceMs))
+          .catch((error: unknown) => this.#log.debug('could not index logs', { alloc_id: runner.id, error }));
+      sinceMs = startedMs;
+      if (round % roundsPerPruning === 0)
+        await this.#prune().catch((error: unknown) => this.#log.warn('could not delete old logs', { error }));
+      await clock.sleep(indexIntervalMs, signal);
+    }
+  }
+
+  async #prune(): Promise<void> {
+    await this.#archive?.prune();
+    const indexed = await namesIn(this.#path('times'));
+    const current = new Set(this.#deps.runners().map(({ id }) => id));
+    for (const id of indexed) if (!current.has(id)) await rm(this.#path('times', id), { force: true });
+  }
+
+  #path(...names: string[]): string {
+    return join(this.#options.stateDir, 'task-logs', ...names);
+  }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MPL-2.0
+// Logs.Search. Servers store no logs and forget where collected allocations ran, so a search goes to every node.
+
+import { ClientLogs_Search, Logs_Search, make, type RequestOf } from '@serai/api';
+import { AppError } from '#base';
+import { maxLogSearchLines, NewestLogLines } from '#model';
+import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
+import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
+
+/** Maximum number of characters of the text that a log search looks for. */
+const maxLogSearchTextLength = 1_000;
+
+/** Returns the RPC endpoint that searches a job's task logs across nodes. */
+export function logSearchEndpoint(context: AskNodesContext): Endpoint {
+  return endpoint(Logs_Search, async (args, { signal }) => {
+    checkSearch(args);
+    const state = context.store.snapshot();
+    const { JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Limit, ViaNodeID } = args;
+    const Namespace = namespaceOf(args);
+    const namespace = state.namespace(Namespace);
+    if (!namespace) throw new AppError('not-found', `namespace ${JSON.stringify(Namespace)} not found`);
+    const query = make(ClientLogs_Search.request, {
+      ...{ JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Limit, Namespace },
+      NamespaceCreateIndex: namespace.CreateIndex,
+      Region: context.options.region,
+    });
+    // Nodes with known allocations go first, in case time runs out.
+    const known = [...state.allocsByJob(Namespace, JobID)].map(({ NodeID }) => NodeID);
+    const all = new Set([...known, ...[...state.nodes()].map(({ ID }) => ID)]);
+    const nodeIds = ViaNodeID === '' ? [...all] : [ViaNodeID];
+    const found = new NewestLogLines(Limit);
+    let MissingNodes = nodeIds.length;
+    await askNodes(context, nodeIds, {
+      method: Logs_Search,
+      args,
+      signal,
+      callNode: (nodeId, options) => context.nodes.callNode(nodeId, ClientLogs_Search, query, options),
+      onReport: (nodeId, { Result }) => {
+        const Node = state.node(nodeId)?.Name ?? '';
+        // A node can't report lines in the name of another node or its allocations.
+        const own = (Result.Lines ?? []).filter(
+          ({ Alloc }) => (state.alloc(Alloc)?.NodeID ?? nodeId) === nodeId,
+        );
+        found.add(own.map((line) => ({ ...line, Node })));
+        found.isTruncated ||= Result.Truncated;
+        if (Result.MissingNodes === 0) MissingNodes -= 1;
+      },
+    });
+    return make(Logs_Search.reply, {
+      Result: { Lines: found.lines, Truncated: found.isTruncated, MissingNodes },
+    });
+  });
+}
+
+function checkSearch({ JobID, Stream, Text, SinceMs, UntilMs, Limit }: RequestOf<typeof Logs_Search>): void {
+  if (JobID === '') throw new AppError('invalid', 'missing job ID');
+  if (!['', 'stdout', 'stderr'].includes(Stream))
+    throw new AppError('invalid', 'type must be stdout or stderr');
+  if (Text.length > maxLogSearchTextLength)
+    throw new AppError('invalid', `the search text must have at most ${maxLogSearchTextLength} characters`);
+  if (UntilMs !== 0 && UntilMs < SinceMs) throw new AppError('invalid', 'until must not be before since');
+  if (Limit < 1 || Limit > maxLogSearchLines)
+    throw new AppError('invalid', `limit must be between 1 and ${maxLogSearchLines}`);
+}

@@ -16,6 +16,7 @@ export {
   exampleForDriver,
   exampleTemplates,
 } from './init-templates.ts';
+export { parseIntentions } from './intention-file.ts';
 export { localFiles } from './local-files.ts';
 export {
   type ParsedJob,

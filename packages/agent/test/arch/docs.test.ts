@@ -11,7 +11,7 @@ import { resolveCommand } from '../../src/cli/command-table.ts';
 import { apiFlags } from '../../src/cli/connection/settings.ts';
 import { parseFlags } from '../../src/cli/flags.ts';
 import { type ConfigFiles, checkConfig, loadConfig } from '../../src/config/index.ts';
-import { parseJob } from '../../src/jobspec/index.ts';
+import { parseIntentions, parseJob } from '../../src/jobspec/index.ts';
 import { canonicalizeJob, validateJob } from '../../src/model/index.ts';
 import { anchorsOf, type CodeBlock, codeBlocks, commandLines, links, pages } from './pages.ts';
 import { root } from './sources.ts';
@@ -142,6 +142,8 @@ const frames: Readonly<Record<string, (text: string) => string>> = {
 const aclReaders: Readonly<Record<string, (text: string, source: { name: string }) => unknown>> = {
   'hcl policy': parsePolicy,
   'hcl policy-test': parseExpectations,
+  'hcl intentions': (source, { name }) =>
+    parseIntentions({ source, filename: name, json: false }, seededRandom(1)),
 };
 
 function problemOfBlock(block: CodeBlock): string | undefined {

@@ -54,6 +54,11 @@ export function dependencyWaitMessage(
   return hasSucceeded(ownAllocs(state, job)) ? undefined : `${waiting}, which failed`;
 }
 
+/** Whether a job waits for one that is starting or running, as opposed to one that failed, is stopped or is missing. */
+export function isOrdinaryWait({ Message }: UnmetDependency): boolean {
+  return / to (be healthy|complete)$/.test(Message);
+}
+
 /** Returns the healthy allocations of each group of a job whose count is not zero, as the cluster state knows them. */
 export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocation[][] {
   const healthy = ownAllocs(state, job).filter(

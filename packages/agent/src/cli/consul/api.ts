@@ -22,6 +22,7 @@ export const consulFlags: FlagSpecs = {
   ),
   'token-file': text('path', 'File with the secret ID, instead of -token. Default: CONSUL_HTTP_TOKEN_FILE.'),
   datacenter: text('name', 'Datacenter to query. Default: the agent’s datacenter.'),
+  namespace: text('name', 'Namespace of services and intentions. Default: CONSUL_NAMESPACE.'),
   stale: { kind: 'bool', help: 'Allow any server to respond, even without a leader.' },
   'ca-file': text(
     'path',
@@ -213,7 +214,7 @@ async function apiOf(context: CommandContext, flags: Flags): Promise<ConsulApi> 
   const httpAuth = env['CONSUL_HTTP_AUTH'] ?? '';
   const tokenFile = pick('token-file', 'CONSUL_HTTP_TOKEN_FILE');
   const setToken = pick('token', 'CONSUL_HTTP_TOKEN');
-  const always = { dc: flags.text('datacenter'), stale: flags.bool('stale') };
+  const always = { dc: flags.text('datacenter'), stale: flags.bool('stale'), ns: pick('namespace', 'CONSUL_NAMESPACE') };
   const hasCredentials =
     flags.has('token') || [setToken, tokenFile, httpAuth, ...Object.values(tls)].some(Boolean);
   const saved =

@@ -147,3 +147,11 @@ test('kv get -detailed, export and import keep all digits of 64-bit flags', asyn
     );
   }
 });
+
+test('CONSUL_NAMESPACE and -namespace select the namespace of a request', async () => {
+  const env = { CONSUL_NAMESPACE: 'b' };
+  const pathOf = async (...flags: string[]): Promise<unknown> =>
+    (await run(['intention', 'create', ...flags, 'web', 'db'], { env })).requests[0]?.path;
+  assert.equal(await pathOf(), '/v1/connect/intentions?ns=b');
+  assert.equal(await pathOf('-namespace=c'), '/v1/connect/intentions?ns=c');
+});

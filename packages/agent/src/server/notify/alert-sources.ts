@@ -117,9 +117,11 @@ export class AlertSources {
       this.#agents = { atMs, nodes, results };
     }
     const { Findings } = auditCluster(this.#context, store.snapshot(), results);
-    this.#findings = (Findings ?? [])
-      .filter(({ Severity }) => Severity === 'high')
-      .map((finding) => findingAlert(finding, clock.nowIso()));
+    const high = (Findings ?? []).filter(({ Severity }) => Severity === 'high');
+    // A finding's text changes with its details, so the findings of one check on one object are numbered instead.
+    this.#findings = [...Map.groupBy(high, ({ Check, Where }) => `posture ${Check} ${Where}`)].flatMap(([key, same]) =>
+      same.map((finding, at) => ({ key: `${key} ${at}`, item: findingItem(finding, clock.nowIso()) })),
+    );
   }
 }
 
@@ -129,8 +131,8 @@ function keyOf({ kind, object, namespace = '', id, what }: Issue): string {
   return JSON.stringify([failingKinds.includes(kind) ? 'failing' : kind, object, namespace, id, detail]);
 }
 
-function findingAlert({ Check, Where, What, Why, Fix }: PostureFinding, Since: string): Alert {
-  const item = make(AttentionItem, {
+function findingItem({ Check, Where, What, Why, Fix }: PostureFinding, Since: string): AttentionItem {
+  return make(AttentionItem, {
     Kind: 'posture',
     Severity: 'high',
     Object: 'posture',
@@ -143,5 +145,4 @@ function findingAlert({ Check, Where, What, Why, Fix }: PostureFinding, Since: s
     Since,
     Count: 1,
   });
-  return { key: JSON.stringify(['posture', Check, Where]), item };
 }

@@ -9,6 +9,7 @@ import {
   make,
   Namespace,
   Namespace_UpsertNamespaces,
+  Overview_Attention,
   System_GarbageCollect,
 } from '@serai/api';
 import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, TestCluster } from '#testing';
@@ -59,7 +60,11 @@ test('a job waits for a service to be healthy and a batch job to complete, also 
   await cluster.restart();
   await set('db', { status: 'running', healthy: true });
   assert.deepEqual(waitingFor('web'), ['waiting for job "migrate" to complete']);
+  const attention = async (): Promise<unknown> =>
+    (await cluster.call(Overview_Attention, {})).Attention?.Items?.find(({ ID }) => ID === 'web')?.Why;
+  assert.equal(await attention(), undefined);
   await set('migrate', { status: 'failed' });
+  assert.equal(await attention(), 'waiting for job "migrate", which failed');
   assert.deepEqual(
     [waitingFor('web'), cluster.allocs('web')],
     [['waiting for job "migrate", which failed'], []],

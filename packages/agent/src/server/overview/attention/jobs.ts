@@ -4,6 +4,7 @@
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike, isTerminal } from '#model';
+import { isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
@@ -62,7 +63,10 @@ function unplacedIssue({ state, job, live }: JobView): Issue | undefined {
     .filter(({ Status, FailedTGAllocs }) => Status === 'blocked' && FailedTGAllocs !== null);
   const newest = blocked.at(-1);
   if (!newest) return undefined;
-  const failed = Object.entries(newest.FailedTGAllocs ?? {});
+  // If the other job has a problem, it is reported there.
+  const failed = Object.entries(newest.FailedTGAllocs ?? {}).filter(
+    ([, { WaitingFor }]) => !(WaitingFor && isOrdinaryWait(WaitingFor)),
+  );
   const count = failed.reduce((sum, [, metric]) => sum + metric.CoalescedFailures + 1, 0);
   const [group = ''] = failed.map(([name]) => name).sort();
   if (count === 0) return undefined;

@@ -27,7 +27,12 @@ export type {
   StateView,
 } from './contract.ts';
 export { type YieldPoint, yieldPoint } from './contract.ts';
-export { dependencyWaitMessage, healthyAllocsByGroup, isOrdinaryWait, longRunningDependencies } from './dependencies.ts';
+export {
+  dependencyWaitMessage,
+  healthyAllocsByGroup,
+  isOrdinaryWait,
+  longRunningDependencies,
+} from './dependencies.ts';
 export {
   type CapacityReport,
   explainCapacity,

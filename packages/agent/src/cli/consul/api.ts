@@ -214,7 +214,11 @@ async function apiOf(context: CommandContext, flags: Flags): Promise<ConsulApi> 
   const httpAuth = env['CONSUL_HTTP_AUTH'] ?? '';
   const tokenFile = pick('token-file', 'CONSUL_HTTP_TOKEN_FILE');
   const setToken = pick('token', 'CONSUL_HTTP_TOKEN');
-  const always = { dc: flags.text('datacenter'), stale: flags.bool('stale'), ns: pick('namespace', 'CONSUL_NAMESPACE') };
+  const always = {
+    dc: flags.text('datacenter'),
+    stale: flags.bool('stale'),
+    ns: pick('namespace', 'CONSUL_NAMESPACE'),
+  };
   const hasCredentials =
     flags.has('token') || [setToken, tokenFile, httpAuth, ...Object.values(tls)].some(Boolean);
   const saved =

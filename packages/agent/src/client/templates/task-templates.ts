@@ -370,8 +370,15 @@ export class TaskTemplates {
     const changed: Template[] = [];
     for (const file of files) {
       const bytes = this.#bytes(file);
-      await this.#write(file, bytes);
       const digest = this.#notified.digest(bytes);
+      // A task that was taken over from Nomad has no digests. It knows what its files hold.
+      if (
+        this.#notified.of(file.name) === undefined &&
+        file.target &&
+        (await this.#files.holds(file.target, bytes))
+      )
+        await this.#notified.record({ [file.name]: digest });
+      await this.#write(file, bytes);
       if (this.#notified.of(file.name) === digest) continue;
       // Left unrecorded, a restart that is still queued is requested again after an agent restart.
       if (file.of.ChangeMode !== 'rolling_restart') digests[file.name] = digest;

@@ -119,8 +119,9 @@ export class AlertSources {
     const { Findings } = auditCluster(this.#context, store.snapshot(), results);
     const high = (Findings ?? []).filter(({ Severity }) => Severity === 'high');
     // A finding's text changes with its details, so the findings of one check on one object are numbered instead.
-    this.#findings = [...Map.groupBy(high, ({ Check, Where }) => `posture ${Check} ${Where}`)].flatMap(([key, same]) =>
-      same.map((finding, at) => ({ key: `${key} ${at}`, item: findingItem(finding, clock.nowIso()) })),
+    this.#findings = [...Map.groupBy(high, ({ Check, Where }) => `posture ${Check} ${Where}`)].flatMap(
+      ([key, same]) =>
+        same.map((finding, at) => ({ key: `${key} ${at}`, item: findingItem(finding, clock.nowIso()) })),
     );
   }
 }

@@ -55,3 +55,26 @@ test('the same key gets the same instances, and one that leaves changes nothing 
     ),
   );
 });
+
+test('the choice is the one that Nomad 1.11.3 made for the same instances', () => {
+  const recorded = Object.entries({
+    '62db5280-b212-86d4-d7ea-4bab082cf1b8': 28596,
+    'a38e4fde-7062-4fe2-430c-794075258d4c': 30622,
+    'bde3f677-a2c7-bf39-39f5-ccb0e0050466': 24119,
+  }).map(([AllocID, Port]) => ({
+    ...mockRegistration(alloc, {
+      ID: `_nomad-task-${AllocID}-group-g-svc-p`,
+      ServiceName: 'svc',
+      Tags: ['t1'],
+    }),
+    ...{ AllocID, Port, Namespace: 'default', Address: '127.0.0.1' },
+  }));
+  assert.deepEqual(
+    ['k1', 'k2', 'k3', 'k4', 'k5'].map((key) =>
+      chooseInstances(recorded, { count: 2, key })
+        .map(({ Port }) => Port)
+        .join(),
+    ),
+    ['28596,30622', '24119,28596', '30622,24119', '28596,30622', '28596,24119'],
+  );
+});

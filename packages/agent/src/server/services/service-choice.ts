@@ -34,11 +34,18 @@ export function chooseInstances(
   services: readonly ServiceRegistration[],
   { count, key }: InstanceChoice,
 ): ServiceRegistration[] {
-  const ranked = services.map((service) => ({ service, rank: rankOf(service.ID, key) }));
+  const ranked = services.map((service) => ({ service, rank: rankOf(service, key) }));
   ranked.sort((a, b) => (a.rank < b.rank ? -1 : 1));
   return ranked.slice(0, count).map(({ service }) => service);
 }
 
-function rankOf(id: string, key: string): string {
-  return createHash('sha256').update(key).update('\0').update(id).digest('hex');
+/** The same hash as Nomad's, so that templates keep their instances when a cluster is imported. It protects nothing. */
+function rankOf(
+  { Port, AllocID, ID, Namespace, Address, ServiceName, Tags }: ServiceRegistration,
+  key: string,
+): string {
+  const port = Buffer.alloc(8);
+  port.writeBigInt64BE(BigInt(Port));
+  const text = [AllocID, ID, Namespace, Address, ServiceName, ...(Tags ?? []), key].join('');
+  return createHash('md5').update(port).update(text).digest('hex');
 }

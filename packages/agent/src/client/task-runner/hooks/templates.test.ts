@@ -271,6 +271,25 @@ test('after a restart of the agent a task hears of what has changed meanwhile, o
   assert.equal(await read('local/a'), 'two');
 });
 
+test('a task that was taken over from Nomad is told only of output that differs from its files', async (t) => {
+  const signaled = (DestPath: string, ChangeSignal: string) => ({
+    EmbeddedTmpl: password,
+    DestPath,
+    ChangeMode: 'signal',
+    ChangeSignal,
+  });
+  const { vault, told, recover, path, until, pass } = await scene(t, {
+    templates: [signaled('local/same', 'SIGHUP'), signaled('local/old', 'SIGUSR1')],
+  });
+  await writeFile(path('local/same'), 'two');
+  await writeFile(path('local/old'), 'one');
+  vault.set('db', 'two');
+  recover();
+  await until(() => told.length > 0);
+  await pass(10_000);
+  assert.deepEqual(told, ['SIGUSR1']);
+});
+
 test('after a restart of the agent, data that is wrong or missing leaves the task alone until it is right', async (t) => {
   const { vault, told, events, prestart, recover, read, until, pass } = await scene(t, {
     templates: [

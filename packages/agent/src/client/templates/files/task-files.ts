@@ -140,6 +140,13 @@ export class TaskFiles implements TemplateSource {
     return (await dir.stat(path).catch(() => undefined))?.kind === 'file';
   }
 
+  /** Whether the file has this content, whatever its owner and mode. */
+  async holds({ path: seen }: FileTarget, data: Uint8Array): Promise<boolean> {
+    const { dir, path } = this.#resolve(seen);
+    const content = await dir.readFile(path, { maxBytes: data.length + 1 }).catch(() => undefined);
+    return content?.equals(data) ?? false;
+  }
+
   async #put({ path: seen, mode, owner, inPlace }: FileTarget, data: Uint8Array): Promise<void> {
     const { dir, path } = this.#resolve(seen);
     const attributes = { mode: mode & modeBits, ...(owner ? { owner } : {}) };

@@ -121,6 +121,7 @@ const renamers: Readonly<Record<string, string>> = {
   'storage/recover-state.ts': 'moves a data directory aside',
   'migrate/nomad/client/client-migration.ts': "moves Nomad's database aside",
   'migrate/nomad/client/client-rollback.ts': "moves Nomad's database back",
+  'bootstrap/operator-token.ts': 'moves a rejected token aside',
   'runtime/log-file.ts': 'log rotation',
   'audit/sinks/file-sink.ts': 'log rotation',
   'client/store/alloc-store.ts': 'moves a corrupt record aside',

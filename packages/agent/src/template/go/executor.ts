@@ -8,6 +8,7 @@ import {
   type FunctionTable,
   GoFloat,
   GoMap,
+  GoNumber,
   GoStruct,
   isList,
   isNil,
@@ -387,6 +388,8 @@ export class Executor {
     if (of === undefined && isFirst && this.#missingKey === 'zero') return undefined;
     if (isNil(of)) throw fail(`nil data; no entry for key ${JSON.stringify(name)}`);
     if (args.length > 0) throw fail(`${name} has arguments but cannot be invoked as function`);
+    if (of instanceof GoNumber && name === 'String') return of.text;
+    if (of instanceof GoNumber && name === 'Int64' && /^-?\d{1,15}$/.test(of.text)) return Number(of.text);
     if (of instanceof GoStruct && of.fields.has(name)) return of.fields.get(name);
     if (!(of instanceof GoMap)) throw fail(`can't evaluate field ${name} in type ${typeName(of)}`);
     if (of.has(name)) return of.get(name);

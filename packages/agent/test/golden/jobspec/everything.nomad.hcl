@@ -7,6 +7,7 @@ job "everything" {
   namespace    = "prod"
   datacenters  = ["dc1", "dc-*"]
   node_pool    = "gpu"
+  depends_on   = ["db"]
   priority     = 70
   all_at_once  = true
   consul_token = "ct"

@@ -291,6 +291,12 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Total size of retained logs. Above it, the namespace that uses the most loses its oldest.',
   'client.log_retention.max_namespace_size':
     "Size of one namespace's retained logs. One allocation keeps at most a quarter of it.",
+  'client.log_sink.<name>.type': 'The protocol in which task logs are shipped: `syslog` or `otlp`.',
+  'client.log_sink.<name>.address':
+    '`tcp://host:port` or `tls://host:port` for syslog; an OTLP/HTTP URL for OTLP.',
+  'client.log_sink.<name>.ca_file': "CA certificates that verify the receiver, instead of the system's.",
+  'client.log_sink.<name>.authorization': 'The `Authorization` header of OTLP requests.',
+  'client.log_sink.<name>.namespaces': 'Ship only the logs of these namespaces. Empty for all.',
   'client.gc_max_allocs': 'Number of allocations above which the oldest terminal ones are removed.',
   'client.cni_path':
     'Colon-separated directories of CNI plugins. `/opt/cni/bin`, `/usr/lib/cni` and `/usr/libexec/cni` are also searched.',

@@ -163,6 +163,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxLogSearchLines',
     'maxLogSearchChars',
     'logSearchTimeoutMs',
+    'maxShippedChunkBytes',
+    'logSinkTimeoutMs',
     'maxPrefixMatches',
     'maxSeries',
   ],

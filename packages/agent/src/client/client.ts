@@ -282,7 +282,7 @@ export class Client {
       services,
       watcher,
       collector,
-      logs: new TaskLogs(options, { ...this.#deps, host: this.#host, runners: () => allocs.runners() }),
+      logs: new TaskLogs(options, { ...this.#deps, ...measured, runners: () => allocs.runners() }),
       ...buildStats(options, { ...this.#deps, ...measured }),
     };
   }

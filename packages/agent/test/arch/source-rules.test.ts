@@ -124,6 +124,7 @@ const renamers: Readonly<Record<string, string>> = {
   'bootstrap/operator-token.ts': 'moves a rejected token aside',
   'runtime/log-file.ts': 'log rotation',
   'audit/sinks/file-sink.ts': 'log rotation',
+  'client/logs/archive.ts': 'publishes a complete directory of retained logs',
   'client/store/alloc-store.ts': 'moves a corrupt record aside',
   'artifact/fetch/fetch.ts': 'moves a download within its staging directory',
   'client/artifacts/install.ts': 'moves a download into the task directory',

@@ -90,7 +90,8 @@ export function clientOptions(
       maxAllocs: client.gcMaxAllocs,
       parallelDestroys: client.gcParallelDestroys,
     },
-    logRetention: client.logRetention.enabled ? client.logRetention : undefined,
+    logSinks: client.logSink,
+    logRetention: logRetentionOptions(client.logRetention),
     devMode: config.dev,
     destroyAllocsOnStop: config.dev,
     ...publishing(telemetry),
@@ -106,6 +107,11 @@ function placementOptions(client: CompiledConfig['client']) {
     nodeMaxAllocs,
     defaultIneligible,
   };
+}
+
+function logRetentionOptions(block: CompiledConfig['client']['logRetention']): ClientOptions['logRetention'] {
+  const { enabled, maxAgeMs, maxSizeBytes, maxNamespaceSizeBytes } = block;
+  return enabled ? { maxAgeMs, maxSizeBytes, maxNamespaceSizeBytes } : undefined;
 }
 
 function ingressOptions(block: CompiledConfig['ingress']): Pick<ClientOptions, 'ingress'> {

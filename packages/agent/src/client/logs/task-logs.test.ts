@@ -38,7 +38,10 @@ function setUp(t: TestContext, usage: HostReader['usage'] = async () => undefine
   };
   const clock: Clock = Object.create(systemClock, { monotonicMs: { value: monotonicMs } });
   const deps = { clock, log: nullLogger, metrics: nullMetrics, host: { usage } };
-  const logs = new TaskLogs({ stateDir, logRetention: limits }, { ...deps, runners: () => [...runners] });
+  const logs = new TaskLogs(
+    { stateDir, logRetention: limits },
+    { ...deps, node: () => ({ Name: 'n' }), runners: () => [...runners] },
+  );
   const add = (fields: Partial<Allocation> = {}) => {
     const id = randomUUID();
     const path = join(stateDir, id);

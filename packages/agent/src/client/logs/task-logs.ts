@@ -10,6 +10,8 @@ import type { HostReader } from '../host/host-reader.ts';
 import { type AllocLogs, currentLogsOf, LogArchive, namesIn } from './archive.ts';
 import type { LogRetentionOptions } from './retention-plan.ts';
 import { type LogSearch, oldestWantedMs, searchAllocLogs } from './search.ts';
+import type { LogShipper } from './shipper.ts';
+import type { LogSinkOptions } from './sink-options.ts';
 import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
 import { extendTimeIndex, readTimeIndex } from './time-index.ts';
 
@@ -27,6 +29,8 @@ export interface TaskLogOptions {
   readonly stateDir: string;
   /** Without it, logs are deleted with their allocation. */
   readonly logRetention?: LogRetentionOptions | undefined;
+  /** The receivers of task logs, by name. */
+  readonly logSinks?: Readonly<Record<string, LogSinkOptions>>;
 }
 
 interface TaskLogDependencies {
@@ -34,6 +38,7 @@ interface TaskLogDependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly host: Pick<HostReader, 'usage'>;
+  readonly node: () => { readonly Name: string };
   readonly runners: () => readonly LoggedAlloc[];
 }
 
@@ -44,6 +49,7 @@ export class TaskLogs {
   readonly #log: Logger;
   readonly #work: TaskSet;
   readonly #archive: LogArchive | undefined;
+  readonly #shippers: LogShipper[] = [];
   readonly #searches = new KeyedSemaphore({ total: maxLogSearchesAtOnce, perKey: maxLogSearchesAtOnce / 2 });
 
   constructor(options: TaskLogOptions, dependencies: TaskLogDependencies) {
@@ -57,6 +63,8 @@ export class TaskLogs {
 
   async start(): Promise<void> {
     if (!this.#archive) await rm(this.#path('retained'), { recursive: true, force: true });
+    for (const [name, sink] of Object.entries(this.#options.logSinks ?? {}))
+      await this.#startShipper(name, sink);
     this.#work.run('task logs', (signal) => this.#maintain(signal));
   }
 
@@ -64,8 +72,9 @@ export class TaskLogs {
     await this.#work.stop();
   }
 
-  /** Retains an allocation's logs before its directory is removed. Never rejects, since the removal must go on. */
+  /** Ships and retains an allocation's logs before its directory is removed. Never rejects, since the removal must go on. */
   async release(runner: LoggedAlloc): Promise<void> {
+    await Promise.allSettled(this.#shippers.map((shipper) => shipper.release(runner)));
     try {
       await this.#archive?.keep(runner, await this.#current(runner));
     } catch (error) {
@@ -124,6 +133,20 @@ export class TaskLogs {
       });
     }
     return isComplete;
+  }
+
+  async #startShipper(name: string, options: LogSinkOptions): Promise<void> {
+    // Loaded on demand, since most clients have no sink.
+    const [{ LogShipper }, { openLogSink }] = await Promise.all([
+      import('./shipper.ts'),
+      import('./sinks.ts'),
+    ]);
+    const shipper = new LogShipper(
+      { name, path: this.#path('sinks', `${encodeURIComponent(name)}.json`), namespaces: options.namespaces },
+      { ...this.#deps, log: this.#log, sink: openLogSink(options) },
+    );
+    this.#shippers.push(shipper);
+    this.#work.run(`log sink ${name}`, (signal) => shipper.run(signal));
   }
 
   async #current(runner: LoggedAlloc): Promise<AllocLogs> {

@@ -5,6 +5,7 @@ import { isAbsolute } from 'node:path';
 import { parseCidr, splitHostPort } from '#base';
 import type { AgentSettings } from '../schema/agent.ts';
 import { protectionKeys, workloadKeys } from '../schema/security.ts';
+import { checkLogSinks } from './log-sinks.ts';
 import { parsePorts } from './port-ranges.ts';
 import type { ConfigProblems } from './problems.ts';
 import { checkTls, type TlsCheckOptions } from './tls-check.ts';
@@ -40,6 +41,7 @@ export const checks: readonly Check[] = [
   checkDowngrades,
   checkUi,
   checkIngress,
+  checkLogSinks,
   checkTelemetry,
   checkConsul,
   checkVault,

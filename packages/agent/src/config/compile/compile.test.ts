@@ -240,6 +240,21 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
     base,
     /a\.hcl:3,3-19: .*Missing path in host_volume config: host_volume "v"/,
   ],
+  'a syslog sink over UDP': [
+    'client {\n log_sink "a" {\n  address = "udp://127.0.0.1:514"\n }\n}\n',
+    base,
+    /must be tcp:/,
+  ],
+  'a password in the address of a log sink': [
+    'client {\n log_sink "a" {\n  type = "otlp"\n  address = "https://a:b@127.0.0.1"\n }\n}\n',
+    base,
+    /without a password/,
+  ],
+  'a CA for a log sink without TLS': [
+    'client {\n log_sink "a" {\n  address = "tcp://127.0.0.1:514"\n  ca_file = "ca.pem"\n }\n}\n',
+    base,
+    /ca_file requires/,
+  ],
   'ports the wrong way round': [
     'client {\n min_dynamic_port = 30000\n max_dynamic_port = 20000\n}\n',
     base,

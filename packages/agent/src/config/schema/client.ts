@@ -5,6 +5,7 @@ import { isNetwork } from '../address/ip.ts';
 import {
   between,
   block,
+  choice,
   duration,
   flag,
   float,
@@ -137,6 +138,13 @@ export const client = {
   gc_max_allocs: integer(50),
   gc_volumes_on_node_gc: flag(false),
   log_retention: block(logRetention),
+  log_sink: named({
+    type: choice(['syslog', 'otlp'], 'syslog'),
+    address: text(''),
+    ca_file: text(''),
+    authorization: secret(),
+    namespaces: stringList([], 'replace'),
+  }),
   node_max_allocs: integer(0, { check: between(0) }),
   no_host_uuid: flag(true),
   disable_remote_exec: flag(false),

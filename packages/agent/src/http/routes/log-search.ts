@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Searches a job's current and retained task logs.
 
-import { Logs_Search, millisecond, parseDuration, type routes } from '@serai/api';
+import { type Logs_Search, millisecond, parseDuration, type routes } from '@serai/api';
 import { AppError } from '#base';
 import type { Call } from '../request/call.ts';
 import { json, type Outcome } from '../response/outcome.ts';
 
 /** Handles a request to search a job's task logs by time and text. */
-export async function searchJobLogs(call: Call<typeof routes.overview.searchLogs>): Promise<Outcome> {
+export async function searchJobLogs(
+  call: Call<typeof routes.overview.searchLogs>,
+  method: typeof Logs_Search,
+): Promise<Outcome> {
   const { group = '', task = '', type = '', text = '', since = '', until = '', limit } = call.query;
   const nowMs = call.services.clock.nowMs();
   const args = {
@@ -22,7 +25,7 @@ export async function searchJobLogs(call: Call<typeof routes.overview.searchLogs
     Limit: limit,
     ViaNodeID: '',
   };
-  return json((await call.services.rpc.call(Logs_Search, args, call)).Result);
+  return json((await call.services.rpc.call(method, args, call)).Result);
 }
 
 /** Converts an RFC 3339 time, or a duration before now, to Unix milliseconds. Returns 0 only for an empty string. */

@@ -4,6 +4,7 @@ import {
   Job_LaunchTimes,
   Job_Overview,
   Job_Placement,
+  Logs_Search,
   Overview_Attention,
   Overview_Changes,
   Overview_Impact,
@@ -81,5 +82,5 @@ export const overviewHandlers: HandlersOf<typeof routes.overview> = {
   },
 
   logs: (call) => jobLogs(call, FileSystem_Logs),
-  searchLogs: searchJobLogs,
+  searchLogs: (call) => searchJobLogs(call, Logs_Search),
 };

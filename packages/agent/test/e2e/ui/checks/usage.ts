@@ -11,7 +11,7 @@ export const usageChecks: readonly UiCheck[] = [
   {
     name: 'the log search finds lines by text and time, and rejects an invalid time',
     run: async (stage) => {
-      await using opened = await open(stage, 'logs?job=shop/checkout');
+      await using opened = await open(stage, 'logs?job=mailer');
       const { page } = opened;
       await page.getByRole('link', { name: 'Search older logs' }).click();
       await page

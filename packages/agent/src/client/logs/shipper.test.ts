@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Allocation, make } from '@serai/api';
+import { type Clock, type Metrics, nullLogger, nullMetrics, Secret, systemClock } from '#base';
+import { LogShipper } from './shipper.ts';
+import { encodeSyslog, type ShippedLines } from './sink-formats.ts';
+import { openLogSink } from './sinks.ts';
+
+const labels = {
+  namespace: 'shop',
+  job: 'a"] b/\n',
+  group: 'g',
+  task: 't',
+  alloc: '12345678-9',
+  node: 'n',
+  stream: 'stderr',
+};
+const batch: ShippedLines = { labels, timeMs: 1000, lines: ['é <0>1 forged'] };
+
+async function eventually(holds: () => boolean): Promise<void> {
+  const signal = AbortSignal.timeout(60_000);
+  while (!holds()) await systemClock.sleep(5, signal);
+}
+
+function setUp(t: TestContext) {
+  const root = mkdtempSync(join(tmpdir(), 'serai-ship-'));
+  const runners = ['shop', 'blog'].map((Namespace) => {
+    mkdirSync(join(root, Namespace, 'alloc/logs'), { recursive: true });
+    const dir = { path: join(root, Namespace) };
+    return {
+      id: Namespace,
+      alloc: make(Allocation, { Namespace }),
+      isOver: false,
+      dir,
+      tasks: new Map([['app', 0]]),
+    };
+  });
+  const receiver = { isUp: true, lines: [] as string[], counts: new Map<string, number>() };
+  const metrics: Metrics = {
+    ...nullMetrics,
+    incr: (name, by = 1, { reason } = {}) => {
+      const key = reason ?? name.slice('nomad.client.logs.'.length);
+      receiver.counts.set(key, (receiver.counts.get(key) ?? 0) + by);
+    },
+  };
+  const clock: Clock = Object.create(systemClock, {
+    sleep: { value: (_: number, signal?: AbortSignal) => systemClock.sleep(5, signal) },
+  });
+  const send = async ({ lines }: ShippedLines): Promise<number> => {
+    if (!receiver.isUp) throw new Error('down');
+    receiver.lines.push(...lines);
+    return 0;
+  };
+  let stop = async (): Promise<void> => {};
+  const restart = async (): Promise<LogShipper> => {
+    await stop();
+    const shipper = new LogShipper(
+      { name: 'test', path: join(root, 'cursors'), namespaces: ['shop'] },
+      {
+        sink: { send, close: () => {} },
+        clock,
+        log: nullLogger,
+        metrics,
+        node: () => ({ Name: 'n' }),
+        runners: () => runners,
+      },
+    );
+    const stopping = new AbortController();
+    const running = shipper.run(stopping.signal).catch(() => {});
+    stop = async () => {
+      stopping.abort();
+      await running;
+    };
+    return shipper;
+  };
+  t.after(async () => {
+    await stop();
+    rmSync(root, { recursive: true });
+  });
+  const file = (index: number, namespace = 'shop'): string =>
+    join(root, namespace, `alloc/logs/app.stdout.${index}`);
+  return { runners, receiver, restart, file };
+}
+
+test('whole lines of the chosen namespaces are shipped once, across an outage, a rotation and a restart', async (t) => {
+  const { receiver, restart, file } = setUp(t);
+  receiver.isUp = false;
+  appendFileSync(file(0, 'blog'), 'other tenant\n');
+  appendFileSync(file(0), 'one\n');
+  await restart();
+  await eventually(() => receiver.counts.has('sink_errors'));
+  receiver.isUp = true;
+  await eventually(() => receiver.lines.length === 1);
+  appendFileSync(file(0), 'two\nthr');
+  await eventually(() => receiver.lines.length >= 2);
+  appendFileSync(file(0), 'ee\n');
+  await restart();
+  appendFileSync(file(1), 'four\n');
+  await eventually(() => receiver.lines.includes('four'));
+  assert.deepEqual(receiver.lines, ['one', 'two', 'three', 'four']);
+  assert.deepEqual([...receiver.counts.keys()], ['sink_errors', 'shipped_lines']);
+});
+
+test('output that is rotated away or collected while the receiver is down counts as dropped, once', async (t) => {
+  const { runners, receiver, restart, file } = setUp(t);
+  receiver.isUp = false;
+  appendFileSync(file(2), 'unsent\n');
+  const shipper = await restart();
+  await eventually(() => (receiver.counts.get('sink_errors') ?? 0) > 1);
+  for (const runner of runners) await shipper.release(runner);
+  assert.deepEqual([receiver.counts.get('rotated'), receiver.counts.get('collected')], [20 * 2 ** 20, 7]);
+});
+
+test('names and output cannot break out of a syslog message', () => {
+  const message = String.raw`<11>1 1970-01-01T00:00:01.000Z n shop.a___b__ 12345678 stderr [serai@32473 namespace="shop" job="a\"\] b/ " group="g" task="t" alloc="12345678-9" node="n" stream="stderr"] é <0>1 forged`;
+  assert.equal(encodeSyslog(batch), `${message.length + 1} ${message}`);
+});
+
+test('an OTLP batch is retried unless the receiver rejects its data, and a hanging request can be aborted', async (t) => {
+  const responses = [
+    [503, ''],
+    [400, ''],
+    [200, '{"partialSuccess":{"rejectedLogRecords":"1"}}'],
+    [200, '{}'],
+  ] as const;
+  const seen: string[] = [];
+  const server = createServer(({ url, headers }, response) => {
+    const [status, body] = responses[seen.push(`${url} ${headers.authorization}`) - 1] ?? [];
+    if (status) response.writeHead(status).end(body);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const sink = openLogSink({
+    type: 'otlp',
+    address,
+    caFile: '',
+    authorization: new Secret('Bearer x'),
+    namespaces: [],
+  });
+  t.after(() => {
+    sink.close();
+    server.close();
+  });
+  await assert.rejects(sink.send(batch, t.signal), /status 503/);
+  for (const rejected of [1, 1, 0]) assert.equal(await sink.send(batch, t.signal), rejected);
+  await assert.rejects(sink.send(batch, AbortSignal.timeout(50)));
+  assert.equal(seen[0], '/v1/logs Bearer x');
+});

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: MPL-2.0
+// Ships task logs to one receiver. The log files are the buffer: tasks never wait for the receiver, and what is rotated
+// away or garbage collected before it was sent is counted as dropped.
+
+import { readFile } from 'node:fs/promises';
+import { decode, int, list, str, struct } from '@serai/api';
+import { backoffMs, type Clock, type Logger, type Metrics, writeFileAtomic } from '#base';
+import type { ShippedLines } from './sink-formats.ts';
+import type { LogSink } from './sinks.ts';
+import {
+  type LoggedAlloc,
+  type LogStream,
+  listLogStreams,
+  logDirectoryOf,
+  readLogRange,
+} from './stream-files.ts';
+
+/** Interval in milliseconds at which log files are checked for output to ship. */
+const pollMs = 1_000;
+/** Maximum number of bytes of one log stream in one batch for a log sink. Longer lines are split. */
+const maxShippedChunkBytes = 64 * 1024;
+/** Maximum number of lines in one batch for a log sink. */
+const maxShippedLines = 1_000;
+/** Time in milliseconds for a log sink to accept one batch, after which it is sent again. */
+const logSinkTimeoutMs = 30_000;
+/** Time in milliseconds for which the removal of an allocation waits for its last lines to be shipped. */
+const logFlushTimeoutMs = 3_000;
+/** Milliseconds after which text without a newline is shipped as a line. */
+const partialLineMs = 5_000;
+
+/** The next byte of a log stream to ship. */
+interface Cursor {
+  readonly index: number;
+  readonly offset: number;
+}
+const storedCursors = list(struct('LogCursor', { key: str, index: int, offset: int }));
+
+interface ShipperOptions {
+  readonly name: string;
+  /** The file in which positions survive an agent restart. */
+  readonly path: string;
+  readonly namespaces: readonly string[];
+}
+
+interface ShipperDependencies {
+  readonly sink: LogSink;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly node: () => { readonly Name: string };
+  readonly runners: () => readonly LoggedAlloc[];
+}
+
+const keyOf = ({ id }: LoggedAlloc, { type, task }: LogStream): string => `${id} ${type} ${task}`;
+
+/** Follows the task logs of a node, and sends them to one syslog or OTLP receiver. */
+export class LogShipper {
+  readonly #options: ShipperOptions;
+  readonly #deps: ShipperDependencies;
+  readonly #cursors = new Map<string, Cursor>();
+  /** Finished allocations with nothing left to ship. */
+  readonly #done = new WeakSet<LoggedAlloc>();
+  #failures = 0;
+  #isSaved = true;
+
+  constructor(options: ShipperOptions, dependencies: ShipperDependencies) {
+    this.#options = options;
+    this.#deps = dependencies;
+  }
+
+  /** Ships logs until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, log, metrics, sink } = this.#deps;
+    const { name } = this.#options;
+    await this.#load();
+    try {
+      for (let savedMs = 0; !signal.aborted; ) {
+        let pauseMs = 0;
+        try {
+          if (!(await this.#round(signal))) pauseMs = pollMs;
+        } catch (error) {
+          signal.throwIfAborted();
+          if (this.#failures === 0) log.warn('could not ship task logs; retrying', { sink: name, error });
+          metrics.incr('nomad.client.logs.sink_errors', 1, { sink: name });
+          pauseMs = backoffMs({ minMs: pollMs, maxMs: 15_000 }, this.#failures++);
+        }
+        if (clock.monotonicMs() - savedMs >= pollMs) {
+          await this.#save();
+          savedMs = clock.monotonicMs();
+        }
+        await clock.sleep(pauseMs, signal);
+      }
+    } finally {
+      sink.close();
+      await this.#save();
+    }
+  }
+
+  /** Gives a working receiver a moment for an allocation's last lines, and counts the rest as dropped. */
+  async release(runner: LoggedAlloc): Promise<void> {
+    if (!this.#isWanted(runner)) return;
+    const { clock } = this.#deps;
+    const streams = await listLogStreams(runner);
+    const unsent = (): number => streams.reduce((sum, stream) => sum + this.#unsentBytes(runner, stream), 0);
+    const untilMs = clock.monotonicMs() + logFlushTimeoutMs;
+    while (unsent() > 0 && this.#failures === 0 && clock.monotonicMs() < untilMs) await clock.sleep(100);
+    this.#done.add(runner);
+    this.#drop(runner, 'collected', unsent());
+  }
+
+  #isWanted(runner: LoggedAlloc): boolean {
+    const { namespaces } = this.#options;
+    return (
+      !this.#done.has(runner) && (namespaces.length === 0 || namespaces.includes(runner.alloc.Namespace))
+    );
+  }
+
+  /** Ships one batch of each stream, so that a noisy task can't starve others. Returns whether more is waiting. */
+  async #round(signal: AbortSignal): Promise<boolean> {
+    let hasMore = false;
+    for (const runner of this.#deps.runners()) {
+      if (!this.#isWanted(runner)) continue;
+      const { isOver } = runner;
+      // One allocation's unreadable files must not stop the others.
+      const skip = (error: unknown): undefined => {
+        this.#deps.log.debug('could not read logs to ship', { alloc_id: runner.id, error });
+        this.#deps.metrics.incr('nomad.client.logs.sink_errors', 1, { sink: this.#options.name });
+      };
+      const streams = await listLogStreams(runner).catch(skip);
+      for (const stream of streams ?? []) {
+        const next = await this.#read(runner, stream, isOver).catch(skip);
+        if (!next || this.#done.has(runner)) continue;
+        if (next.batch.lines.length > 0) await this.#send(next.batch, signal);
+        this.#move(runner, stream, next.cursor);
+        hasMore ||= this.#unsentBytes(runner, stream) > 0;
+      }
+      if (isOver && streams?.every((stream) => this.#unsentBytes(runner, stream) === 0))
+        this.#done.add(runner);
+    }
+    return hasMore;
+  }
+
+  /** Reads the next lines of a stream. Returns undefined if there are none yet. */
+  async #read(
+    runner: LoggedAlloc,
+    stream: LogStream,
+    isOver: boolean,
+  ): Promise<{ readonly batch: ShippedLines; readonly cursor: Cursor } | undefined> {
+    const known = this.#cursors.get(keyOf(runner, stream));
+    const { index, offset } = known ?? { index: 0, offset: 0 };
+    const lostBytes = this.#rotatedBytes(runner, stream);
+    const file = stream.files.find(
+      (each) => each.index > index || (each.index === index && each.end > offset),
+    );
+    if (!file) return undefined;
+    const from = file.index === index ? offset : 0;
+    this.#drop(runner, 'rotated', lostBytes);
+    if (file.index !== index) this.#move(runner, stream, { index: file.index, offset: 0 });
+    const to = Math.min(file.end, from + maxShippedChunkBytes);
+    const bytes = await readLogRange(logDirectoryOf(runner), file, [from, to]);
+    const nowMs = this.#deps.clock.nowMs();
+    const isFinal = isOver || file !== stream.files.at(-1) || nowMs - file.modifiedMs > partialLineMs;
+    const { lines, length } = firstLines(bytes, isFinal || bytes.length === maxShippedChunkBytes);
+    if (length === 0) return undefined;
+    const { Namespace: namespace, JobID: job, TaskGroup: group } = runner.alloc;
+    const node = this.#deps.node().Name;
+    const labels = { namespace, job, group, task: stream.task, alloc: runner.id, node, stream: stream.type };
+    const timeMs = Math.max(1, Math.min(nowMs, file.modifiedMs));
+    return { batch: { labels, timeMs, lines }, cursor: { index: file.index, offset: from + length } };
+  }
+
+  async #send(batch: ShippedLines, stopping: AbortSignal): Promise<void> {
+    const { clock, sink, metrics, log } = this.#deps;
+    stopping.throwIfAborted();
+    const sending = new AbortController();
+    const abort = (): void => sending.abort();
+    const timer = clock.after(logSinkTimeoutMs, abort);
+    stopping.addEventListener('abort', abort);
+    const refused = await sink.send(batch, sending.signal).finally(() => {
+      timer.cancel();
+      stopping.removeEventListener('abort', abort);
+    });
+    if (this.#failures > 0) log.info('shipping task logs again', { sink: this.#options.name });
+    this.#failures = 0;
+    const labels = { sink: this.#options.name, namespace: batch.labels.namespace };
+    metrics.incr('nomad.client.logs.shipped_lines', Math.max(0, batch.lines.length - refused), labels);
+    if (refused > 0) metrics.incr('nomad.client.logs.rejected_lines', refused, labels);
+  }
+
+  /** Estimates the bytes that were rotated away before they were shipped, from the task's log file size. */
+  #rotatedBytes(runner: LoggedAlloc, stream: LogStream): number {
+    const { index, offset } = this.#cursors.get(keyOf(runner, stream)) ?? { index: 0, offset: 0 };
+    const lostFiles = (stream.files[0]?.index ?? 0) - index;
+    const { Job, TaskGroup } = runner.alloc;
+    const task = Job?.TaskGroups?.find(({ Name }) => Name === TaskGroup)?.Tasks?.find(
+      ({ Name }) => Name === stream.task,
+    );
+    return Math.max(0, lostFiles * (task?.LogConfig?.MaxFileSizeMB ?? 10) * 2 ** 20 - offset);
+  }
+
+  #unsentBytes(runner: LoggedAlloc, stream: LogStream): number {
+    const { index, offset } = this.#cursors.get(keyOf(runner, stream)) ?? { index: 0, offset: 0 };
+    return stream.files
+      .filter((file) => file.index >= index)
+      .reduce(
+        (sum, file) => sum + Math.max(0, file.end - (file.index === index ? offset : 0)),
+        this.#rotatedBytes(runner, stream),
+      );
+  }
+
+  #drop({ alloc }: LoggedAlloc, reason: 'rotated' | 'collected', bytes: number): void {
+    const labels = { sink: this.#options.name, namespace: alloc.Namespace, reason };
+    if (bytes > 0) this.#deps.metrics.incr('nomad.client.logs.dropped_bytes', bytes, labels);
+  }
+
+  #move(runner: LoggedAlloc, stream: LogStream, cursor: Cursor): void {
+    this.#cursors.set(keyOf(runner, stream), cursor);
+    this.#isSaved = false;
+  }
+
+  async #load(): Promise<void> {
+    try {
+      const stored = decode(storedCursors, JSON.parse(await readFile(this.#options.path, 'utf8')));
+      for (const { key, ...cursor } of stored ?? []) this.#cursors.set(key, cursor);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#deps.log.warn('could not read what was shipped; logs are sent again', { error });
+    }
+  }
+
+  async #save(): Promise<void> {
+    if (this.#isSaved) return;
+    this.#isSaved = true;
+    const current = new Set(this.#deps.runners().map(({ id }) => id));
+    for (const key of this.#cursors.keys())
+      if (!current.has(key.slice(0, key.indexOf(' ')))) this.#cursors.delete(key);
+    const text = JSON.stringify([...this.#cursors].map(([key, cursor]) => ({ key, ...cursor })));
+    await writeFileAtomic(this.#options.path, text, { directoryMode: 0o700, durable: false }).catch(
+      (error: unknown) => this.#deps.log.debug('could not store what was shipped', { error }),
+    );
+  }
+}
+
+/** Splits off the complete lines that fit in a batch. With `takesPartial`, text without any newline is a line too. */
+function firstLines(
+  bytes: Buffer,
+  takesPartial: boolean,
+): { readonly lines: string[]; readonly length: number } {
+  const lines: string[] = [];
+  let length = 0;
+  for (
+    let end = bytes.indexOf(0x0a);
+    end >= 0 && lines.length < maxShippedLines;
+    end = bytes.indexOf(0x0a, length)
+  ) {
+    lines.push(bytes.toString('utf8', length, end).replace(/\r$/, ''));
+    length = end + 1;
+  }
+  return length === 0 && takesPartial
+    ? { lines: [bytes.toString()], length: bytes.length }
+    : { lines, length };
+}

@@ -53,7 +53,9 @@ async function editFile({ env, ui }: BootstrapDependencies, layout: DataDirLayou
     verify: (temporary) => chown(temporary, uid, gid),
   });
   if (isOn()) throw stillOn(`set enabled = false in the raw_exec block of ${configFile} and send SIGHUP`);
-  ui.output(`==> Disabled raw_exec in ${configFile}; its running tasks continue until they stop`);
+  ui.output(
+    `==> Disabled raw_exec in ${configFile}; its running tasks continue until they stop or the agent starts again`,
+  );
 }
 
 async function reload(

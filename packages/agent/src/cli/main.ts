@@ -15,7 +15,10 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   if (runsAgent(argv)) (await import('./agent/reload-signal.ts')).deferReloadSignal();
   const { runCli } = await import('./run.ts');
-  return runCli(argv);
+  const code = await runCli(argv);
+  // A start that failed halfway may have left sockets or timers, which would keep a useless process alive.
+  if (code !== 0 && runsAgent(argv)) process.exit(code);
+  return code;
 }
 
 /** Whether the arguments start an agent. Checked before its modules load, since a SIGHUP may arrive during that. */

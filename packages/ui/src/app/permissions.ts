@@ -7,7 +7,7 @@ import { permissionStrings as strings } from '../strings/frame.ts';
 
 /** Tells a web UI page which of the ACL actions it asked about are denied to the user's token, and why. */
 export interface Permissions {
-  /** Explains why the action is denied and who can grant it. Undefined if it is allowed or not checked yet. */
+  /** Explains why the action is denied. Undefined if it is allowed or not checked yet. */
   readonly deniedReason: (action: string) => string | undefined;
 }
 
@@ -22,7 +22,7 @@ export function usePermissions(actions: readonly string[]): Permissions {
       const answer = value?.Answers?.[actions.indexOf(action)];
       if (!answer || answer.Allowed) return undefined;
       const { Needed, Rule } = answer;
-      return strings.denied(Needed, Rule ? `${Rule.Policy}: ${Rule.Block}` : '', value?.Grantors ?? []);
+      return strings.denied(Needed, Rule ? `${Rule.Policy}: ${Rule.Block}` : '');
     },
   };
 }

@@ -89,12 +89,8 @@ export const signInStrings = {
 
 /** UI strings that explain why a web UI button is disabled for the user's ACL token. */
 export const permissionStrings = {
-  denied: (needed: string, rule: string, grantors: readonly string[]): string =>
-    [
-      `Requires ${needed}.`,
-      rule === '' ? '' : `Decided by ${rule}.`,
-      grantors.length === 0 ? '' : `${grantors.join(', ')} can grant it.`,
-    ]
+  denied: (needed: string, rule: string): string =>
+    [`Requires ${needed}.`, rule === '' ? '' : `Decided by ${rule}.`, 'An administrator can grant it.']
       .filter((part) => part !== '')
       .join(' '),
 } as const;

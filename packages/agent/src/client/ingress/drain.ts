@@ -4,7 +4,10 @@
 import { Ingress_AwaitDrained, make, type ServiceRegistration } from '@serai/api';
 import { AppError, type Clock, type Logger } from '#base';
 import { parseIngressTags } from '#ingress';
-import type { RpcCaller } from '#rpc';
+import { hasReason, type RpcCaller } from '#rpc';
+
+/** Pause before the servers are asked again whether the ingress has drained, in milliseconds. */
+const retryMs = 500;
 
 /**
  * Waits until no node running the built-in ingress proxy routes to these deregistered services of one allocation, and
@@ -28,14 +31,19 @@ export async function awaitIngressDrain(
   });
   const late = new AbortController();
   const timer = clock.after(timeoutMs, () => late.abort());
-  const unfinished = 'a request is still in flight, or an ingress node is not responding';
-  const reason = await rpc
-    .call(Ingress_AwaitDrained, args, {
-      signal: AbortSignal.any([node.signal, late.signal]),
-      timeoutMs: 2 * timeoutMs,
-    })
-    .then(({ Drained }) => (Drained ? '' : unfinished))
-    .catch((error: unknown) => (late.signal.aborted ? unfinished : AppError.from(error).message));
+  const signal = AbortSignal.any([node.signal, late.signal]);
+  let reason = 'a request is still in flight, or an ingress node is not responding';
+  // Requests go on while the servers restart or fail over, so a failed call must not end the wait.
+  while (!signal.aborted && reason !== '') {
+    try {
+      const { Drained } = await rpc.call(Ingress_AwaitDrained, args, { signal, timeoutMs: 2 * timeoutMs });
+      if (Drained) reason = '';
+    } catch (error) {
+      if (!signal.aborted) reason = AppError.from(error).message;
+      if (hasReason(error, 'unknown-method', 'permission-denied')) break;
+    }
+    if (reason !== '') await clock.sleep(retryMs, signal).catch(() => {});
+  }
   timer.cancel();
   if (reason !== '' && !node.signal.aborted)
     log.warn('stopping before the ingress has drained', { alloc_id: AllocID, reason });

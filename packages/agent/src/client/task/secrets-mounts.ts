@@ -100,7 +100,11 @@ export class SecretsMounts {
     for (const path of (await this.#mounter.mountPoints()).keys()) {
       const [allocId = '', , name, ...more] = relative(allocRoot, path).split('/');
       if (allocId === '..' || name !== 'secrets' || more.length > 0 || isAlive(allocId)) continue;
-      await this.#mounter.unmount(path);
+      await this.#mounter
+        .unmount(path)
+        .catch((error: unknown) =>
+          this.#log.warn('failed to remove a leftover secrets mount', { path, error }),
+        );
     }
   }
 }

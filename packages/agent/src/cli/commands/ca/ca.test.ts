@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { make, Pki_Renew } from '@serai/api';
 import { systemClock } from '#base';
+import { currentRevocations } from '#state';
 import { FakeTerminal, PkiServer, TestMachine, testHttp } from '#testing';
 import { dispatch } from '../../run.ts';
 
@@ -140,4 +141,13 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
   assert.match((await run('cert revoke 1234')).err, /no certificate with the serial 1234/);
   assert.match((await run('cert revoke admin/x')).err, /invalid holder/);
   assert.match((await run('cert revoke client/x')).err, /is not the holder of a certificate/);
+
+  // As after the restore of a snapshot that is older than the machine.
+  const unlisted = 'client/11111111-2222-4333-8444-555555555555';
+  assert.equal((await run(`cert revoke ${unlisted}`)).code, 0);
+  assert.ok(
+    currentRevocations(server.server.context.store.snapshot(), systemClock.nowMs()).holders.includes(
+      unlisted,
+    ),
+  );
 });

@@ -22,14 +22,14 @@ no longer be controlled, so power it off. To readmit the machine, delete its dat
     exactArgs(args, 1, 'the node');
     const api = connect(context, flags);
     const node = await findNode(api, args[0] ?? '');
-    const { Serials } = await attempting(
+    await attempting(
       'Error revoking the node',
       api.client.value(routes.pki.revoke, {
         body: { Serial: '', NodeID: node.ID, Holder: '', Reason: flags.text('reason') },
       }),
     );
     context.ui.output(
-      `Node ${node.ID} (${node.Name}) is revoked: ${(Serials ?? []).length} certificate(s) are rejected, and its allocations are rescheduled.`,
+      `Node ${node.ID} (${node.Name}) is revoked: its certificates are rejected, and its allocations are rescheduled.`,
     );
     return 0;
   },

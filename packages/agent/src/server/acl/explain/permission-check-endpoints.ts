@@ -20,8 +20,6 @@ import { decideAction } from './explain-endpoint.ts';
 
 /** Maximum number of actions in one permission check. */
 const maxActions = 200;
-/** Maximum number of management tokens suggested as able to grant a missing permission. */
-const maxGrantors = 5;
 /** Maximum number of tokens listed as allowed to perform an action. */
 const maxListedTokens = 200;
 
@@ -53,13 +51,7 @@ export function permissionCheckEndpoints(context: AclContext): readonly Endpoint
           Remedy: isKnown ? remedy : '',
         };
       });
-      const state = context.store.snapshot();
-      const asks = isKnown && Answers.some(({ Allowed }) => !Allowed);
-      return {
-        Answers,
-        Grantors: asks ? grantors(state, context.clock.nowMs()) : null,
-        ...queryMetaAt(state.index),
-      };
+      return { Answers, Grantors: null, ...queryMetaAt(context.store.snapshot().index) };
     }),
     aclEndpoint(context, ACL_CheckPolicy, (args, { guard }) => {
       if (guard.caller.kind === 'anonymous') guard.demand({ on: 'management' });
@@ -111,16 +103,6 @@ const ruleOf = (rule: NonNullable<Decision['rule']>): NonNullable<ACLExplanation
   Line: rule.line,
   Grants: [...rule.grants],
 });
-
-function grantors(state: StateSnapshot, nowMs: number): string[] {
-  const names: string[] = [];
-  for (const { Type, Name, ExpirationTime } of state.list('aclTokens')) {
-    const isOver = ExpirationTime !== null && Date.parse(ExpirationTime) <= nowMs;
-    if (Type === 'management' && Name !== '' && !isOver) names.push(Name);
-    if (names.length === maxGrantors) break;
-  }
-  return names;
-}
 
 interface ActionQuery {
   readonly action: string;

@@ -22,7 +22,7 @@ test('one question for all buttons of a page, and one for all who may press one'
     found.Answers?.map(({ Allowed, Rule }) => `${Allowed} ${Rule?.Policy ?? ''}`),
     ['false reader', 'true reader', 'false '],
   );
-  assert.deepEqual(found.Grantors, ['Bootstrap Token']);
+  assert.doesNotMatch(JSON.stringify(found), /Bootstrap Token/, 'other tokens are not named');
   const anonymous = await may('', ['read-job']);
   assert.deepEqual(
     [anonymous.Answers?.[0]?.Allowed, anonymous.Answers?.[0]?.Rule, anonymous.Grantors],

@@ -3,7 +3,14 @@
 
 import { Pki_Revoke, Pki_Rotate } from '@serai/api';
 import { AppError, Secret } from '#base';
-import { certificatesOf, findCertSubject, revokeCertSubject, revokeSerial, type Tx } from '#state';
+import {
+  certificatesOf,
+  findCertSubject,
+  revokeCertSubject,
+  revokeSerial,
+  revokeUnknownHolder,
+  type Tx,
+} from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { changeNodeStatus } from '../../nodes/node-status.ts';
@@ -12,6 +19,7 @@ import { requirePki } from './require-pki.ts';
 
 /** Maximum stored length of a revocation reason, in characters. */
 const maxReason = 512;
+const machineId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** Returns the RPC endpoints that rotate the CA and revoke certificates. */
 export function caEndpoints(context: PkiContext): readonly Endpoint[] {
@@ -59,8 +67,10 @@ async function revoke(context: PkiContext, args: Args<typeof Pki_Revoke>): Promi
     const at = stamp();
     const why = { at: at.nowIso, reason };
     if (Serial !== '') return revokeSerial(tx, normalSerial(Serial), why);
-    if (!findCertSubject(tx, role, name) && certificatesOf(tx, role, name).length === 0)
-      throw unknownHolder(tx, role, name);
+    if (!findCertSubject(tx, role, name) && certificatesOf(tx, role, name).length === 0) {
+      if (role === 'cli' || !machineId.test(name)) throw unknownHolder(tx, role, name);
+      revokeUnknownHolder(tx, { Role: role, Holder: name, Region: context.options.region }, why);
+    }
     const revoked = revokeCertSubject(tx, role, name, why);
     if (role === 'client') expelNode(tx, name, at);
     return revoked;

@@ -5,7 +5,7 @@ import { zeroTime } from '@serai/api';
 import { AppError } from '#base';
 import type { StateReader } from '../../reader.ts';
 import { certSubjectKey } from '../../tables/keys.ts';
-import type { PkiCertificateRow } from '../../tables/pki-rows.ts';
+import type { CertSubjectRow, PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
 import { certificatesOf, findCertSubject } from './certificate.ts';
 
@@ -61,6 +61,31 @@ export function revokeCertSubject(tx: Tx, role: string, holder: string, why: Rev
     });
   }
   return open.map(({ Serial }) => Serial);
+}
+
+/** How long the revocation of a machine whose certificates are unknown is kept, in milliseconds. */
+const unknownHolderMs = 2 * 365 * 86_400_000;
+
+/**
+ * Records a machine as revoked although the state has no certificate of it. One that joined after a restored snapshot
+ * was taken still holds a valid one.
+ */
+export function revokeUnknownHolder(
+  tx: Tx,
+  of: Pick<CertSubjectRow, 'Role' | 'Holder' | 'Region'>,
+  why: Revocation,
+): void {
+  tx.put('pkiHolders', {
+    ...of,
+    ...{ KeyID: '', Serial: '', RootID: '', NodeName: '', NodePool: '', DNSNames: [], IPAddresses: [] },
+    ID: certSubjectKey(of.Role, of.Holder),
+    NotAfter: new Date(Date.parse(why.at) + unknownHolderMs).toISOString(),
+    Joined: zeroTime,
+    Revoked: why.at,
+    RevokedReason: why.reason,
+    CreateIndex: tx.index,
+    ModifyIndex: tx.index,
+  });
 }
 
 function markCertificate(tx: Tx, certificate: PkiCertificateRow, why: Revocation): void {

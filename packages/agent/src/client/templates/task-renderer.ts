@@ -20,6 +20,11 @@ const referenceBytes = 128;
 /** Number of missing dependencies that a message names. The rest are counted. */
 const namedMissing = 3;
 
+function listLabels(labels: readonly string[]): string {
+  const rest = labels.length - namedMissing;
+  return labels.slice(0, namedMissing).join(', ') + (rest > 0 ? `, and ${rest} more` : '');
+}
+
 /**
  * One task `template` block as the renderer runs it: its name, its render function, and whether it renders only once.
  */
@@ -39,6 +44,7 @@ interface Entry {
   changes: number;
   used: ReadonlyMap<string, Dependency>;
   missing: readonly string[];
+  deleted: readonly string[];
   bytes: Buffer | undefined;
   /** The output has changed since `takeChanged` was last called. */
   isChanged: boolean;
@@ -64,6 +70,7 @@ export class TaskRenderer {
   readonly #budget: TaskBudget;
   readonly #clock: Clock;
   readonly #changed = new Notifier();
+  #reportedDeleted: ReadonlySet<string> = new Set();
   #isClosed = false;
 
   constructor(
@@ -80,6 +87,7 @@ export class TaskRenderer {
       changes: 0,
       used: new Map<string, Dependency>(),
       missing: [],
+      deleted: [],
       bytes: undefined,
       isChanged: false,
       hasFailed: false,
@@ -206,7 +214,7 @@ export class TaskRenderer {
       entry.isDirty = true;
   }
 
-  #accept(entry: Entry, { bytes, used, missing }: RenderResult): void {
+  #accept(entry: Entry, { bytes, used, missing, deleted }: RenderResult): void {
     const isComplete = missing.length === 0;
     // The strings of a dependency are held in its key, its fields and its label.
     const references = [...used.keys()].reduce((sum, key) => sum + 3 * key.length + referenceBytes, 0);
@@ -215,6 +223,7 @@ export class TaskRenderer {
     const isDone = isComplete && entry.of.once && !used.keys().some((key) => this.#watcher.expires(key));
     entry.used = isDone ? new Map() : used;
     entry.missing = missing;
+    entry.deleted = deleted;
     entry.incomplete = isComplete ? 0 : entry.incomplete + 1;
     if (!isComplete || entry.bytes?.equals(bytes)) return;
     // A copy, because the result is a view of the evaluator's whole message.
@@ -226,8 +235,7 @@ export class TaskRenderer {
   missingText(): string {
     const labels = [...new Set(this.#entries.flatMap(({ missing }) => missing))];
     if (labels.length === 0) return '';
-    const rest = labels.length - namedMissing;
-    const named = labels.slice(0, namedMissing).join(', ') + (rest > 0 ? `, and ${rest} more` : '');
+    const named = listLabels(labels);
     const waiting = this.#entries.filter(({ missing }) => missing.length > 0);
     const errors = waiting.flatMap(({ used }) =>
       [...used.keys()].flatMap((key) => this.#watcher.errorOf(key) ?? []),
@@ -235,6 +243,14 @@ export class TaskRenderer {
     return errors.length === 0
       ? named
       : `${named} (${[...new Set(errors)].slice(0, namedMissing).join('; ')})`;
+  }
+
+  /** Describes the data that was deleted since the last call and whose last value stays in use. Empty if there is none. */
+  takeDeletedText(): string {
+    const deleted = new Set(this.#entries.flatMap((entry) => entry.deleted));
+    const added = deleted.difference(this.#reportedDeleted);
+    this.#reportedDeleted = deleted;
+    return listLabels([...added]);
   }
 
   close(): void {

@@ -148,7 +148,7 @@ export class TaskTemplates {
     // Plain text needs no evaluator process.
     const isPlain = !source.includes(bytesOfText(left || '{{').subarray(0, 16));
     const render: Rendering['render'] = async (data, signal) => {
-      if (isPlain) return { bytes: source, used: new Map(), missing: [], secrets: [] };
+      if (isPlain) return { bytes: source, used: new Map(), missing: [], deleted: [], secrets: [] };
       const request = {
         source,
         options: { name, left, right, strict, denied: templates.denied },
@@ -301,6 +301,13 @@ export class TaskTemplates {
     if (message !== undefined && problem)
       log.warn('a template could not be rendered again', { reason: problem.reason });
     if (message !== undefined) emit(taskEvents.template(message));
+    const deleted = this.#renderer.takeDeletedText();
+    if (deleted !== '')
+      emit(
+        taskEvents.template(
+          `Deleted: ${deleted}. The task keeps the last value, but a new allocation would wait for it`,
+        ),
+      );
     return nextMs;
   }
 

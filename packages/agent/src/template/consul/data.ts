@@ -50,6 +50,8 @@ export class DependencyTracker {
   readonly #recall: (dependency: Dependency) => FetchedValue | undefined;
   readonly used = new Map<string, Dependency>();
   readonly missing = new Set<string>();
+  /** Labels of the deleted dependencies whose last value was used. */
+  readonly deleted = new Set<string>();
 
   constructor(recall: (dependency: Dependency) => FetchedValue | undefined) {
     this.#recall = recall;
@@ -65,7 +67,9 @@ export class DependencyTracker {
 
   /** Like `get`, but the template waits until the value exists, and keeps the last value if it is deleted. */
   block(dependency: Dependency, view: (value: unknown) => Value, empty: Value): Value {
-    const last = this.#ask(dependency)?.last ?? null;
+    const known = this.#ask(dependency);
+    const last = known?.last ?? null;
+    if (last !== null && known?.value === null) this.deleted.add(dependencyLabel(dependency, true));
     if (last !== null) return view(last);
     this.missing.add(dependencyLabel(dependency, true));
     return empty;

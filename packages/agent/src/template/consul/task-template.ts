@@ -54,6 +54,8 @@ export interface RenderedTemplate {
   readonly used: readonly Dependency[];
   /** Labels of the dependencies that the template waits for. `bytes` is valid only when this is empty. */
   readonly missing: readonly string[];
+  /** Labels of the deleted dependencies whose last value was used. */
+  readonly deleted: readonly string[];
 }
 
 const fixedFunctions = withRequiredArguments({
@@ -166,6 +168,11 @@ export class TaskTemplate {
       // The failure may be caused by the missing data.
       if (tracker.missing.size === 0 || !(error instanceof AppError)) throw error;
     }
-    return { bytes: bytesOfText(text), used: [...tracker.used.values()], missing: [...tracker.missing] };
+    return {
+      bytes: bytesOfText(text),
+      used: [...tracker.used.values()],
+      missing: [...tracker.missing],
+      deleted: [...tracker.deleted],
+    };
   }
 }

@@ -44,6 +44,8 @@ export interface RenderResult {
   readonly used: ReadonlyMap<string, Dependency>;
   /** Labels of the dependencies that the template waits for. */
   readonly missing: readonly string[];
+  /** Labels of the deleted dependencies whose last value was used. */
+  readonly deleted: readonly string[];
   /** Secret values that ended up in a dependency or an environment variable, and must be redacted from messages. */
   readonly secrets: readonly string[];
 }

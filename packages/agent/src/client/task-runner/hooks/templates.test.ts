@@ -49,6 +49,7 @@ class FakeVault implements TemplateSource {
   #index = 0;
   failure: AppError | undefined;
   readonly expired = new Set<string>();
+  readonly deleted = new Set<string>();
   hasLeases = true;
 
   set(path: string, value: string): void {
@@ -69,7 +70,7 @@ class FakeVault implements TemplateSource {
       if (value !== undefined)
         yield {
           index: this.#index,
-          value: { LeaseID: '', Data: { value } },
+          value: this.deleted.has(value) ? null : { LeaseID: '', Data: { value } },
           ...(this.hasLeases && { isUsable: () => !this.expired.has(value) }),
         };
       await next;
@@ -775,6 +776,23 @@ test('a restart waits for the replacement of an expired secret', async (t) => {
   vault.set('db', 'two');
   await restarted;
   assert.equal(await read('local/a'), 'two');
+});
+
+test('a task gets one event when data is deleted, and keeps the last value', async (t) => {
+  const { clock, vault, events, told, recover, read } = await scene(t, {
+    templates: [{ EmbeddedTmpl: password + password.replace('db', 'other'), DestPath: 'local/a' }],
+  });
+  vault.set('db', 'one');
+  vault.set('other', 'two');
+  recover();
+  await advanceUntil(clock, () => told.length > 0, { stepMs: 20 });
+  vault.deleted.add('one');
+  vault.set('other', 'three');
+  await advanceUntil(clock, () => told.length > 1, { stepMs: 20 });
+  vault.set('other', 'four');
+  await advanceUntil(clock, () => told.length > 2, { stepMs: 20 });
+  assert.equal(await read('local/a'), 'onefour');
+  assert.match(events.join('\n'), /^Deleted: vault\.read\(db\)\. The task keeps the last value[^\n]*$/);
 });
 
 test('after an agent restart, a template without data does not hold up the others', async (t) => {

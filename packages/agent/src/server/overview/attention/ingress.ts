@@ -33,7 +33,7 @@ export function ingressHostIssues(state: StateReader, nowMs: number): readonly I
       ...(claim
         ? ({ object: 'job', namespace: claim.Namespace, id: claim.JobID, name: claim.JobID } as const)
         : ({ object: 'certificate', id: row.Serial, name } as const)),
-      next: 'check that the name resolves to an ingress node and that the CA can reach its port 80',
+      next: 'check that the servers can reach the CA, that the name resolves to an ingress node, and that the CA can reach its port 80',
       command: `serai ingress status -namespace=${shellQuote(claim?.Namespace ?? '*')} ${shellQuote(name)}`,
       sinceMs: row.FailingSinceMs || row.NotBeforeMs,
     };

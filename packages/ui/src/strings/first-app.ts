@@ -74,5 +74,7 @@ export const composeStrings = {
   converted: 'Converted from a Compose file',
   secrets: (keys: string, path: string): string =>
     `Run saves ${keys} in the variable ${path}, not in the job.`,
+  renamed: (path: string): string =>
+    `The job was renamed, so it could not read its secrets in ${path}. Go back to the Compose file, and set “Job name” there.`,
   undo: 'Back to the Compose file',
 } as const;

@@ -110,6 +110,12 @@ export const usageChecks: readonly UiCheck[] = [
       await fill(page, 'Contents of .env', 'PW=swordfish');
       await press(page, 'Convert to a job');
       await sees(page, 'Run saves DB_PASSWORD in the variable nomad/jobs/blog');
+      await page.getByLabel('Job file').fill('job "news" {}');
+      await press(page, 'Plan');
+      await sees(page, 'The job was renamed');
+      await press(page, 'Back to the Compose file');
+      await fill(page, 'Contents of .env', 'PW=swordfish');
+      await press(page, 'Convert to a job');
       await press(page, 'Plan');
       await press(page, 'Run');
       await assertSecretOf('blog');

@@ -14,7 +14,7 @@ import {
 } from '@serai/api';
 import { client, findExisting } from '../../../app/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
-import { firstAppStrings } from '../../../strings/first-app.ts';
+import { composeStrings, firstAppStrings } from '../../../strings/first-app.ts';
 
 /** The contents of the job editor: the job file and its variable values. */
 export interface JobDraft {
@@ -93,6 +93,8 @@ async function parse({ source, variables, flags, namespace }: JobDraft): Promise
 export async function plan(draft: JobDraft): Promise<PlannedJob> {
   const parsed = await parse(draft);
   const target = { ID: parsed?.ID ?? '', Namespace: parsed?.Namespace || draft.namespace };
+  if (draft.secrets && draft.secrets.path !== `nomad/jobs/${target.ID}`)
+    throw new Error(composeStrings.renamed(draft.secrets.path));
   const job = { ...parsed, Namespace: target.Namespace };
   const result = await client().value(routes.jobs.plan, {
     params: { id: target.ID },

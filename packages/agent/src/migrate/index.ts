@@ -5,7 +5,7 @@
 
 export { type ComposeProject, composeNames, convertCompose } from './compose/convert.ts';
 export { hostVolumePrefix } from './compose/files.ts';
-export { LocalComposeProject } from './compose/local-docker.ts';
+export { type ComposeContainer, LocalComposeProject } from './compose/local-docker.ts';
 export { convertPastedCompose } from './compose/pasted.ts';
 export { defaultComposeFiles, maxComposeBytes, projectFiles, readProjectEnv } from './compose/project.ts';
 export type { AnonymousVolume } from './compose/service-context.ts';

@@ -36,6 +36,21 @@ function renewAfterMs(identities: readonly WorkloadIdentity[], random: number): 
   return Math.max(leastPauseMs, Math.min(...ttlsMs) * (renewAt + random * renewSpread));
 }
 
+/**
+ * Returns the delay in milliseconds until the first renewal for a task that a previous agent started. The age of its
+ * tokens is unknown, so they are renewed at once, unless that would restart the task. Then the delay relies on the part
+ * of their lifetime that tokens have left at any start of a task, under Nomad too.
+ */
+function recoveredPauseMs(
+  asked: readonly WorkloadIdentity[],
+  { startedMs = 0 }: TaskRun,
+  nowMs: number,
+): number {
+  if (!asked.some(({ TTL, ChangeMode }) => TTL && ChangeMode === 'restart')) return 0;
+  const leftAtStartMs = ((renewAfterMs(asked, 0) ?? 0) / renewAt) * (1 - renewAt - renewSpread);
+  return Math.min(leftAtStartMs, startedMs + leftAtStartMs - nowMs);
+}
+
 /** Keeps renewing a task's workload identities until its process exits. */
 export async function renewIdentities(
   context: TaskContext,
@@ -46,8 +61,7 @@ export async function renewIdentities(
   const asked = requestedIdentities(context.task);
   if (renewAfterMs(asked, 0) === undefined) return;
   const pauseMs = (): number => renewAfterMs(asked, random.float()) ?? leastPauseMs;
-  // The age of a recovered task's tokens is unknown, so they are renewed immediately.
-  for (let nextMs = run.recovered ? 0 : pauseMs(); ; ) {
+  for (let nextMs = run.recovered ? recoveredPauseMs(asked, run, clock.nowMs()) : pauseMs(); ; ) {
     if (nextMs > 0) await clock.sleep(nextMs, signal);
     try {
       await issueIdentities(context, run.setup, identities);

@@ -42,6 +42,8 @@ export interface TaskRun {
   readonly setup: TaskSetup;
   /** True if a previous agent process started it. */
   readonly recovered: boolean;
+  /** When the process started, as Unix time in milliseconds. */
+  readonly startedMs?: number;
   /** Variables that were renewed since the process started. */
   readonly renewed?: RenewedVariables;
   /** Controls the process. */

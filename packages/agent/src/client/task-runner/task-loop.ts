@@ -164,8 +164,9 @@ export class TaskLoop {
   }
 
   #startRunningHooks({ recovered }: { readonly recovered: boolean }): void {
-    const { requests, launch, control } = this.#deps;
-    if (!requests.detached) launch.startRunningHooks({ recovered, process: control });
+    const { requests, launch, control, machine } = this.#deps;
+    const startedMs = Date.parse(machine.state.StartedAt);
+    if (!requests.detached) launch.startRunningHooks({ recovered, startedMs, process: control });
   }
 
   /** Handles the exit of the process. Returns true if the task restarts. */

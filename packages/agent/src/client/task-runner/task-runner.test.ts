@@ -460,6 +460,28 @@ test('identities are there before the task starts, and renewed while it runs', a
   assert.equal(rpc.calls.length, 2, 'a task that is over needs none');
 });
 
+test("an agent's restart does not restart a task for an identity that is not due", async (t) => {
+  const dir = await tempDir(t);
+  const bank = { Name: 'bank', Audience: ['b'], File: true, TTL: 600 * second, ChangeMode: 'restart' };
+  const task = { Identities: [bank] };
+  const first = await setUp({ dir, task, rpc: signingRpc() });
+  first.runner.release();
+  await first.until(() => first.runner.isRunning);
+  const { record } = first.runner;
+  first.runner.detach();
+  await first.running;
+
+  const rpc = signingRpc();
+  const next = await setUp({ dir, task, rpc, record, driver: new FakeDriver('fake', first.driver.tasks) });
+  await next.until(() => next.runner.isRunning);
+  await next.clock.advance(200_000);
+  assert.equal(rpc.calls.length, 0);
+  await next.clock.advance(41_000);
+  await next.until(() => rpc.calls.length > 0);
+  next.runner.detach();
+  await next.running;
+});
+
 test('after the agent came back a program beside the task has what the task was started with', async (t) => {
   const dir = await tempDir(t);
   const task = { User: userInfo().username, Identity: { Name: 'default', Env: true, File: false } };

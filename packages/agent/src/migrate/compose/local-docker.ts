@@ -11,7 +11,13 @@ interface ListedContainer {
   readonly State: string;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly Mounts:
-    | readonly { readonly Type: string; readonly Name?: string; readonly Destination: string }[]
+    | readonly {
+        readonly Type: string;
+        readonly Name?: string;
+        readonly Source?: string;
+        readonly Destination: string;
+        readonly RW?: boolean;
+      }[]
     | null;
 }
 
@@ -21,6 +27,8 @@ export interface ComposeContainer {
   readonly service: string;
   readonly isRunning: boolean;
   readonly anonymousVolumes: readonly AnonymousVolume[];
+  /** The named volumes and host paths that it can write to. */
+  readonly writableMounts: readonly { readonly source: string; readonly target: string }[];
 }
 
 const projectLabel = 'com.docker.compose.project';
@@ -104,10 +112,15 @@ function containerOf({ Id, State, Labels, Mounts }: ListedContainer): ComposeCon
   const anonymousVolumes = (Mounts ?? []).flatMap(({ Type, Name = '', Destination }) =>
     Type === 'volume' && /^[0-9a-f]{64}$/.test(Name) ? [{ service, name: Name, target: Destination }] : [],
   );
+  const writableMounts = (Mounts ?? [])
+    .filter(({ Type, RW }) => RW && (Type === 'volume' || Type === 'bind'))
+    .map(({ Name, Source = '', Destination }) => ({ source: Name || Source, target: Destination }))
+    .filter(({ source }) => !anonymousVolumes.some(({ name }) => name === source));
   return {
     id: Id,
     service,
     isRunning: ['running', 'restarting', 'paused'].includes(State),
     anonymousVolumes,
+    writableMounts,
   };
 }

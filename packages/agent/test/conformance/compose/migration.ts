@@ -102,6 +102,9 @@ if (isInDockerBox(import.meta.filename))
     assert.match((await machine.serai('compose up')).stderr, /Docker Compose is running this project/);
     machine.file('big.yaml', 'services: { db: { mem_limit: 900g } }');
     assert.equal((await machine.serai('compose up -migrate -f compose.yaml -f big.yaml')).code, 2);
+    machine.file('other.yaml', 'volumes: { rows: { name: other } }');
+    const { stderr } = await machine.serai('compose up -migrate -f compose.yaml -f other.yaml');
+    assert.match(stderr, /db has \w+_rows at \S+, which the job does not mount/);
     assert.equal(running(), 'api,cache,db,web', 'a refused migration stops nothing');
 
     await machine.ok('compose up -migrate');

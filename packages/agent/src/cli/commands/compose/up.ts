@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { existsSync, realpathSync } from 'node:fs';
 import { type HostVolumeStub, type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import type { AnonymousVolume, ConvertedStack, LocalComposeProject } from '#migrate';
@@ -12,6 +13,7 @@ import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { followUnlessDetached } from '../../monitor/follow.ts';
 import { failedGroups } from '../../sections/placement-failures.ts';
 import { type ComposeJob, composeJobOf } from './converted-job.ts';
+import { leftBehindByMigration } from './left-behind.ts';
 import {
   composeConversionFlags,
   composeConversionOptions,
@@ -85,6 +87,7 @@ Exits with 2, before any secret or job is written, if no node can run the job, a
     const converted = composeJobOf(stack, context.cwd);
     for (const remark of stack.remarks) context.ui.output(`note  ${remark}`);
     checkExisting(stack, { context, flags, existing });
+    if (flags.bool('migrate')) checkMigration(converted.job, existing);
     const storeSecrets = await prepareComposeSecrets(api, context, stack);
     if (!(await prepareCluster(api, context, { stack, converted, existing })))
       return monitorExit.placementFailure;
@@ -177,6 +180,18 @@ function checkExisting(
     throw new AppError(
       'conflict',
       'Docker Compose is running this project on the same data: take it over with -migrate, or run "docker compose stop"',
+    );
+}
+
+/** Throws if the containers were started from other files, variables or profiles than the job was converted from. */
+function checkMigration(job: Job, { local }: Existing): void {
+  const canonical = (source: string): string =>
+    source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
+  const leftBehind = leftBehindByMigration(local?.containers ?? [], tasksOf(job), canonical);
+  if (leftBehind.length > 0)
+    throw new AppError(
+      'conflict',
+      `the containers differ from the Compose file, so nothing was changed:\n  ${leftBehind.join('\n  ')}\nUse the same -f files, -profile flags and variables as for "docker compose up". If the file is right, apply it with "docker compose up -d --remove-orphans" first`,
     );
 }
 

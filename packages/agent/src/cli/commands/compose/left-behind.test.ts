@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { leftBehindByMigration } from './left-behind.ts';
+
+test('a migration names the volumes, paths and running services that the job lacks', () => {
+  const tasks = [{ Name: 'db', Config: { mount: [{ source: 'app_dev' }], volumes: ['/srv/conf:/conf:z'] } }];
+  const check = (service: string, isRunning: boolean, ...sources: string[]): string[] =>
+    leftBehindByMigration(
+      [{ service, isRunning, writableMounts: sources.map((source) => ({ source, target: '/data' })) }],
+      tasks,
+      (source) => source.replace('/link/', '/srv/'),
+    );
+  assert.deepEqual(check('db', true, 'app_dev', '/link/conf'), []);
+  assert.deepEqual(check('db', false, 'app_prod', '/srv/data'), [
+    'db has app_prod at /data, which the job does not mount',
+    'db has /srv/data at /data, which the job does not mount',
+  ]);
+  assert.deepEqual(check('worker', true), ['worker is running, but is not in the job']);
+  assert.deepEqual(check('worker', false, 'app_queue'), []);
+});

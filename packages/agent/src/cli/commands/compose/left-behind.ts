@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+// Compares the containers that `compose up -migrate` replaces with the job. Pure.
+
+import type { Task } from '@serai/api';
+import type { ComposeContainer } from '#migrate';
+
+/** Returns the Docker volumes and host paths that a task converted from a Compose service mounts. */
+function mountSources({ Config }: Pick<Task, 'Config'>): string[] {
+  const mounts = (Config?.['mount'] ?? []) as readonly { readonly source?: string }[];
+  const binds = (Config?.['volumes'] ?? []) as readonly string[];
+  return [...mounts.flatMap(({ source }) => source ?? []), ...binds.map((bind) => bind.split(':')[0] ?? '')];
+}
+
+/**
+ * Describes the running services and the data of a Compose project's containers that its job would not take over.
+ * `canonical` maps all names of a path to the same one.
+ */
+export function leftBehindByMigration(
+  containers: readonly Pick<ComposeContainer, 'service' | 'isRunning' | 'writableMounts'>[],
+  tasks: readonly Pick<Task, 'Name' | 'Config'>[],
+  canonical: (source: string) => string,
+): string[] {
+  const found = containers.flatMap(({ service, isRunning, writableMounts }) => {
+    const task = tasks.find(({ Name }) => Name === service);
+    if (!task) return isRunning ? [`${service} is running, but is not in the job`] : [];
+    const kept = new Set(mountSources(task).map(canonical));
+    return writableMounts
+      .filter(({ source }) => !kept.has(canonical(source)))
+      .map(({ source, target }) => `${service} has ${source} at ${target}, which the job does not mount`);
+  });
+  return [...new Set(found)];
+}

@@ -202,6 +202,7 @@ export class Client {
       diagnostics: this.#deps.diagnostics ?? noDiagnostics,
       disableRemoteExec: this.#options.disableRemoteExec,
       nodeId: () => this.nodeId,
+      instance: this.#instance,
       parts: () => this.#running,
       stats: () => this.hostStats(),
       onMetaChange: () => this.#nodeChanged({ isAwaited: true }),

@@ -141,6 +141,22 @@ test('prune removes only what the same source created in the same namespace, and
   assert.match(await exits(1, 'apply -prune -namespace=shop app'), /declares no objects/);
 });
 
+test('a batch job that was garbage collected runs again only for a job that depends on it', async () => {
+  const seed = job('seed', { head: 'type = "batch"', command: 'true' }).replace(/update \{[^}]*\}/, '');
+  write({ 'once/seed.nomad.hcl': seed });
+  await ok('apply -namespace=shop once', tenant);
+  await eventually('the collection of the job', waitTimeoutMs, async () => {
+    await ok('system gc');
+    return (await run('job inspect -namespace=shop seed')).code === 1 || undefined;
+  });
+  await ok('apply -check -namespace=shop once', tenant);
+  write({ 'once/user.nomad.hcl': idle('user', 'depends_on = ["seed"]') });
+  assert.deepEqual(steps(await exits(2, 'apply -check -namespace=shop once', tenant)), [
+    'create job shop/seed',
+    'create job shop/user',
+  ]);
+});
+
 /** Commits the files of the repository `site`, signed with an SSH key, and returns the commit. */
 function commit(files: Readonly<Record<string, string | null>>, key = 'trusted'): string {
   write(Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name}`, text])));

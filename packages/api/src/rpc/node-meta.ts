@@ -21,8 +21,8 @@ export const NodeMeta_Apply = method('NodeMeta.Apply', toNode(writes('node:write
   request: struct('NodeMetaApplyRequest', { NodeID: str, Meta: map(ptr(str)), ...queryOptions }),
   reply: NodeMetaResponse,
 });
-/** RPC that returns a node's metadata. */
+/** RPC that returns a node's metadata. Instance identifies the run of the agent that responds (see `instanceAttribute`). */
 export const NodeMeta_Read = method('NodeMeta.Read', toNode(readsShared('node:read')), {
   request: NodeSpecificRequest,
-  reply: NodeMetaResponse,
+  reply: struct('NodeMetaReadResponse', { ...NodeMetaResponse.fields, Instance: str }),
 });

@@ -30,6 +30,8 @@ export interface ServedClient {
   readonly diagnostics: AgentDiagnostics;
   readonly disableRemoteExec: boolean;
   readonly nodeId: () => string;
+  /** Identifies this run of the agent. */
+  readonly instance: string;
   /** Available once the client has started. */
   readonly parts: () => {
     readonly allocs: Allocs;
@@ -64,5 +66,10 @@ export function registerClient(router: Router, client: ServedClient): void {
   router.handle(ClientLogs_Search, (args) => parts().logs.search(args));
   registerHostVolumes(router, { ...own, volumes: () => parts().volumes });
   registerCsi(router, { ...own, csi: () => parts().csi });
-  registerNodeMeta(router, { ...own, meta: () => parts().meta, onChange: client.onMetaChange });
+  registerNodeMeta(router, {
+    ...own,
+    instance: client.instance,
+    meta: () => parts().meta,
+    onChange: client.onMetaChange,
+  });
 }

@@ -11,12 +11,13 @@ export function registerNodeMeta(
   deps: {
     readonly timed: Timed;
     readonly checkNode: (nodeId: string) => void;
+    readonly instance: string;
     readonly meta: () => DynamicMeta;
     readonly onChange: () => void;
   },
 ): void {
   const { timed } = deps;
-  const current = (): ReplyOf<typeof NodeMeta_Read> => {
+  const current = (): ReplyOf<typeof NodeMeta_Apply> => {
     const { merged, dynamic, fixed } = deps.meta();
     return { Meta: merged, Dynamic: dynamic, Static: fixed };
   };
@@ -31,7 +32,7 @@ export function registerNodeMeta(
     .handle(NodeMeta_Read, ({ NodeID }) =>
       timed('node_meta.read', () => {
         deps.checkNode(NodeID);
-        return current();
+        return { ...current(), Instance: deps.instance };
       }),
     );
 }

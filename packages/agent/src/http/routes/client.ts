@@ -30,7 +30,8 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
   readMeta: async (call) => {
     const NodeID = nodeId(call.query.node_id, call.services.agent);
     const args = { ...call.read(), NodeID, SecretID: '' };
-    return json(await call.services.rpc.call(NodeMeta_Read, args, call));
+    const { Meta, Dynamic, Static } = await call.services.rpc.call(NodeMeta_Read, args, call);
+    return json({ Meta, Dynamic, Static });
   },
 
   applyMeta: async (call) => {

@@ -89,6 +89,9 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
   const declared = await declareAll(request.Objects ?? [], planning, problems);
   const steps: PlanStep[] = [];
   const warnings: string[] = [];
+  const recordOf = (object: ObjectName): AppliedObjectRow | undefined =>
+    state.get('appliedObjects', appliedObjectKey({ ...object, Owner: owner }));
+  const awaited = awaitedJobs(declared, state, recordOf);
   // A CSI volume is compared after the job that may run its plugin.
   for (const object of declared.toSorted(
     (a, b) => Number(a.Kind === 'csi-volume') - Number(b.Kind === 'csi-volume'),
@@ -98,8 +101,10 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
       const rival = gitSourceOf(state, object, owner);
       if (rival && isGitOwner(owner))
         rejectInvalidObject([`${rival} already manages ${appliedObjectId(object)}`]);
+      const record = recordOf(object);
+      // A job that was garbage collected must run again for a job that depends on it.
       const difference = await object.compare(
-        state.get('appliedObjects', appliedObjectKey({ ...object, Owner: owner })),
+        record && awaited.has(appliedObjectId(object)) ? { ...record, RanDigest: '' } : record,
       );
       if (!difference) return;
       if (!request.DryRun) difference.authorize?.();
@@ -135,6 +140,24 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
   }
   problems.throwIfAny();
   return { owner, declared, steps, warnings };
+}
+
+/** Returns the IDs of the jobs on which a job depends that runs or is going to. `declared` is in dependency order. */
+function awaitedJobs(
+  declared: readonly DeclaredObject[],
+  state: StateReader,
+  recordOf: (object: ObjectName) => AppliedObjectRow | undefined,
+): ReadonlySet<string> {
+  const awaited = new Set<string>();
+  for (const object of declared.toReversed()) {
+    if (!object.after?.length) continue;
+    const stored = state.job(object.Namespace, object.ID);
+    const wasSubmitted = Boolean(object.ranDigest) && recordOf(object)?.RanDigest === object.ranDigest;
+    const hasEnded = stored ? stored.Status === 'dead' : !awaited.has(appliedObjectId(object));
+    if (wasSubmitted && hasEnded) continue;
+    for (const ID of object.after) awaited.add(appliedObjectId({ ...object, ID }));
+  }
+  return awaited;
 }
 
 /** Whether the object that exists under a record's name is the one that the record's source created. */

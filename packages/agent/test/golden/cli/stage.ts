@@ -340,12 +340,12 @@ function pretendedClient(restartErrors: string[]): FakeRpc {
     return make(Allocations_Restart.reply, {});
   });
   const meta: Record<string, string> = { rack: 'r1' };
-  const nodeMeta = (): ReplyOf<typeof NodeMeta_Read> => ({
+  const nodeMeta = (): ReplyOf<typeof NodeMeta_Apply> => ({
     Meta: { ...meta },
     Dynamic: Object.fromEntries(Object.entries(meta).filter(([key]) => key !== 'rack')),
     Static: { rack: 'r1' },
   });
-  rpc.on(NodeMeta_Read, nodeMeta);
+  rpc.on(NodeMeta_Read, () => ({ ...nodeMeta(), Instance: '' }));
   rpc.on(NodeMeta_Apply, ({ Meta }) => {
     for (const [key, value] of Object.entries(Meta ?? {})) {
       if (value === null) delete meta[key];

@@ -24,7 +24,7 @@ async function setUp(t: TestContext) {
   const cluster = await TestCluster.start(t);
   const agent = (instance: string, answers = true) => {
     const reverse = new FakeRpc();
-    if (answers) reverse.on(NodeMeta_Read, () => make(NodeMeta_Read.reply, {}));
+    if (answers) reverse.on(NodeMeta_Read, () => make(NodeMeta_Read.reply, { Instance: instance }));
     else reverse.on(NodeMeta_Read, (_, options) => silence(options?.signal));
     const caller = cluster.server.localCaller({ reverse });
     const attributes = { ...node.Attributes, 'serai.version': '1.0.0', [instanceAttribute]: instance };
@@ -69,6 +69,19 @@ test('the second one is refused while the first answers, and the node tells it o
   await first.heartbeat();
   const told = (await events()).filter((message) => message.includes('identity of this node was refused'));
   assert.equal(told.length, 1);
+});
+
+test('an agent is not a duplicate of its earlier run, which a restored snapshot brings back', async (t) => {
+  const { cluster, agent } = await setUp(t);
+  const [earlier, current] = [agent('a'), agent('b')];
+  await earlier.register();
+  const saved = cluster.server.context.store.snapshot().node(node.ID) ?? assert.fail();
+  await earlier.stop();
+  await current.register();
+  await cluster.server.context.writes.write('restore', (tx) => tx.put('nodes', saved));
+  await assert.rejects(current.heartbeat(), /another agent runs with the identity of this node/);
+  await current.register();
+  await current.heartbeat();
 });
 
 test('a disk that moved brings its node along: the first is gone', async (t) => {

@@ -32,7 +32,9 @@ export async function rejectDuplicateAgent(
 ): Promise<void> {
   const known = context.store.snapshot().node(given.ID);
   if (!known || known.SecretID !== given.SecretID || !isDifferentAgent(known, instanceOf(given))) return;
-  if (!(await isAgentResponding(context, given.ID, rpc))) return;
+  // After the restore of a snapshot, the stored instance can be an earlier run of the agent that responds.
+  const responder = await respondingInstance(context, given.ID, rpc);
+  if (responder === undefined || responder === instanceOf(given)) return;
   const [first, second] = [describeNode(known), describeNode(given)];
   context.log.warn('another agent with the identity of a node was refused', {
     node_id: given.ID,
@@ -43,23 +45,28 @@ export async function rejectDuplicateAgent(
   throw new AppError('conflict', `${heldByOther}: ${first}`, { status: 500 });
 }
 
-async function isAgentResponding(context: NodeContext, nodeId: string, rpc: RpcContext): Promise<boolean> {
+/** Returns the instance ID of the agent that responds for a node, or undefined if none does. */
+async function respondingInstance(
+  context: NodeContext,
+  nodeId: string,
+  rpc: RpcContext,
+): Promise<string | undefined> {
   const late = new AbortController();
   const timer = context.clock.after(responseTimeoutMs, () => late.abort());
   try {
     const signal = AbortSignal.any([rpc.signal, late.signal]);
     const args = { NodeID: nodeId };
-    await callNode(context, {
+    const { Instance } = await callNode(context, {
       nodeId,
       from: NodeMeta_Read,
       to: NodeMeta_Read,
       args,
       rpc: { ...rpc, signal },
     });
-    return true;
+    return Instance;
   } catch {
     rpc.signal.throwIfAborted();
-    return false;
+    return undefined;
   } finally {
     timer.cancel();
   }

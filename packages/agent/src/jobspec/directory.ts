@@ -83,7 +83,10 @@ function listFiles(root: string, warnings: string[]): string[] {
   const files: string[] = [];
   const directories = [''];
   for (const directory of directories) {
-    for (const entry of readdirSync(join(root, directory), { withFileTypes: true })) {
+    const entries = readdirSync(join(root, directory), { withFileTypes: true });
+    if (entries.length === 0 && directory !== '')
+      warnings.push(`${directory} is empty; if it is a Git submodule, it was not fetched`);
+    for (const entry of entries) {
       if (entry.name.startsWith('.')) continue;
       const path = join(directory, entry.name);
       (entry.isDirectory() ? directories : files).push(path);

@@ -23,7 +23,7 @@ import { RenderTimes } from './render-times.ts';
 import { type TemplateSettings, waitOf } from './settings.ts';
 import { isTransient, type Rendering, TaskRenderer } from './task-renderer.ts';
 import type { TaskSources } from './task-sources.ts';
-import { templateOutageGraceMs, type UpdateProblem, UpdateStatus } from './update-status.ts';
+import { templateOutageGraceMs, UpdateStatus, updateProblem } from './update-status.ts';
 
 /** Delay and minimum interval in milliseconds for task events about missing template data. */
 const missingEventMs = 3_000;
@@ -296,7 +296,10 @@ export class TaskTemplates {
 
   /** Emits a task event if updates have stopped or resumed. Returns the monotonic time of the next check, if any. */
   #report({ log, emit }: TaskContext): number | undefined {
-    const problem = this.#problem();
+    const problem = updateProblem(this.#renderer, {
+      render: this.#renderError,
+      write: this.#unwritten?.error,
+    });
     const { message, nextMs } = this.#status.observe(problem, this.#deps.clock.monotonicMs());
     if (message !== undefined && problem)
       log.warn('a template could not be rendered again', { reason: problem.reason });
@@ -309,18 +312,6 @@ export class TaskTemplates {
         ),
       );
     return nextMs;
-  }
-
-  #problem(): UpdateProblem | undefined {
-    const { failure, hasFailed, sourceError, isCatchingUp } = this.#renderer;
-    const error = failure?.error ?? (hasFailed ? this.#renderError : undefined) ?? this.#unwritten?.error;
-    if (error) return { reason: error.message, mayPass: false };
-    const risk = this.#renderer.withholdsExpiringSecret
-      ? '. Until then, a secret in the same template is not replaced when it expires'
-      : '';
-    if (sourceError) return { reason: sourceError.message + risk, mayPass: sourceError.code !== 'denied' };
-    const missing = isCatchingUp ? '' : this.#renderer.missingText();
-    return missing === '' ? undefined : { reason: `Missing: ${missing}${risk}`, mayPass: true };
   }
 
   /** Resolves at the next change, or after `waitMs`. */

@@ -1,14 +1,33 @@
 // SPDX-License-Identifier: MPL-2.0
 // Decides when a running task gets an event that its templates are no longer updated, and that they are again. No I/O.
 
+import type { AppError } from '#base';
+import type { TaskRenderer } from './task-renderer.ts';
+
 /** Time in milliseconds for which an outage or missing data is not reported, so that a leader election causes no events. */
 export const templateOutageGraceMs = 10_000;
 
 /** The reason why a running task's templates are not being updated. */
-export interface UpdateProblem {
+interface UpdateProblem {
   readonly reason: string;
   /** True if it may pass by itself, such as an unreachable server. */
   readonly mayPass: boolean;
+}
+
+/** Returns why a running task's templates are not being updated, given the last errors of rendering and writing them. */
+export function updateProblem(
+  renderer: TaskRenderer,
+  errors: { readonly render: AppError | undefined; readonly write: AppError | undefined },
+): UpdateProblem | undefined {
+  const { failure, hasFailed, sourceError, isCatchingUp } = renderer;
+  const error = failure?.error ?? (hasFailed ? errors.render : undefined) ?? errors.write;
+  if (error) return { reason: error.message, mayPass: false };
+  const risk = renderer.withholdsExpiringSecret
+    ? '. Until then, a secret in the same template is not replaced when it expires'
+    : '';
+  if (sourceError) return { reason: sourceError.message + risk, mayPass: sourceError.code !== 'denied' };
+  const missing = isCatchingUp ? '' : renderer.missingText();
+  return missing === '' ? undefined : { reason: `Missing: ${missing}${risk}`, mayPass: true };
 }
 
 /** Tracks whether a running task's templates are being updated, and produces an event message for each change. */

@@ -462,7 +462,14 @@ test('identities are there before the task starts, and renewed while it runs', a
 
 test("an agent's restart does not restart a task for an identity that is not due", async (t) => {
   const dir = await tempDir(t);
-  const bank = { Name: 'bank', Audience: ['b'], File: true, TTL: 600 * second, ChangeMode: 'restart' };
+  const bank = {
+    Name: 'bank',
+    Audience: ['b'],
+    Env: false,
+    File: true,
+    TTL: 600 * second,
+    ChangeMode: 'restart',
+  };
   const task = { Identities: [bank] };
   const first = await setUp({ dir, task, rpc: signingRpc() });
   first.runner.release();

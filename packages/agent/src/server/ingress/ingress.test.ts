@@ -174,6 +174,28 @@ test("an instance's allow list holds after a newer job version has dropped it", 
   assert.deepEqual((await view()).View.Routes?.[0]?.Policy.Allow, ['192.0.2.0/24']);
 });
 
+test('a guard that one update added stays on the old route when the next update renames it', async (t) => {
+  const { cluster, serves, view } = await start(t);
+  const Update = make(UpdateStrategy, { ...defaultUpdateStrategy, Canary: 1 });
+  const version = (tags: string, Version: string): Job => {
+    const job = jobWith(tags);
+    const group = must(job.TaskGroups?.[0], 'group');
+    const Tasks = [{ ...must(group.Tasks?.[0], 'task'), Env: { Version } }];
+    return { ...job, TaskGroups: [{ ...group, Update, Tasks }] };
+  };
+  await cluster.run(version('host=a.test path=/admin', '0'));
+  await serves('default a.test');
+  const old = must(cluster.live('app')[0], 'alloc');
+  const Services = [mockRegistration(old, { Tags: tagsOf('host=a.test path=/admin') })];
+  await cluster.call(ServiceRegistration_Upsert, { Services });
+  await cluster.run(version('host=a.test path=/admin allow=192.0.2.1', '1'));
+  await cluster.run(version('host=a.test path=/manage allow=192.0.2.1', '2'));
+  assert.deepEqual(
+    (await view()).View.Routes?.map(({ Path, Policy }) => `${Path} ${Policy.Allow}`),
+    ['/manage 192.0.2.1', '/admin 192.0.2.1'],
+  );
+});
+
 test('a renamed site is served under its old name until the old instances are gone', async (t) => {
   const { cluster, serves, view } = await start(t);
   await cluster.run(jobWith('host=new.test redirect_from=old.test'));

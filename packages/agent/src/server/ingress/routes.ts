@@ -140,6 +140,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   const running = new Set<Job | null | undefined>();
   /** What the instances of other job versions make of a route whose redirect has changed. */
   const earlier = new Map<GrowingRoute, GrowingRoute>();
+  const withLastPolicy = lastPolicies(state);
   for (const [service, publication] of publishedInstances(state, watch)) {
     const { Namespace, ServiceName: Service, AllocID } = service;
     if ((spent.get(Namespace) ?? 0) > maxNamespaceRouteBytes) continue;
@@ -148,7 +149,8 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     const JobID = job?.ParentID || service.JobID;
     const backend = backendOf(state, service, { publication, watch });
     for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
-      const route = routeOf(declared);
+      const isKnown = routes.has(`${Namespace} ${ingressRouteKey(declared)} ${JobID}`);
+      const route = routeOf(isKnown ? declared : withLastPolicy(declared, job));
       if (!route || (route.RedirectTo !== '' && route.RedirectTo === declared.RedirectTo)) continue;
       const own = route.RedirectTo === declared.RedirectTo ? route : earlierRoute(earlier, route, declared);
       own.Policy = withRestrictionsOf(declared.Policy, own.Policy);
@@ -162,6 +164,26 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     ...webUiRoutes(settings),
     ...routes.values().map((route) => routeInForce(route, earlier.get(route))),
   ];
+}
+
+/**
+ * Returns a function that gives a route of an instance's job the options of the last job version that declared it. An
+ * update that renames a route must not undo a guard that an update before it added.
+ */
+function lastPolicies(
+  state: StateReader,
+): (route: DeclaredIngressRoute, job: Job | null | undefined) => DeclaredIngressRoute {
+  const known = new Map<Job, ReadonlyMap<string, IngressPolicy>>();
+  const collect = ({ Namespace, ID, Version }: Job): ReadonlyMap<string, IngressPolicy> => {
+    const later = state.jobVersions(Namespace, ID).filter((each) => each.Version > Version);
+    const routes = later.toReversed().flatMap(ingressRoutesOfJob);
+    return new Map(routes.map((route) => [ingressRouteKey(route), route.Policy]));
+  };
+  return (route, job) => {
+    if (!job) return route;
+    if (!known.has(job)) known.set(job, collect(job));
+    return { ...route, Policy: known.get(job)?.get(ingressRouteKey(route)) ?? route.Policy };
+  };
 }
 
 function earlierRoute(

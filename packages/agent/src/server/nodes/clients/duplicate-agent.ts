@@ -2,7 +2,7 @@
 // Detects two agents with the same node identity, as after copying a data directory or cloning a disk. The agent that still
 // responds keeps the node. The other gets it once the first is gone, so a disk can be moved.
 
-import { heldByOther, instanceAttribute, type Node, NodeMeta_Read } from '@serai/api';
+import { heldByOther, instanceAttribute, type Node, NodeMeta_Read, type ReplyOf } from '@serai/api';
 import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import { type StateReader, upsertNodeEvents } from '#state';
@@ -56,14 +56,14 @@ async function respondingInstance(
   try {
     const signal = AbortSignal.any([rpc.signal, late.signal]);
     const args = { NodeID: nodeId };
-    const { Instance } = await callNode(context, {
+    const reply = await callNode(context, {
       nodeId,
       from: NodeMeta_Read,
       to: NodeMeta_Read,
       args,
       rpc: { ...rpc, signal },
     });
-    return Instance;
+    return (reply as ReplyOf<typeof NodeMeta_Read>).Instance;
   } catch {
     rpc.signal.throwIfAborted();
     return undefined;

@@ -37,5 +37,5 @@ test('the job file never holds the value of the secret', () => {
 test('apps with the same name in two namespaces get different volumes', () => {
   const file = (namespace: string): string => appJobFile({ ...app, namespace, volumePath: '/data' });
   assert.match(file('default'), /source = "shop-data"/);
-  assert.match(file('b'), /source = "b_shop-data"/);
+  assert.match(file('b'), /source = "b--shop-data"/);
 });

@@ -57,7 +57,7 @@ export type NamespacedApp = AppForm & { readonly namespace: string };
 
 /** Returns the name of the host volume of an app from the web UI's form. A node's volume names span all namespaces. */
 export const appVolumeName = ({ name, namespace }: NamespacedApp): string =>
-  namespace === 'default' ? `${name}-data` : `${namespace}_${name}-data`;
+  namespace === 'default' ? `${name}-data` : `${namespace}--${name}-data`;
 
 /** Generates the job file for the form that deploys an app. It names the secret, but never holds its value. */
 export function appJobFile(form: NamespacedApp): string {

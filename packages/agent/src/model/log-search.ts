@@ -1,18 +1,41 @@
 // SPDX-License-Identifier: MPL-2.0
 // Merges the results of a search in task logs, on a node and across nodes.
 
-import type { JobLogLine } from '@serai/api';
+import type { LogSearchLine } from '@serai/api';
 
 /** Maximum number of lines that one search in a job's logs returns. */
 export const maxLogSearchLines = 5_000;
 /** Maximum number of characters of log text that one search in a job's logs returns. Older lines are left out. */
 const maxLogSearchChars = 1_000_000;
 
+/** The place of a line in the order of a log search. Many lines can have the same time. */
+export interface LogPosition {
+  readonly timeMs: number;
+  /** 16 hexadecimal digits that identify the allocation, the task, and stdout or stderr. */
+  readonly streamId: string;
+  readonly fileIndex: number;
+  readonly offset: number;
+}
+
+/** Returns the log search cursor of a line. Cursors sort as strings in the order of their lines. */
+export function formatLogCursor({ timeMs, streamId, fileIndex, offset }: LogPosition): string {
+  const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
+  return `${hex(timeMs, 12)}-${streamId}-${hex(fileIndex, 8)}-${hex(offset, 10)}`;
+}
+
+/** Returns the position that a log search cursor names, or undefined if the text is not a cursor. */
+export function parseLogCursor(cursor: string): LogPosition | undefined {
+  if (!/^[\da-f]{12}-[\da-f]{16}-[\da-f]{8,14}-[\da-f]{10,14}$/.test(cursor)) return undefined;
+  const parts = cursor.split('-');
+  const [timeMs = 0, , fileIndex = 0, offset = 0] = parts.map((part) => Number.parseInt(part, 16));
+  return { timeMs, streamId: parts[1] ?? '', fileIndex, offset };
+}
+
 /** Keeps the newest of the log lines that are added to it, within the limits of a log search. */
 export class NewestLogLines {
   readonly #limit: number;
   /** Oldest first. */
-  lines: readonly JobLogLine[] = [];
+  lines: readonly LogSearchLine[] = [];
   /** Whether lines were left out. */
   isTruncated = false;
 
@@ -20,15 +43,23 @@ export class NewestLogLines {
     this.#limit = Math.min(limit, maxLogSearchLines);
   }
 
-  /** Adds lines, oldest first. They go before known lines of the same time, since logs are read backward. */
-  add(lines: readonly JobLogLine[]): void {
-    const all = [...lines, ...this.lines].sort((a, b) => (a.Time < b.Time ? -1 : a.Time > b.Time ? 1 : 0));
+  /**
+   * Adds lines, oldest first. `hasOlder` says that their source left out older ones. No line from before one that was
+   * left out is kept, since the next page starts at the first line of this one.
+   */
+  add(lines: readonly LogSearchLine[], hasOlder = false): void {
+    const ownFloor = (this.isTruncated && this.lines[0]?.Cursor) || '';
+    const addedFloor = (hasOlder && lines[0]?.Cursor) || '';
+    const all = [...lines, ...this.lines].sort((a, b) =>
+      a.Cursor < b.Cursor ? -1 : a.Cursor > b.Cursor ? 1 : 0,
+    );
     let chars = 0;
-    const lastLeftOut = all.findLastIndex(({ Text }, at) => {
+    const lastLeftOut = all.findLastIndex(({ Text, Cursor }, at) => {
       chars += Text.length;
+      if (Cursor < ownFloor || Cursor < addedFloor) return true;
       return chars > maxLogSearchChars || all.length - at > this.#limit;
     });
     this.lines = all.slice(lastLeftOut + 1);
-    this.isTruncated ||= lastLeftOut >= 0;
+    this.isTruncated ||= hasOlder || lastLeftOut >= 0;
   }
 }

@@ -71,7 +71,13 @@ test('logs outlive their allocation and job, and only their own namespace can se
   const found = await ok('job logs -namespace=shop -since=1h -grep=failure report', reader);
   assert.match(found, /^\d{4}-\S+Z [0-9a-f]{8} app \| Failure in shop\n$/);
   assert.equal(await ok('job logs -namespace=shop -until=1h report', reader), '');
+  const newer = await run('job logs -namespace=shop -limit=1 report', reader);
+  const cursor = /-cursor (\S+)/.exec(newer.stderr)?.[1];
+  const older = await run(`job logs -namespace=shop -limit=1 -cursor=${cursor} report`, reader);
+  assert.equal(older.stdout + newer.stdout, await ok('job logs -namespace=shop -limit=2 report', reader));
+  assert.doesNotMatch(older.stderr, /Older lines/);
   for (const [flags, message] of [
+    ['-namespace=shop -cursor=next', /cursor must be a value/],
     ['-namespace=blog -since=1h', /Permission denied/],
     ['-namespace=* -since=1h', /Permission denied/],
     ['-namespace=shop -since=yesterday', /since must be a duration/],

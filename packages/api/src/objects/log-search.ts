@@ -1,12 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // The result of a search in a job's task logs.
 
-import { bool, int, list, type Static, struct } from '../schema.ts';
+import { bool, int, list, type Static, str, struct } from '../schema.ts';
 import { JobLogLine } from './changes.ts';
+
+/** A line of a job's task logs that matches a search. */
+export const LogSearchLine = struct('LogSearchLine', {
+  ...JobLogLine.fields,
+  /** Identifies the line and orders it among all others. A search with this cursor returns the lines before it. */
+  Cursor: str,
+});
+export interface LogSearchLine extends Static<typeof LogSearchLine> {}
 
 /** The newest lines of a job's task logs that match a search, oldest first. */
 export const LogSearchResult = struct('LogSearchResult', {
-  Lines: list(JobLogLine),
+  Lines: list(LogSearchLine),
   /** Whether older lines match too. */
   Truncated: bool,
   /** Number of nodes that are down, did not respond, or could not search all of their logs. */

@@ -16,6 +16,7 @@ const search = {
   Text: str,
   SinceMs: int,
   UntilMs: int,
+  Cursor: str,
   Limit: int,
   ...queryOptions,
 };

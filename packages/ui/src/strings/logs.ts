@@ -50,7 +50,8 @@ export const logSearchStrings = {
   timeHint: '2h, or 2026-01-31T08:00:00Z',
   search: 'Search',
   noMatch: logStrings.noMatch,
-  truncated: 'Older lines match too. Narrow the search to see them.',
+  truncated: 'Older lines match too.',
+  older: 'Show older lines',
   missing: (count: number): string =>
     `Lines may be missing: ${pluralize(count, 'node')} could not be fully searched`,
 } as const;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Searches task logs by time and text. Files are read backward, so that a search ends once it has the newest matches.
 
-import type { ClientLogs_Search, JobLogLine, RequestOf } from '@serai/api';
+import { createHash } from 'node:crypto';
+import type { ClientLogs_Search, LogSearchLine, RequestOf } from '@serai/api';
 import { timestampInLogLine } from '#base';
-import type { NewestLogLines } from '#model';
+import { formatLogCursor, type NewestLogLines, parseLogCursor } from '#model';
 import type { AllocLogs } from './archive.ts';
 import { type LogDirectory, type LogStream, readLogRange, type StreamFile } from './stream-files.ts';
 import { timeMarksOf } from './time-index.ts';
@@ -36,43 +37,59 @@ export async function searchAllocLogs(search: LogSearch, Alloc: string, logs: Al
 /** Returns the time in Unix milliseconds before which no line can be part of a log search's result anymore. */
 export function oldestWantedMs({ query, found }: LogSearch): number {
   const oldest = found.isTruncated ? found.lines[0] : undefined;
-  return oldest ? Date.parse(oldest.Time) + 1 : query.SinceMs;
+  return oldest ? Date.parse(oldest.Time) : query.SinceMs;
 }
 
 interface Source {
   readonly logs: AllocLogs;
   readonly stream: LogStream;
-  readonly of: Omit<JobLogLine, 'Time' | 'Text'>;
+  readonly of: Omit<LogSearchLine, 'Time' | 'Text' | 'Cursor'>;
 }
 
 async function searchStream(search: LogSearch, { logs, stream, of }: Source): Promise<void> {
   const { query, found } = search;
   const wanted = query.Text.toLowerCase();
-  const untilMs = query.UntilMs || Infinity;
+  const streamId = createHash('sha256')
+    .update(`${of.Alloc}/${of.Task}/${of.Stream}`)
+    .digest('hex')
+    .slice(0, 16);
+  const before = parseLogCursor(query.Cursor);
+  // The stream in which the previous page ended is read from that position.
+  const resume = before?.streamId === streamId ? before : undefined;
+  const untilMs = Math.min(query.UntilMs || Infinity, before?.timeMs ?? Infinity);
   // Never rises while reading backward, so sorting by time keeps a stream's lines in order.
-  let timeMs = Infinity;
+  let timeMs = resume?.timeMs ?? Infinity;
   for (const [at, file] of [...stream.files.entries()].reverse()) {
+    if (resume && file.index > resume.fileIndex) continue;
+    const end = file.index === resume?.fileIndex ? Math.min(file.end, resume.offset) : file.end;
     const openedMs = stream.files[at - 1]?.modifiedMs ?? Math.min(logs.createdMs, file.modifiedMs);
     if (at > 0 && openedMs - roundingMs > untilMs) continue;
     const marks = timeMarksOf(logs.timeIndex, file);
-    for await (const { from, bytes } of chunksBackward(logs.directory, file)) {
+    for await (const { from, bytes } of chunksBackward(logs.directory, { ...file, end })) {
       search.checkDeadline();
       const sinceMs = oldestWantedMs(search);
       while ((marks.at(-2)?.end ?? -1) >= from + bytes.length) marks.pop();
       if (Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0) < sinceMs) return;
       if (!bytes.toString().toLowerCase().includes(wanted)) continue;
-      const lines: JobLogLine[] = [];
+      const lines: LogSearchLine[] = [];
       for (const { start, Text } of linesBackward(bytes)) {
         while ((marks.at(-2)?.end ?? -1) > from + start) marks.pop();
         // The line's own timestamp counts only if it fits the time in which the line was written.
         const ownMs = timestampInLogLine(Text) ?? 0;
-        const fits = ownMs >= (marks.at(-2)?.modifiedMs ?? openedMs) - roundingMs;
-        timeMs = Math.floor(Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0, fits ? ownMs : Infinity));
+        const earliestMs = marks.at(-2)?.modifiedMs ?? openedMs;
+        // It is raised to the previous mark, so that new output never changes the times of lines before that mark.
+        const fittedMs = ownMs >= earliestMs - roundingMs ? Math.max(ownMs, earliestMs) : Infinity;
+        timeMs = Math.floor(Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0, fittedMs));
         if (timeMs < sinceMs || lines.length > query.Limit) break;
-        if (timeMs <= untilMs && Text.toLowerCase().includes(wanted))
-          lines.push({ ...of, Time: new Date(timeMs).toISOString(), Text });
+        if (timeMs > untilMs || !Text.toLowerCase().includes(wanted)) continue;
+        const Cursor = formatLogCursor({ timeMs, streamId, fileIndex: file.index, offset: from + start });
+        if (!before || Cursor < query.Cursor)
+          lines.push({ ...of, Time: new Date(timeMs).toISOString(), Text, Cursor });
       }
-      if (lines.length > 0) found.add(lines.reverse());
+      const oldest = lines.at(-1);
+      if (!oldest) continue;
+      found.add(lines.reverse());
+      if (!found.lines.includes(oldest)) return;
     }
   }
 }

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Allocation, ClientLogs_Search, make, type RequestOf } from '@serai/api';
 import { type Clock, nullLogger, nullMetrics, systemClock } from '#base';
+import { NewestLogLines } from '#model';
 import { mockJob } from '#testing';
 import type { HostReader } from '../host/host-reader.ts';
 import { planLogRemoval } from './retention-plan.ts';
@@ -164,4 +165,74 @@ test('a search that runs out of time is marked as incomplete', async (t) => {
   await add().write('line\n', 1);
   time.stepMs = 60_000;
   assert.equal((await search()).MissingNodes, 1);
+});
+
+/** Follows the cursor through all pages, merging the nodes' results as a server does. Returns the lines, oldest first. */
+async function readPages(nodes: ReturnType<typeof setUp>[], Limit: number, betweenPages = async () => {}) {
+  const texts: string[] = [];
+  for (let page = 0, Cursor = ''; page < 50; page++) {
+    const found = new NewestLogLines(Limit);
+    for (const node of nodes) {
+      const { Lines, Truncated } = await node.search({ Limit, Cursor });
+      found.add(Lines ?? [], Truncated);
+    }
+    texts.unshift(...found.lines.map(({ Text }) => Text));
+    if (!found.isTruncated) return texts;
+    Cursor = found.lines[0]?.Cursor ?? '';
+    await betweenPages();
+  }
+  assert.fail('the pages do not end');
+}
+
+const numbered = (name: string, count: number, padding = ''): string[] =>
+  Array.from({ length: count }, (_, at) => `${name} ${at}${padding}`);
+
+test('the cursor pages through bursts with the same time in several files, streams and nodes', async (t) => {
+  const [first, second] = [setUp(t), setUp(t)];
+  const [a, b, c, d] = [
+    numbered('a', 12_000),
+    numbered('b', 700),
+    numbered('c', 1_500),
+    numbered('d', 1_500),
+  ];
+  const alloc = first.add();
+  await alloc.write(`${a.slice(0, 9_000).join('\n')}\n`, 10);
+  await alloc.write(`${a.slice(9_000).join('\n')}\n`, 10, 'app.stdout.1');
+  await alloc.write(`${b.join('\n')}\n`, 10, 'app.stderr.0');
+  await first.add().write(`${c.join('\n')}\n`, 10);
+  await second.add().write(`${d.join('\n')}\n`, 10);
+  for (const step of [async () => {}, alloc.collect]) {
+    await step();
+    const byStream = Object.groupBy(await readPages([first, second], 1_000), (text) => text.charAt(0));
+    assert.deepEqual({ ...byStream }, { a, b, c, d });
+  }
+});
+
+test('output that is written between pages does not hide or repeat older lines', async (t) => {
+  const node = setUp(t);
+  const files = [node.add(), node.add()].map(({ path }) => `${path}/app.stdout.0`);
+  let second = 0;
+  // Unlike `write`, this leaves the output unindexed.
+  const append = async (text: string) => {
+    for (const file of files) {
+      appendFileSync(file, text);
+      utimesSync(file, 0, startMs / 1000 + ++second);
+    }
+  };
+  const old = numbered('old', 10);
+  await append(`${old.join('\n')}\n`);
+  assert.deepEqual(await readPages([node], 3, () => append('new\n')), [...old, ...old]);
+});
+
+test('a page that reaches the character limit skips no lines', async (t) => {
+  const [first, second] = [setUp(t), setUp(t)];
+  const long = numbered('long', 40, 'x'.repeat(30_000));
+  await first.add().write('same node\n', 2);
+  await first.add().write(`${long.join('\n')}\n`, 3);
+  await second.add().write('other node\n', 1);
+  for (const nodes of [
+    [first, second],
+    [second, first],
+  ])
+    assert.deepEqual(await readPages(nodes, 1_000), ['other node', 'same node', ...long]);
 });

@@ -13,7 +13,7 @@ import { type LogSearch, oldestWantedMs, searchAllocLogs } from './search.ts';
 import type { LogShipper } from './shipper.ts';
 import type { LogSinkOptions } from './sink-options.ts';
 import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
-import { extendTimeIndex, readTimeIndex } from './time-index.ts';
+import { extendTimeIndex, readTimeIndex, unindexedLogStreams } from './time-index.ts';
 
 /** Interval in milliseconds at which growing logs are indexed, and so the precision of lines without a timestamp. */
 const indexIntervalMs = 10_000;
@@ -124,7 +124,7 @@ export class TaskLogs {
     // An allocation that is being removed is in both lists.
     for (const runner of current.toReversed())
       if (!retained.some(({ allocId }) => allocId === runner.id))
-        await read(runner.id, () => this.#current(runner));
+        await read(runner.id, () => this.#indexed(runner));
     for (const each of retained.sort((a, b) => b.endedMs - a.endedMs)) {
       if (each.endedMs < oldestWantedMs(search)) break;
       await read(each.allocId, async () => {
@@ -151,6 +151,17 @@ export class TaskLogs {
 
   async #current(runner: LoggedAlloc): Promise<AllocLogs> {
     return await currentLogsOf(runner, await readTimeIndex(this.#path('times', runner.id)));
+  }
+
+  /** Indexes the logs as a search sees them. Otherwise, new output would change their times before the next page. */
+  async #indexed(runner: LoggedAlloc): Promise<AllocLogs> {
+    const logs = await this.#current(runner);
+    await extendTimeIndex(
+      this.#path('times', runner.id),
+      unindexedLogStreams(logs.timeIndex, logs.streams),
+      0,
+    ).catch((error: unknown) => this.#log.debug('could not index logs', { alloc_id: runner.id, error }));
+    return logs;
   }
 
   async #maintain(signal: AbortSignal): Promise<void> {

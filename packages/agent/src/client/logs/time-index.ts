@@ -29,8 +29,17 @@ export function timeMarksOf(index: string, file: StreamFile): LogTimeMark[] {
     .filter((line) => line.endsWith(suffix))
     .map((line) => line.split(' ', 2).map(Number))
     .map(([modifiedMs = 0, end = 0]) => ({ modifiedMs, end }))
-    .filter(({ end, modifiedMs }) => end < file.end && modifiedMs <= file.modifiedMs);
+    .filter(({ end, modifiedMs }) => end < file.end && modifiedMs <= file.modifiedMs)
+    .sort((a, b) => a.end - b.end);
   return [...marks, file];
+}
+
+const formatMark = ({ modifiedMs, end, name }: StreamFile): string =>
+  `${modifiedMs} ${end} ${JSON.stringify(name)}\n`;
+
+/** Returns the log streams whose current end is not in an allocation's log time index. */
+export function unindexedLogStreams(index: string, streams: readonly LogStream[]): LogStream[] {
+  return streams.filter(({ files }) => files.slice(-1).some((file) => !index.includes(formatMark(file))));
 }
 
 /** Adds the log files that grew since a time to an allocation's log time index. */
@@ -42,7 +51,7 @@ export async function extendTimeIndex(
   const added = streams
     .flatMap(({ files }) => files.slice(-1))
     .filter(({ end, modifiedMs }) => end > 0 && modifiedMs >= sinceMs)
-    .map(({ modifiedMs, end, name }) => `${modifiedMs} ${end} ${JSON.stringify(name)}\n`);
+    .map(formatMark);
   if (added.length === 0) return;
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await appendFile(path, added.join(''), { mode: 0o600 });

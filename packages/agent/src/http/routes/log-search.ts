@@ -22,6 +22,7 @@ export async function searchJobLogs(
     Text: text,
     SinceMs: parseTime('since', since, nowMs),
     UntilMs: parseTime('until', until, nowMs),
+    Cursor: call.query.cursor ?? '',
     Limit: limit,
     ViaNodeID: '',
   };

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClientLogs_Search, JobLogLine, Logs_Search, make, Node_UpdateStatus } from '@serai/api';
+import { ClientLogs_Search, LogSearchLine, Logs_Search, make, Node_UpdateStatus } from '@serai/api';
+import { formatLogCursor } from '#model';
 import { FakeRpc, mockNode, TestCluster } from '#testing';
 
 test('a log search merges the newest lines of all nodes, and reports a silent node', async (t) => {
@@ -18,7 +19,12 @@ test('a log search merges the newest lines of all nodes, and reports a silent no
     client.on(ClientLogs_Search, ({ AuthToken, Namespace }) => {
       assert.deepEqual([AuthToken, Namespace], ['', 'default']);
       const Lines = seconds.map((at) =>
-        make(JobLogLine, { Time: new Date(at * 1000).toISOString(), Text: `${at}`, Node: 'other' }),
+        make(LogSearchLine, {
+          Time: new Date(at * 1000).toISOString(),
+          Text: `${at}`,
+          Node: 'other',
+          Cursor: formatLogCursor({ timeMs: at * 1000, streamId: Name.repeat(16), fileIndex: 0, offset: 0 }),
+        }),
       );
       return make(ClientLogs_Search.reply, { Result: { Lines, Truncated: false, MissingNodes: 0 } });
     });

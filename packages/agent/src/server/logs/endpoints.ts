@@ -3,7 +3,7 @@
 
 import { ClientLogs_Search, Logs_Search, make, type RequestOf } from '@serai/api';
 import { AppError } from '#base';
-import { maxLogSearchLines, NewestLogLines } from '#model';
+import { maxLogSearchLines, NewestLogLines, parseLogCursor } from '#model';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
@@ -16,12 +16,12 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
   return endpoint(Logs_Search, async (args, { signal }) => {
     checkSearch(args);
     const state = context.store.snapshot();
-    const { JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Limit, ViaNodeID } = args;
+    const { JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Cursor, Limit, ViaNodeID } = args;
     const Namespace = namespaceOf(args);
     const namespace = state.namespace(Namespace);
     if (!namespace) throw new AppError('not-found', `namespace ${JSON.stringify(Namespace)} not found`);
     const query = make(ClientLogs_Search.request, {
-      ...{ JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Limit, Namespace },
+      ...{ JobID, Group, Task, Stream, Text, SinceMs, UntilMs, Cursor, Limit, Namespace },
       NamespaceCreateIndex: namespace.CreateIndex,
       Region: context.options.region,
     });
@@ -42,8 +42,10 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
         const own = (Result.Lines ?? []).filter(
           ({ Alloc }) => (state.alloc(Alloc)?.NodeID ?? nodeId) === nodeId,
         );
-        found.add(own.map((line) => ({ ...line, Node })));
-        found.isTruncated ||= Result.Truncated;
+        found.add(
+          own.map((line) => ({ ...line, Node })),
+          Result.Truncated,
+        );
         if (Result.MissingNodes === 0) MissingNodes -= 1;
       },
     });
@@ -53,13 +55,23 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
   });
 }
 
-function checkSearch({ JobID, Stream, Text, SinceMs, UntilMs, Limit }: RequestOf<typeof Logs_Search>): void {
+function checkSearch({
+  JobID,
+  Stream,
+  Text,
+  SinceMs,
+  UntilMs,
+  Cursor,
+  Limit,
+}: RequestOf<typeof Logs_Search>): void {
   if (JobID === '') throw new AppError('invalid', 'missing job ID');
   if (!['', 'stdout', 'stderr'].includes(Stream))
     throw new AppError('invalid', 'type must be stdout or stderr');
   if (Text.length > maxLogSearchTextLength)
     throw new AppError('invalid', `the search text must have at most ${maxLogSearchTextLength} characters`);
   if (UntilMs !== 0 && UntilMs < SinceMs) throw new AppError('invalid', 'until must not be before since');
+  if (Cursor !== '' && !parseLogCursor(Cursor))
+    throw new AppError('invalid', 'cursor must be a value that an earlier search returned');
   if (Limit < 1 || Limit > maxLogSearchLines)
     throw new AppError('invalid', `limit must be between 1 and ${maxLogSearchLines}`);
 }

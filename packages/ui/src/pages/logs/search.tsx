@@ -18,8 +18,9 @@ export function Page({ query }: PageProps): JSX.Element {
   const get = (name: string): string => query.get(name) ?? '';
   const [job, namespace] = [get('job'), get('namespace') || 'default'];
   const filter = { text: get('text'), since: get('since'), until: get('until') };
+  const cursor = get('cursor');
   const search = { job, namespace, ...filter };
-  const input = { params: { id: job }, query: filter, options: { namespace } };
+  const input = { params: { id: job }, query: { ...filter, cursor }, options: { namespace } };
   const { value, error, retry, old } = useLive(routes.overview.searchLogs, job === '' ? undefined : input);
   // Results of the previous search may be from another namespace.
   const result = old || error !== undefined ? undefined : value;
@@ -28,13 +29,29 @@ export function Page({ query }: PageProps): JSX.Element {
     <>
       <PageHeader title={strings.title} />
       <div class="logs">
-        <SearchForm key={JSON.stringify(search)} search={search} repeat={retry} />
+        <SearchForm
+          key={JSON.stringify(search)}
+          search={search}
+          repeat={cursor === '' ? retry : () => setQuery({ cursor: '' })}
+        />
         {error !== undefined && <ProblemNotice error={error} retry={retry} whole={false} />}
         {job !== '' && !result && error === undefined && <Loading lines={8} />}
         {result && result.MissingNodes > 0 && (
           <Notice tone="warn" title={strings.missing(result.MissingNodes)} />
         )}
-        {result?.Truncated && <Notice tone="off" title={strings.truncated} />}
+        {result?.Truncated && (
+          <Notice
+            tone="off"
+            title={strings.truncated}
+            actions={
+              <Button
+                onClick={() => setQuery({ cursor: result.Lines?.[0]?.Cursor ?? '' }, { replace: false })}
+              >
+                {strings.older}
+              </Button>
+            }
+          />
+        )}
         {result && <Matches lines={result.Lines} />}
       </div>
     </>
@@ -55,7 +72,7 @@ function SearchForm({
       onSubmit={(event) => {
         event.preventDefault();
         if (fields.every((name) => draft[name] === search[name])) repeat();
-        else setQuery(draft);
+        else setQuery({ ...draft, cursor: '' });
       }}
     >
       {fields.map((name) => (

@@ -9,7 +9,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import type { Flags } from '../../flags.ts';
 import { formatJobLogLine, jobLogFlags, printJobLogs } from '../../output/job-logs.ts';
 
-const searchFlags = ['since', 'until', 'grep', 'limit'];
+const searchFlags = ['since', 'until', 'grep', 'limit', 'cursor'];
 
 /** The `serai job logs` command. */
 export const command: Command = {
@@ -41,6 +41,11 @@ times. It exits with 2 if a node could not be searched.`,
       hint: 'number',
       default: 1_000,
       help: 'Maximum number of lines that a search prints.',
+    },
+    cursor: {
+      kind: 'text',
+      hint: 'cursor',
+      help: 'Continue a search with older lines. The previous page prints the value.',
     },
     ...jobLogFlags,
   },
@@ -81,18 +86,20 @@ async function search(
   { api, id }: { api: Api; id: string },
 ): Promise<number> {
   const conflict = ['f', 'running', 'bytes'].find((name) => flags.has(name));
-  if (conflict) throw new UsageError(`-${conflict} can't be combined with -since, -until, -grep or -limit`);
+  if (conflict)
+    throw new UsageError(`-${conflict} can't be combined with -since, -until, -grep, -limit or -cursor`);
   const range = { since: flags.text('since'), until: flags.text('until'), limit: flags.int('limit') };
   const { Lines, Truncated, MissingNodes } = await api.client.value(routes.overview.searchLogs, {
     params: { id },
-    query: { ...filterOf(flags), ...range, text: flags.text('grep') },
+    query: { ...filterOf(flags), ...range, text: flags.text('grep'), cursor: flags.text('cursor') },
     options: { namespace: api.namespace },
   });
   for (const line of Lines ?? [])
     ui.output(flags.bool('json') ? JSON.stringify(line) : `${line.Time} ${formatJobLogLine(ui, line)}`);
   if (!Lines?.length)
     ui.warn(`No matching lines for job ${JSON.stringify(id)} in namespace "${api.namespace}".`);
-  if (Truncated) ui.warn(`Older lines match too. Raise -limit, or add -until ${Lines?.[0]?.Time}.`);
+  if (Truncated)
+    ui.warn(`Older lines match too. To see them, repeat the search with -cursor ${Lines?.[0]?.Cursor}`);
   if (MissingNodes === 0) return 0;
   ui.warn(`Lines may be missing: ${MissingNodes} node(s) are down, did not respond or ran out of time.`);
   return 2;

@@ -87,4 +87,5 @@ export const Alloc_CheckDependencies = method('Alloc.CheckDependencies', clientO
     Message: str,
     ...queryMeta,
   }),
+  actsFor: ({ AllocID }, nodeOf) => [nodeOf(AllocID) ?? ''],
 });

@@ -371,9 +371,9 @@ export class EmbeddedEngine implements Engine {
       if (this.#opened?.log.from === files.index) throw error;
     }
     await this.#serialized(async () => {
-      const opened = this.#mustBeOpen();
-      // A restore has made it obsolete.
-      if (opened.log.from !== files.index) {
+      const opened = this.#opened;
+      // The engine is closing, or a restore has made it obsolete.
+      if (signal.aborted || opened?.log.from !== files.index) {
         await this.#disk.remove(`${path}.tmp`);
         return;
       }

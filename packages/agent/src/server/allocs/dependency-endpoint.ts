@@ -54,8 +54,8 @@ async function isHealthyOnNode(
     const reply = await callNode(context, { nodeId: NodeID, from: method, to: method, args, rpc });
     return (reply as { readonly Healthy: boolean }).Healthy;
   } catch (error) {
-    // An agent of an earlier version can't be asked, so the state has to do.
-    return hasReason(error, 'unknown-method');
+    // An agent of an earlier version can't be asked, nor can another server without TLS. The state has to do then.
+    return hasReason(error, 'unknown-method', 'permission-denied');
   } finally {
     timer.cancel();
   }

@@ -109,7 +109,7 @@ export class AccessGuard {
     if (!access.callers.includes('user')) {
       // Node secrets were checked earlier. A server without a certificate is anonymous: it may query which nodes are
       // connected where, and needs a token for anything else.
-      const isOpen = access.callers.includes('client') || access.audit === 'none';
+      const isOpen = access.callers.includes('client') || this.#call.method.name.startsWith('Status.');
       if (!isOpen && rpc.origin === 'network' && !fromServer) this.demand({ on: 'management' });
       return;
     }

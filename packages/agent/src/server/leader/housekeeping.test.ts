@@ -23,6 +23,7 @@ function contextWith(
     }),
     blocked: Object.assign(Object.create(context.blocked) as typeof context.blocked, {
       takeDuplicates: () => of.duplicates?.splice(0) ?? [],
+      unblockDependents: () => {},
       stats: () => ({ blocked: 3, escaped: 1 }),
     }),
     ...of.overrides,

@@ -272,6 +272,7 @@ function restOf(metrics: AllocMetric, scores: AllocMetric['ScoreMetaData']): obj
     Scores: metrics.Scores ?? undefined,
     ScoreMetaData: scores ?? undefined,
     Surge: metrics.Surge,
+    WaitingFor: metrics.WaitingFor,
   };
   for (const name in rest) if (rest[name as keyof typeof rest] !== undefined) return rest;
   return undefined;
@@ -334,6 +335,7 @@ function unpackMetrics(list: Packed): AllocMetric {
     AllocationTime: time as number,
     CoalescedFailures: failures as number,
     ...(more.Surge !== undefined && { Surge: more.Surge }),
+    ...(more.WaitingFor !== undefined && { WaitingFor: more.WaitingFor }),
   };
 }
 

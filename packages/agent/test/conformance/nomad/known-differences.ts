@@ -50,7 +50,7 @@ const tasks = [
     { where: /limit memory\.swappiness$/, nomad: /^0$/ },
     { where: /exec default: limit memory\.memsw/, serai: /^314572800$/ },
   ),
-  known('`consul`, `numa`, `resources` limits under `raw_exec`', {
+  known('`resources` limits under `raw_exec`', {
     where: /raw_exec \w+: limit (cpu|memory)\./,
   }),
   known('processes of an `exec` or `java` task', { where: /exec default: limit pids/, serai: /^4096$/ }),

@@ -18,8 +18,14 @@ const needs = (text: string): string | undefined => {
 };
 
 test('what the audit log calls an operation is known', () => {
-  assert.equal(needs('job.register'), 'submit-job on namespace "default"');
-  assert.equal(needs('job.register on namespace prod'), 'submit-job on namespace "prod"');
+  assert.equal(
+    needs('job.register'),
+    'submit-job on namespace "default" or register-job on namespace "default"',
+  );
+  assert.equal(
+    needs('job.register on namespace prod'),
+    'submit-job on namespace "prod" or register-job on namespace "prod"',
+  );
   assert.equal(needs('job.parse'), 'parse-job on namespace "default" or submit-job on namespace "default"');
   assert.equal(
     needs('scaling.scale-job on namespace x'),

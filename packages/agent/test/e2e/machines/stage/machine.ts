@@ -130,7 +130,11 @@ export class Switch {
   connect(machine: Machine, address: string): void {
     const port = this.#port(address);
     // The kernel takes its time to remove the interfaces of a machine that is off.
-    if (this.machine.ip('-br link').includes(`${port}@`)) this.machine.ip(`link del ${port}`);
+    try {
+      this.machine.ip(`link del ${port}`);
+    } catch (error) {
+      if (this.machine.ip('-br link').includes(`${port}@`)) throw error;
+    }
     this.machine.ip(`link add ${port} type veth peer name eth0 netns ${machine.pid}`);
     // The same after a reboot, so that nobody has to learn another.
     machine.ip(`link set eth0 address 02:00:00:00:00:${String(address.split('.').at(-1)).padStart(2, '0')}`);

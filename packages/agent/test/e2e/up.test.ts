@@ -223,7 +223,9 @@ test('a lost machine comes back from a snapshot and its sealing key, though all 
   assert.match((await user.serai(restore)).stderr, /sealed with another sealing key.*add that key as a line/);
   const sealing = 'server/pki/sealing.key';
   appendFileSync(join(user.data, sealing), readFileSync(join(lost.data, sealing)));
-  await user.ok(restore);
+  const restored = await user.ok(restore);
+  assert.equal(restored.stdout, 'Snapshot Restored\n');
+  assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/);
   await user.ok(`down -data-dir=${user.data}`);
 
   // What it says is what helps.

@@ -65,7 +65,7 @@ function write(files: Readonly<Record<string, string | null>>): void {
   }
 }
 
-before(() => ok(`up -data-dir=${data} -bind=${host}`));
+before(() => ok(`up -data-dir=${data} -http-port=5646 -bind=${host}`));
 after(async () => {
   await run(`down -data-dir=${data} -stop-tasks`);
   await endProcessesOf(directory);

@@ -157,7 +157,7 @@ async function reportsPending(cluster: Cluster): Promise<void> {
   const refused = await cluster.serai('up');
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /would be refused.*was secured with acl\.enabled/s);
-  assert.match((await cluster.serai('audit posture')).stdout, /turn off acl\.enabled.*would refuse/);
+  assert.match((await cluster.serai('audit posture')).stdout, /weaken acl\.enabled.*would refuse/);
   writeFileSync(cluster.file, `${original}acll {}\n`);
   const broken = await cluster.serai('up');
   assert.equal(broken.code, 1);

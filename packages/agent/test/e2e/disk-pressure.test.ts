@@ -100,7 +100,7 @@ describe('disk pressure', { skip: noContainers }, () => {
     const child = spawn('unshare', ['--mount', 'sh', '-c', script, disk]);
     holder = child;
     assert.match(String(await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])), /mounted/);
-    await serai(['up', `-data-dir=${data}`, `-bind=${address}`, '-raw-exec=false']);
+    await serai(['up', `-data-dir=${data}`, '-http-port=5646', `-bind=${address}`, '-raw-exec=false']);
     for (const name of ['dev', 'prod']) {
       const policy = join(directory, 'policy.hcl');
       writeFileSync(policy, `namespace "${name}" { capabilities = ["submit-job", "read-job", "list-jobs"] }`);

@@ -81,7 +81,7 @@ test('a rollback is announced once to its namespace, across a restart and a rece
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
-  await ok(`up -data-dir=${data} -bind=${host}`);
+  await ok(`up -data-dir=${data} -http-port=5646 -bind=${host}`);
   writeFileSync(join(directory, 'policy.hcl'), policy);
   writeFileSync(join(directory, 'good.hcl'), job('exec sleep 1000'));
   writeFileSync(join(directory, 'bad.hcl'), job('exit 3'));

@@ -44,7 +44,7 @@ test('logs outlive their allocation and job, and only their own namespace can se
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
-  await ok(`up -data-dir=${data} -bind=${host}`);
+  await ok(`up -data-dir=${data} -http-port=5646 -bind=${host}`);
   writeFileSync(join(directory, 'job.hcl'), job);
   writeFileSync(
     join(directory, 'policy.hcl'),

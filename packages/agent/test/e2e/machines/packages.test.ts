@@ -137,6 +137,8 @@ test('the steps of installing.md keep the same secured cluster', {
   const steps = page ? codeBlocks(page).filter(({ info }) => info === 'sh') : [];
   assert.equal(steps.length, 3);
   const [service, ownFile, serviceUser] = steps.map(({ text }) => text);
+  // The guide asks for this edit after `serai up -no-client`.
+  clean.ok("sed -i '/^client {/,/^}/s/enabled\\( *\\)= true/enabled\\1= false/' /etc/serai/agent.hcl");
   const backToDefault = "sed -i 's/^SERAI_ARGS/#&/' /etc/serai/service.env; systemctl restart serai";
   for (const step of [service, ownFile, serviceUser, backToDefault]) {
     clean.ok(`set -e\n${step}`);

@@ -61,7 +61,9 @@ test('a job waits for a service to be healthy and a batch job to complete, also 
   await set('db', { status: 'running', healthy: true });
   assert.deepEqual(waitingFor('web'), ['waiting for job "migrate" to complete']);
   const attention = async (): Promise<unknown> =>
-    (await cluster.call(Overview_Attention, {})).Attention?.Items?.find(({ ID }) => ID === 'web')?.Why;
+    (await cluster.call(Overview_Attention, { Namespace: 'default' })).Attention?.Items?.find(
+      ({ ID }) => ID === 'web',
+    )?.Why;
   assert.equal(await attention(), undefined);
   await set('migrate', { status: 'failed' });
   assert.equal(await attention(), 'waiting for job "migrate", which failed');

@@ -2,8 +2,9 @@
 // Programs that run beside a task: with pipes, with a terminal, and never longer than they should.
 
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { AppError } from '#base';
@@ -212,7 +213,8 @@ test('the program is in the cgroup of its task', {
 });
 
 test('the program runs as the user of its task', { skip: isRoot ? false : 'needs root' }, async (t) => {
-  const { sh } = await besideTask(t);
+  const { sh, taskDir } = await besideTask(t);
+  for (let path = taskDir; path.startsWith(`${tmpdir()}/`); path = dirname(path)) chmodSync(path, 0o755);
   for (const size of [undefined, terminal]) {
     const done = await outcome(
       await sh('id -u; echo hi > /dev/stdout; test -w "/proc/$$/fd/1"', {

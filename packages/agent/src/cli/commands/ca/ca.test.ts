@@ -144,7 +144,8 @@ test('certificates are listed, and revoked by serial or holder', async (t) => {
 
   // As after the restore of a snapshot that is older than the machine.
   const unlisted = 'client/11111111-2222-4333-8444-555555555555';
-  assert.equal((await run(`cert revoke ${unlisted}`)).code, 0);
+  const { code, err } = await run(`cert revoke ${unlisted}`);
+  assert.deepEqual([code, /No valid certificate of this holder is on record/.test(err)], [0, true]);
   assert.ok(
     currentRevocations(server.server.context.store.snapshot(), systemClock.nowMs()).holders.includes(
       unlisted,

@@ -34,6 +34,10 @@ holders.`,
       }),
     );
     context.ui.output(`Revoked ${what}: ${(Serials ?? []).length} certificate(s) are rejected from now on.`);
+    if (isHolder && !Serials?.length)
+      context.ui.warn(
+        'No valid certificate of this holder is on record, but any that it has are rejected. If you expected one, check the name with "serai cert list".',
+      );
     return 0;
   },
 };

@@ -17,6 +17,7 @@ import type {
   TaskGroup,
 } from '@serai/api';
 import type { PolicyRule } from '#acl';
+import { shellQuote } from '#base';
 
 /**
  * A snapshot of a region's tokens, policies, jobs and agent settings, which the cluster security audit inspects for
@@ -134,8 +135,7 @@ export function agentCheck(
 
 /** Returns the command with which the security audit tells an operator to stop a job. Tenants choose IDs, so it quotes them. */
 export function stopJobCommand({ ID, Namespace }: Pick<Job, 'ID' | 'Namespace'>): string {
-  const word = /^\w[\w./-]*$/.test(ID) ? ID : `-- '${ID.replaceAll("'", "'\\''")}'`;
-  return `serai job stop -namespace=${Namespace} ${word}`;
+  return `serai job stop -namespace=${Namespace} ${ID.startsWith('-') ? '-- ' : ''}${shellQuote(ID)}`;
 }
 
 /** A task together with its job and group. */

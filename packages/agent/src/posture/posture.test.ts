@@ -343,8 +343,5 @@ test('fixes stop the job, enforce their policy and quote job IDs', () => {
   const fix = (facts: Partial<ClusterFacts>): string =>
     postureReport({ ...serialized, ...facts }).Findings?.[0]?.Fix ?? '';
   assert.match(fix(config({ privileged: true })), /-level hard-mandatory .* && serai job stop -namespace=/);
-  assert.equal(
-    fix(runningTask({ Denied: true, JobID: "a;b'c" })),
-    `serai job stop -namespace=b -- 'a;b'\\''c'`,
-  );
+  assert.equal(fix(runningTask({ Denied: true, JobID: "a;b'c" })), `serai job stop -namespace=b 'a;b'\\''c'`);
 });

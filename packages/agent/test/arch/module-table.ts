@@ -18,7 +18,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     sentinel: ['base', 'model', '@serai/api'],
     template: ['base', 'model', '@serai/api'],
     config: ['base', 'hcl', '@serai/api'],
-    posture: ['acl', '@serai/api'],
+    posture: ['base', 'acl', '@serai/api'],
     scheduler: ['base', 'model', '@serai/api'],
   },
   infrastructure: {

@@ -47,7 +47,9 @@ export async function openMigrationSource(
     isReady: async ({ id }) => (await api.find<Json>(`node/${id}`))?.['Status'] === 'ready',
     heartbeatAgeMs: async (node) => {
       const stats = memberOf(await (await agentOf(node)).find('agent/self'), 'stats');
-      return (parseDuration(stringOf(memberOf(memberOf(stats, 'client'), 'last_heartbeat'))) ?? 0) / 1e6;
+      return (
+        (parseDuration(stringOf(memberOf(memberOf(stats, 'client'), 'last_heartbeat'))) ?? Infinity) / 1e6
+      );
     },
   };
 }

@@ -197,7 +197,12 @@ export class DockerDriver implements TaskDriver {
     checkDockerPermissions({ config, plugin, task });
     containerMounts(config, { task, plugin });
     if (!config.privileged)
-      containerCapabilities({ allowed: plugin.allow_caps, add: config.cap_add, drop: config.cap_drop });
+      containerCapabilities({
+        allowed: plugin.allow_caps,
+        add: config.cap_add,
+        drop: config.cap_drop,
+        driver: plugin.driver,
+      });
   }
 
   async prefetch(task: TaskStart, context: StartContext): Promise<void> {

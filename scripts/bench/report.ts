@@ -49,6 +49,8 @@ function table(figures: readonly Figure[], peer: string | undefined): string {
 export function writeReport(run: (name: string, env: Readonly<Record<string, string>>) => boolean): void {
   if (!process.env['PEER_NOMAD'])
     throw new Error('set PEER_NOMAD to the path of the Nomad program to compare with');
+  if (readFileSync(page, 'utf8').search(block) < 0)
+    throw new Error(`${page} has no <!-- bench: NAME --> blocks to fill`);
   const directory = mkdtempSync(join(tmpdir(), 'serai-report-'));
   const measure = (name: string): Figure[] => {
     const file = join(directory, name);

@@ -64,7 +64,7 @@ export function workloadWarnings(options: AgentOptions): string[] {
 }
 
 /**
- * Notes in a data directory's security record that its configuration file is being generated anew, so that the new file
+ * Notes in a data directory's security record that its configuration file is being regenerated, so that the new file
  * does not count as an edit of the one that the agent last used.
  */
 export async function forgetConfigFiles(dataDir: string): Promise<void> {

@@ -17,7 +17,7 @@ export interface LoggedAlloc {
   readonly tasks: ReadonlyMap<string, unknown>;
 }
 
-/** One rotated file of a task's log. It holds the bytes from offset `start` to `end` of the original file. */
+/** One rotated file of a task's log. It holds the bytes from offset `start` to `end` of what the task wrote to it. */
 export interface StreamFile {
   readonly name: string;
   readonly index: number;

@@ -18,7 +18,7 @@ import { containerName } from '../docker/container/labels.ts';
 import type { ImageOptions } from '../docker/image/image-provider.ts';
 import { type PodmanPluginConfig, podmanAllowances } from './plugin-config.ts';
 
-/** A Podman task's options in Docker's terms, together with the original ones. */
+/** A Podman task's options in Docker's terms, together with the untranslated ones. */
 export type TranslatedConfig = DockerTaskConfig & ImageOptions & { readonly podman: PodmanTaskConfig };
 
 /** Labels with which `podman auto-update` would restart a systemd unit of the host or read a file of it. */

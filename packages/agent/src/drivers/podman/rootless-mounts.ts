@@ -52,7 +52,7 @@ export class RootlessMounts {
         if (bind.inside === undefined && !fromClient.has(bind.source)) continue;
         const source = join(directory, String(index));
         await ((await stat(bind.source)).isDirectory() ? mkdir(source) : writeFile(source, ''));
-        // As a slave, it can be unmounted without taking along the mounts below the original.
+        // With rslave propagation, unmounting it leaves the mounts below its source in place.
         await run('mount', '--rbind', '--make-rslave', bind.source, source);
         exposed[index] = { ...bind, source };
       }

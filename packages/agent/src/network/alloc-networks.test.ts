@@ -103,6 +103,21 @@ test('after a reboot the network is made anew, and its old address is free', asy
   assert.deepEqual([...machine.namespaces], [after.namespace?.path]);
 });
 
+test('leases that another program removed are restored before an address is assigned or checked', async (t) => {
+  const { machine, agent, left } = await setUp(t);
+  const networks = await agent();
+  const { status } = await networks.setUp(request());
+  machine.leases.clear();
+  await networks.setUp(request({ allocId: other, ports: [] }));
+  assert.equal(machine.leases.get(web), status?.Address);
+  machine.leases.clear();
+  const next = await agent();
+  await next.setUp(request());
+  assert.equal(machine.leases.get(web), status?.Address);
+  await next.sweep(() => false);
+  assert.deepEqual(await left(), nothing);
+});
+
 test('an interface that is gone from its namespace is found out', async (t) => {
   const { machine, agent } = await setUp(t);
   const before = await (await agent()).setUp(request());

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { AllocatedPortMapping, AllocNetworkStatus, DNSConfig } from '@serai/api';
 import { AppError, type Logger, type Random } from '#base';
 import type { NetworkNamespace, NetworkNamespaceManager } from '#drivers';
+import { bridgeLeases } from './bridge-leases.ts';
 import { type BridgeOptions, bridgeNetwork, configureBridgeFiltering } from './bridge-network.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { type CniNetwork, mapsPorts } from './cni/network-config.ts';
@@ -144,6 +145,7 @@ export class AllocNetworks {
   async setUp(request: NetworkRequest): Promise<GroupNetwork> {
     return await this.#mutex.take(request.allocId, async () => {
       const before = this.#records.get(request.allocId);
+      if (before) this.#restoreLeases([before]);
       if (before?.ready && (await this.#isIntact(before))) {
         if (before.mode === 'bridge') await this.#firewall.sync();
         return before;
@@ -257,7 +259,10 @@ export class AllocNetworks {
   async #connect(record: NetworkRecord): Promise<NetworkRecord> {
     const { attachment: before, namespace, mode } = record;
     if (!before || !namespace) return record;
-    const result = await this.#semaphore.run(() => this.#chain.add(before, namespace.path));
+    const result = await this.#semaphore.run(() => {
+      if (mode === 'bridge') this.#restoreLeases(this.#records.values());
+      return this.#chain.add(before, namespace.path);
+    });
     const attachment = { ...before, result };
     const added = this.#note({ ...record, attachment });
     const connected = this.#note({ ...added, status: networkStatusOf(result, interfaceName) });
@@ -272,6 +277,18 @@ export class AllocNetworks {
     for (const family of this.#families)
       await this.#flows.resetPorts(family, publishedPorts(connected, family));
     return connected;
+  }
+
+  /**
+   * Reserves the addresses of bridge networks again if another program has removed their leases, as a Nomad 1.11 client
+   * does at its first start. Synchronous, so that no network is torn down meanwhile.
+   */
+  #restoreLeases(records: Iterable<NetworkRecord>): void {
+    const { machine, log } = this.#deps;
+    for (const { allocId, mode, ready, status } of records)
+      for (const { path, text } of ready && mode === 'bridge' ? bridgeLeases(allocId, status) : [])
+        if (machine.createIfMissing(path, text))
+          log.warn('restored an address lease that another program removed', { alloc_id: allocId, path });
   }
 
   /** Warns once if firewalld runs, since it rejects traffic on interfaces that are in no zone. */
@@ -334,6 +351,7 @@ export class AllocNetworks {
   async #takeDown(record: NetworkRecord): Promise<void> {
     const { allocId, mode, driver, namespace, attachment } = record;
     const { machine, log, makerOf } = this.#deps;
+    this.#note({ ...record, ready: false });
     const path = namespace && (await machine.isNamespace(namespace.path)) ? namespace.path : '';
     const steps: (() => unknown)[] = [
       () => attachment && this.#chain.remove(attachment, path),

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The host access that networking needs: commands, and files under /proc and /sys.
 
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { access, readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { commandSearchPath, type RunHostCommand, runHostCommand } from './host-command.ts';
 import { isNamespace } from './namespaces.ts';
 
@@ -13,6 +14,8 @@ export interface NetworkHost {
   readonly read: (path: string) => Promise<string | undefined>;
   /** Writes a kernel setting under /proc/sys or /sys. */
   readonly set: (path: string, value: string) => Promise<void>;
+  /** Creates a file and its directory, unless the file exists. Returns whether it did. */
+  readonly createIfMissing: (path: string, text: string) => boolean;
   readonly isNamespace: (path: string) => Promise<boolean>;
   readonly exists: (path: string) => Promise<boolean>;
   readonly hasCommand: (name: string) => Promise<boolean>;
@@ -30,6 +33,12 @@ export const networkHost: NetworkHost = {
   run: runHostCommand,
   read: (path) => readFile(path, 'utf8').catch(() => undefined),
   set: (path, value) => writeFile(path, value),
+  createIfMissing: (path, text) => {
+    if (existsSync(path)) return false;
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text, { flag: 'wx' });
+    return true;
+  },
   isNamespace,
   exists,
   hasCommand: async (name) => {

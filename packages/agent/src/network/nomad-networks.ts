@@ -2,10 +2,11 @@
 // Takes over the networks that a Nomad client created, from the results that the CNI library cached, and gives them back.
 
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type AllocNetworkStatus, any, bool, bytes, decode, list, map, str, struct } from '@serai/api';
 import { nullLogger } from '#base';
 import type { NetworkRequest } from './alloc-networks.ts';
+import { bridgeLeases } from './bridge-leases.ts';
 import { networkStatusOf } from './cni/attachment-result.ts';
 import { isObject } from './cni/network-config.ts';
 import { type CniAttachment, interfaceName } from './cni/plugin-chain.ts';
@@ -16,8 +17,6 @@ import { hostPorts } from './ports.ts';
 import { writeTaskFiles } from './task-files.ts';
 
 const cacheDirectory = '/var/lib/cni/results';
-/** Where host-local records the addresses of the bridge. Current Nomad has it use another directory. */
-const leaseDirectory = '/var/lib/cni/networks/nomad';
 
 const Cached = struct('CNI result', {
   config: bytes,
@@ -88,10 +87,11 @@ export async function adoptNomadNetwork(
     dns,
     hosts: [],
   });
-  const leases = mode === 'bridge' ? addressesOf(status) : [];
-  if (leases.length > 0) await mkdir(leaseDirectory, { recursive: true });
-  for (const address of leases)
-    await writeFile(join(leaseDirectory, address), `${allocId}\r\n${interfaceName}`);
+  const leases = mode === 'bridge' ? bridgeLeases(allocId, status) : [];
+  for (const lease of leases) {
+    await mkdir(dirname(lease.path), { recursive: true });
+    await writeFile(lease.path, lease.text);
+  }
   // Removing an attachment twice is harmless, and releases the address in both directories.
   const releasing = network.plugins.flatMap(({ ipam, ...plugin }) =>
     leases.length > 0 && isObject(ipam) && ipam['dataDir']
@@ -119,8 +119,7 @@ export async function returnNomadNetworks(stateDir: string, allocIds: ReadonlySe
     const { allocId, namespace, attachment, status } = record;
     if (!allocIds.has(allocId) || namespace?.path !== (await findNomadNetwork(allocId))?.path) continue;
     const hasOwnLease = attachment?.network.plugins.some(({ ipam }) => isObject(ipam) && ipam['dataDir']);
-    if (hasOwnLease)
-      for (const address of addressesOf(status)) await rm(join(leaseDirectory, address), { force: true });
+    if (hasOwnLease) for (const { path } of bridgeLeases(allocId, status)) await rm(path, { force: true });
     // An empty record stays, so that the cleanup removes this client's firewall rules.
     await store.save({ ...record, driver: null, namespace: null, attachment: null, ports: [], ready: false });
   }
@@ -128,6 +127,3 @@ export async function returnNomadNetworks(stateDir: string, allocIds: ReadonlySe
 
 const storeIn = (stateDir: string): NetworkRecordStore =>
   new NetworkRecordStore(join(stateDir, 'networks'), nullLogger);
-
-const addressesOf = (status: AllocNetworkStatus | null): string[] =>
-  [status?.Address, status?.AddressIPv6].flatMap((address) => address || []);

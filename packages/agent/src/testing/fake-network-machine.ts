@@ -65,6 +65,12 @@ export class FakeNetworkMachine implements NetworkHost {
   };
   readonly read: NetworkHost['read'] = async (path) => this.files.get(path);
   readonly set: NetworkHost['set'] = async () => {};
+  readonly createIfMissing: NetworkHost['createIfMissing'] = (path, text) => {
+    const [allocId = ''] = text.split('\r\n');
+    if (this.leases.has(allocId)) return false;
+    this.leases.set(allocId, basename(path));
+    return true;
+  };
   readonly isNamespace: NetworkHost['isNamespace'] = async (path) => this.namespaces.has(path);
   readonly exists: NetworkHost['exists'] = async () => true;
   readonly hasCommand: NetworkHost['hasCommand'] = async (name) => !this.missingPrograms.has(name);

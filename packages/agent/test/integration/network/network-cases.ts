@@ -261,6 +261,20 @@ test('after a kill or a reboot nothing is left of what is gone, and what lives i
   assert.equal(left().leases.length, 1);
 });
 
+test('no address is assigned twice after another program has moved the leases', async (t) => {
+  const { agent } = setUp(t);
+  // What a Nomad 1.11 client leaves after its first start.
+  const removeLeases = (): void => rmSync('/var/lib/cni/networks/nomad', { recursive: true, force: true });
+  removeLeases();
+  const first = await agent();
+  const before = await first.setUp(request());
+  removeLeases();
+  const second = await first.setUp(request({ allocId: other, ports: [] }));
+  assert.notEqual(second.status?.Address, before.status?.Address);
+  removeLeases();
+  assert.equal(pathOf(await (await agent()).setUp(request())), pathOf(before));
+});
+
 test('on a host that only has nft, and with addresses of both families', async (t) => {
   const bridge = { name: 'both', subnet: '172.26.96.0/20', subnetIpv6: 'fd00:26::/64', hairpinMode: false };
   const networks = await setUp(t, { options: { bridge }, machine: { run: withoutIptables } }).agent();

@@ -41,6 +41,20 @@ const programs: Readonly<Record<string, string>> = {
   aiosmtpd: 'python3-aiosmtpd',
 };
 
+/**
+ * The recommended packages that tests need, by the package that recommends them. The others are not installed: they would
+ * triple the number of packages, with a desktop and media codecs.
+ */
+const recommended: Readonly<Record<string, readonly string[]>> = {
+  'docker.io': ['apparmor', 'kmod'],
+  podman: ['aardvark-dns', 'netavark', 'fuse-overlayfs', 'slirp4netns', 'uidmap'],
+  gcc: ['libc6-dev'],
+  'gcc-x86-64-linux-gnu': ['libc6-dev-amd64-cross'],
+  'gcc-aarch64-linux-gnu': ['libc6-dev-arm64-cross'],
+  'qemu-system-x86': ['qemu-utils'],
+  'chromium-headless-shell': ['fonts-liberation'],
+};
+
 /** Real peers in their last versions under an open licence, from conda-forge. Tests find them with `peerProgram`. */
 const peers: Readonly<Record<string, string>> = {
   vault: 'vault=v1.1.3',
@@ -80,12 +94,14 @@ function installPeers(directory: string): void {
 
 /** As root on Debian or Ubuntu what is missing is installed; elsewhere those tests are skipped, and say so. */
 function installPackages(): void {
-  const missing = Object.entries(programs).flatMap(([name, of]) => (found(name) ? [] : [of]));
+  const missing = Object.entries(programs).flatMap(([name, of]) =>
+    found(name) ? [] : [of, ...(recommended[of] ?? [])],
+  );
   if (missing.length === 0 || process.getuid?.() !== 0 || !found('apt-get')) return;
   console.log(`\n# installing ${missing.join(' ')}`);
   using _rule = withoutDaemons();
   const apt = (...args: readonly string[]): boolean =>
-    spawnSync('apt-get', ['-q', '-o', 'Acquire::Retries=5', ...args], {
+    spawnSync('apt-get', ['-q', '-o', 'Acquire::Retries=5', '--no-install-recommends', ...args], {
       stdio: 'ignore',
       timeout: aptTimeoutMs,
     }).status === 0;

@@ -12,6 +12,7 @@ import type { DataDirLayout } from './layout.ts';
 import { agentEnvironment, type LocalAgent } from './local-agent.ts';
 import { launchInBackground, selfCommand } from './process/launch.ts';
 import type { IdentifiedProcess } from './process/pid-file.ts';
+import { ReadinessDeadline } from './process/readiness-deadline.ts';
 import { checkReadiness, type Readiness } from './readiness.ts';
 
 /** How long to wait for an agent that may be waiting for other servers, in milliseconds. It is then left running. */
@@ -20,6 +21,8 @@ const readyMs = 10_000;
 const statusMs = 5_000;
 /** How long any other agent has to become ready, in milliseconds. A small, busy machine can be slow. */
 const startMs = 120_000;
+/** How long an agent that is left running afterward has for its own startup, in milliseconds. */
+const ownStartMs = 60_000;
 /** How long a joining server has to become ready, in milliseconds. The first server may have to move its state. */
 const joinReadyMs = 60_000;
 
@@ -29,8 +32,10 @@ export interface BackgroundAgent {
   readonly readiness: Readiness;
   /** It was already running. */
   readonly ranBefore: boolean;
-  /** Why it is waiting for other servers; undefined if it is ready. */
+  /** What it is waiting for; undefined if it is ready. */
   readonly waitsFor: string | undefined;
+  /** It is not ready for a reason of its own, not because of other servers. */
+  readonly isStarting: boolean;
 }
 
 /** Starts the agent in the background unless it is running, and waits until it is ready. */
@@ -48,16 +53,22 @@ export async function startAgent(
         'conflict',
         `an agent with another configuration (pid ${before.pid}) has just started in ${layout.dataDir}: run this command again`,
       );
+    const deadline = new ReadinessDeadline(context.clock, { timeoutMs: readyMs, startTimeoutMs: ownStartMs });
     try {
-      return { ...running(before, await untilReady(context, agent)), ranBefore: true };
+      return { ...running(before, await untilReady(context, agent, deadline)), ranBefore: true };
     } catch (error) {
       if (!waitsForOthers) throw error;
-      return { ...running(before), ranBefore: true, waitsFor: AppError.from(error).message };
+      return {
+        ...running(before),
+        ranBefore: true,
+        waitsFor: AppError.from(error).message,
+        isStarting: deadline.isStarting,
+      };
     }
   }
   const isEtcd = agent.config.server.state.engine === 'etcd';
   const found: { readiness?: Readiness; sinceMs?: number } = {};
-  const { process, waitsFor } = await launchInBackground(
+  const { process, waitsFor, isStarting } = await launchInBackground(
     {
       argv: selfCommand(context.program, ['agent', `-config=${layout.configFile}`]),
       env: agentEnvironment(context.env, agent.config),
@@ -65,7 +76,7 @@ export async function startAgent(
       errorFile: layout.errorFile,
       logFile: layout.logFile,
       ready: async (pid) => {
-        const readiness = await checkReadiness(agent, context.connect);
+        const readiness = await checkReadiness(agent, context.connect, context.clock.nowMs());
         // The response may come from an agent that a service manager is starting, to which ours will lose the lock.
         const owner = readAgentStatus(layout)?.process.pid;
         found.sinceMs ??= context.clock.monotonicMs();
@@ -75,11 +86,12 @@ export async function startAgent(
         return isOurs;
       },
       timeoutMs: waitsForOthers ? readyMs : isEtcd ? joinReadyMs : startMs,
+      startTimeoutMs: waitsForOthers ? ownStartMs : 0,
       mayWait: waitsForOthers,
     },
     context,
   );
-  return { ...running(process, found.readiness), waitsFor };
+  return { ...running(process, found.readiness), waitsFor, isStarting };
 }
 
 function running(process: IdentifiedProcess, readiness?: Readiness): BackgroundAgent {
@@ -88,6 +100,7 @@ function running(process: IdentifiedProcess, readiness?: Readiness): BackgroundA
     readiness: readiness ?? { nodeId: '', nodeName: '' },
     ranBefore: false,
     waitsFor: undefined,
+    isStarting: false,
   };
 }
 
@@ -114,13 +127,14 @@ const isReturningClient = ({ dataDir, tokenFile }: DataDirLayout, { config }: Lo
 async function untilReady(
   { clock, signal, connect }: StartAgentDependencies,
   agent: LocalAgent,
+  deadline: ReadinessDeadline,
 ): Promise<Readiness> {
-  const deadlineMs = clock.monotonicMs() + readyMs;
   for (;;) {
     try {
-      return await checkReadiness(agent, connect);
+      return await checkReadiness(agent, connect, clock.nowMs());
     } catch (error) {
-      if (clock.monotonicMs() > deadlineMs || signal.aborted) throw error;
+      deadline.recordFailure(error);
+      if (deadline.hasPassed || signal.aborted) throw error;
     }
     await clock.sleep(200, signal);
   }

@@ -7,6 +7,7 @@ import { cachingJobSerializer, encodeJson, encodeRow, storedKey, tableIndexesKey
 import { definitionOf } from './tables/definitions.ts';
 import { type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import type { TableSet } from './tables/table.ts';
+import type { Tx } from './tx.ts';
 
 /** Rows that are written out in one turn of the event loop. */
 const rowsPerTurn = 500;
@@ -23,6 +24,16 @@ export async function* storedRows(tables: TableSet, indexes: TableIndexes): Asyn
       if (written % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));
     }
   }
+}
+
+/** Applies a transaction's changes to the stored rows that its tables were loaded from. Other rows pass unchanged. */
+export async function* storedRowsAfter(tx: Tx, rows: AsyncIterable<StoredRow>): AsyncGenerator<StoredRow> {
+  const indexes = { ...tx.tableIndexes };
+  for (const { table } of tx.changes.values()) indexes[table] = tx.index;
+  yield { key: tableIndexesKey, value: encodeJson(indexes) };
+  for await (const row of rows) if (row.key !== tableIndexesKey && !tx.changes.has(row.key)) yield row;
+  const jobText = cachingJobSerializer();
+  for (const { table, after } of tx.changes.values()) if (after) yield storedRow(table, after, jobText);
 }
 
 function storedRow<N extends TableName>(

@@ -201,6 +201,7 @@ test('profiles of a secured agent are for those who may write to agents', async 
 test('whoever changes the root CA does not hold up the end of that, and commands go on working', async (t) => {
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place, '-no-client']);
+  await user.ok('operator snapshot save before.snap');
   await user.ok('ca rotate');
   await eventually('the old root is dropped', waitTimeoutMs, async () => {
     const { code, stderr } = await user.serai(['ca', 'rotate', '-finish']);
@@ -208,6 +209,20 @@ test('whoever changes the root CA does not hold up the end of that, and commands
     return code === 0 ? true : undefined;
   });
   assert.match((await user.ok('ca status')).stdout, /State += steady/);
+
+  const certificates = async (): Promise<string> => (await user.ok('cert list -role cli')).stdout;
+  assert.match(await certificates(), /valid\n.*root removed/);
+  await user.ok('operator snapshot restore before.snap');
+  assert.match(await certificates(), /valid\n.*root removed/, 'the removed root stays removed');
+
+  const policy = 'sentinel apply -builtin image-registries -registry example.com -namespace';
+  assert.match((await user.ok(`${policy} nosuch`)).stderr, /the namespace "nosuch" does not exist/);
+  assert.equal((await user.ok(`${policy} default`)).stderr, '');
+  assert.match((await user.ok('join-token create -node-pool gpu')).stderr, /pass -node-pool=gpu/);
+
+  const [own = ''] = /cli\/\S+/.exec(await certificates()) ?? [];
+  assert.match((await user.ok(['cert', 'revoke', own])).stdout, /^Revoked cli/);
+  assert.equal((await user.serai(['cert', 'list'])).code, 1);
 });
 
 test('a lost machine comes back from a snapshot and its sealing key, though all tokens are gone', async (t) => {
@@ -317,7 +332,10 @@ test('another machine’s agent joins with a token, once', async (t) => {
   assert.doesNotMatch(readFileSync(join(user.data, 'log', 'serai.log'), 'utf8'), new RegExp(secret));
 
   await joiner.ok(`down -data-dir=${joiner.data}`);
-  await joiner.ok(`up -data-dir=${joiner.data}`);
+  const file = join(joiner.data, 'serai.hcl');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/^client \{$/m, '$&\n  node_pool = "other"'));
+  const moved = await joiner.ok(`up -data-dir=${joiner.data}`);
+  assert.match(moved.stderr, /moves the node from the pool "default" to "other"/);
   await eventually('two is ready again', waitTimeoutMs, async () =>
     /two .*ready$/m.test((await user.ok('node status')).stdout) ? true : undefined,
   );

@@ -9,6 +9,7 @@ import { dirname } from 'node:path';
 import { AppError, type Clock, makeDirectory } from '#base';
 import { type IdentifiedProcess, removePidFile, writePidFile } from './pid-file.ts';
 import { processIdentity } from './process-identity.ts';
+import { ReadinessDeadline } from './readiness-deadline.ts';
 
 /** The command to run in the background, its files, and how to tell that it is ready. */
 export interface LaunchOptions {
@@ -25,6 +26,8 @@ export interface LaunchOptions {
   readonly timeoutMs: number;
   /** Leaves the process running after the timeout, because it may be waiting for other servers. */
   readonly mayWait?: boolean;
+  /** Postpones the timeout, up to this many milliseconds after the start, while `ready` fails with `stillStarting`. */
+  readonly startTimeoutMs?: number;
 }
 
 /** A background process that was started. */
@@ -32,6 +35,8 @@ interface LaunchedProcess {
   readonly process: IdentifiedProcess;
   /** What it is waiting for; undefined if it is ready. */
   readonly waitsFor: string | undefined;
+  /** It is not ready for a reason of its own, not because of other servers. */
+  readonly isStarting: boolean;
 }
 
 /** The clock and cancellation signal for starting a background process. */
@@ -60,11 +65,16 @@ export async function launchInBackground(
   try {
     if (identity === undefined) throw await failed(options, ended);
     await writePidFile(options.pidFile, known);
-    const waitsFor = await untilReady(options, { ended, pid: known.pid }, { clock, signal });
+    const deadline = new ReadinessDeadline(clock, options);
+    const waitsFor = await untilReady(options, { ended, pid: known.pid, deadline }, { clock, signal });
     // Let this process exit without waiting for the child.
     child.unref();
     const problem = waitsFor === undefined ? '' : await lastLoggedProblem(options.logFile, logBefore);
-    return { process: known, waitsFor: problem === '' ? waitsFor : problem };
+    return {
+      process: known,
+      waitsFor: problem === '' ? waitsFor : problem,
+      isStarting: waitsFor !== undefined && deadline.isStarting,
+    };
   } catch (error) {
     await end(child, ended, clock);
     await removePidFile(options.pidFile, known);
@@ -143,10 +153,13 @@ class Ended {
 /** Returns undefined once it is ready, or the reason why it is not if it may keep waiting. */
 async function untilReady(
   options: LaunchOptions,
-  { ended, pid }: { readonly ended: Ended; readonly pid: number },
+  {
+    ended,
+    pid,
+    deadline,
+  }: { readonly ended: Ended; readonly pid: number; readonly deadline: ReadinessDeadline },
   { clock, signal }: LaunchDependencies,
 ): Promise<string | undefined> {
-  const deadlineMs = clock.monotonicMs() + options.timeoutMs;
   let reason = 'it did not respond';
   for (;;) {
     if (signal.aborted) throw new AppError('canceled', 'interrupted: the agent was stopped again');
@@ -155,8 +168,9 @@ async function untilReady(
       if (await options.ready(pid)) return undefined;
     } catch (error) {
       reason = AppError.from(error).message;
+      deadline.recordFailure(error);
     }
-    if (clock.monotonicMs() > deadlineMs) {
+    if (deadline.hasPassed) {
       if (options.mayWait) return reason;
       throw new AppError(
         'timeout',

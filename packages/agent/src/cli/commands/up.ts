@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { UsageError, writeFileAtomic } from '#base';
 import {
   checkNewConfig,
@@ -35,6 +35,7 @@ import {
   uiPortFlag,
 } from '../agent/setup-flags.ts';
 import { formatAgentSummary, nextSteps } from '../agent/summary.ts';
+import { describeUnreadyAgent } from '../agent/unready-agent.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { connect } from '../connection/api.ts';
@@ -108,6 +109,12 @@ function warnOfOtherOwner({ ui }: CommandContext, { configFile, dataDir }: DataD
   );
 }
 
+/** Repeats a background agent's startup warnings that it now accepts other tasks, for example in another node pool. */
+function repeatWorkloadWarnings({ ui }: CommandContext, { errorFile }: DataDirLayout): void {
+  for (const line of readFileSync(errorFile, 'utf8').split('\n'))
+    if (line.startsWith('==> WARNING: the configuration now ')) ui.warn(line);
+}
+
 /** Writes the configuration unless there is one. */
 async function prepare(
   context: CommandContext,
@@ -144,15 +151,6 @@ async function prepare(
   return forget;
 }
 
-/**
- * Returns the advice to run `serai join` again that `serai up` prints if a connection error suggests that the server no
- * longer trusts this machine's CA, or else ''. Such a server closes or resets the connection without an explanation.
- */
-export const rejoinHint = (waitsFor: string): string =>
-  /EOF|ECONNRESET|EPIPE/.test(waitsFor)
-    ? '\nIf the server is running, its CA may have been replaced. In that case, rejoin with "serai join <token>@<host>"'
-    : '';
-
 async function start(
   context: CommandContext,
   flags: Flags,
@@ -175,17 +173,17 @@ async function start(
       throw error;
     },
   );
-  if (!running.ranBefore) warnOfOtherOwner(context, layout);
+  if (!running.ranBefore) {
+    warnOfOtherOwner(context, layout);
+    repeatWorkloadWarnings(context, layout);
+  }
   const exitCode = async (): Promise<number> =>
     !status || (await reportPendingChanges(context, layout, status)) ? 0 : 1;
   if (running.waitsFor !== undefined) {
-    const others = agent.config.server.enabled
-      ? 'the other servers of its region: start them, too'
-      : `the servers of its region: ${running.waitsFor}${rejoinHint(running.waitsFor)}`;
-    ui.output(
-      `==> The agent is running in the background (pid ${running.process.pid}) and waiting for ${others}`,
-    );
-    return await exitCode();
+    const { text, failed } = describeUnreadyAgent(running, layout, agent.config.server.enabled);
+    if (failed) ui.error(text);
+    else ui.output(text);
+    return Math.max(await exitCode(), Number(failed));
   }
   const saved = await saveAgentContext(context, layout, agent);
   ui.output(

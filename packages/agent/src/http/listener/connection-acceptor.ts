@@ -39,6 +39,7 @@ export class ConnectionAcceptor {
   readonly #parts: ConnectionAcceptorOptions;
   readonly #acceptor: TlsAcceptor | undefined;
   readonly #timeoutMs: number;
+  readonly #revoked = new WeakSet<Socket>();
   readonly #peers = new WeakMap<Socket, PeerIdentity>();
 
   constructor(parts: ConnectionAcceptorOptions) {
@@ -59,6 +60,11 @@ export class ConnectionAcceptor {
   /** Returns the identity in a connection's client certificate, if one was required. */
   peerOf(socket: Socket): PeerIdentity | undefined {
     return this.#peers.get(socket);
+  }
+
+  /** Whether a connection's client certificate was revoked after the handshake. Its further requests must be dropped. */
+  isRevoked(socket: Socket): boolean {
+    return this.#revoked.has(socket);
   }
 
   /** Never rejects: a connection that can't be served is closed. */
@@ -124,6 +130,10 @@ export class ConnectionAcceptor {
       remote: socket.remoteAddress ?? '',
       // Plaintext connections are closed immediately.
       drain: () => connections.retire(socket, { first: socket !== of.raw }),
+      finish: () => {
+        this.#revoked.add(socket);
+        connections.retire(socket, { first: false });
+      },
       destroy: () => socket.destroy(),
     });
     socket.once('close', () => session?.end());

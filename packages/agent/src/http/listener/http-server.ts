@@ -164,16 +164,15 @@ export class HttpServer implements Startable {
       connections.begin(request.socket);
       response.on('close', () => connections.end(request.socket));
       const origin = { peer: acceptor.peerOf(request.socket), browsers, tasks };
-      this.#requests.add(
-        request.socket,
-        response,
-        () => void this.#pipeline.handle(request, response, origin),
-      );
+      this.#requests.add(request.socket, response, () => {
+        if (acceptor.isRevoked(request.socket)) request.socket.destroySoon();
+        else void this.#pipeline.handle(request, response, origin);
+      });
     };
     server.on('request', serve);
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       // An upgrade takes over the socket, which an earlier response still needs.
-      if (this.#requests.isBusy(request.socket)) {
+      if (this.#requests.isBusy(request.socket) || acceptor.isRevoked(request.socket)) {
         socket.destroy();
         return;
       }

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { nullLogger } from '#base';
 import { VirtualClock } from '#testing';
 import type { PeerIdentity } from '../names/peer-identity.ts';
-import { retireMs, TlsSessions } from './tls-sessions.ts';
+import { retireMs, revokedGraceMs, TlsSessions } from './tls-sessions.ts';
 
 const peer = (keyId: string): PeerIdentity => ({
   names: [],
@@ -69,4 +69,18 @@ test('a connection whose handshake began before the change is drained as soon as
   assert.deepEqual(events, ['drain late']);
   await clock.advance(retireMs);
   assert.deepEqual(events, ['drain late', 'cut late']);
+});
+
+test('a revoked connection that can finish its responses is closed after the grace period', async () => {
+  const { clock, sessions, events } = stage();
+  sessions.track({
+    ...{ encrypted: true, peer: peer('a'), generation: 1, kind: 'http', remote: 'a' },
+    drain: () => {},
+    finish: () => events.push('finish'),
+    destroy: () => events.push('cut'),
+  });
+  sessions.sweep(() => 'revoked');
+  assert.deepEqual(events, ['finish']);
+  await clock.advance(revokedGraceMs);
+  assert.deepEqual(events, ['finish', 'cut']);
 });

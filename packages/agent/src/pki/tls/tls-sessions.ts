@@ -10,6 +10,9 @@ import type { PeerIdentity } from '../names/peer-identity.ts';
  */
 export const retireMs = 10_000;
 
+/** Time in milliseconds that a revoked peer's connection gets to deliver its pending responses. */
+export const revokedGraceMs = 2_000;
+
 /** An open connection of the agent, tracked so that revocations and TLS changes can close it. */
 export interface TlsSession {
   readonly peer: PeerIdentity | undefined;
@@ -22,6 +25,11 @@ export interface TlsSession {
   readonly remote: string;
   /** Closes it once its current requests are done. */
   drain(): void;
+  /**
+   * Serves no further request, and closes it after its pending responses, so that a caller that revokes its own
+   * certificate gets the result. Without this method, a revoked peer's connection is closed immediately.
+   */
+  finish?(): void;
   /** Closes it immediately. */
   destroy(): void;
 }
@@ -67,7 +75,10 @@ export class TlsSessions {
       const reason = session.peer === undefined ? undefined : refused(session.peer);
       if (reason === undefined) continue;
       this.#log.warn('connection closed', { kind: session.kind, remote: session.remote, reason });
-      session.destroy();
+      if (session.finish) {
+        session.finish();
+        this.#clock.after(revokedGraceMs, () => session.destroy(), { unref: true });
+      } else session.destroy();
       this.#open.delete(session);
       closed += 1;
     }

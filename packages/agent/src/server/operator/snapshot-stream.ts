@@ -10,9 +10,11 @@ import {
   type StreamErrWrapper,
 } from '@serai/api';
 import { AppError } from '#base';
+import { encodeRowStream } from '#engine';
 import type { RpcStream } from '#rpc';
 import { type RootKeyRow, readArchive, type TableSet, writeArchive } from '#state';
 import type { OperatorContext } from './context.ts';
+import { preserveTrust } from './preserve-trust.ts';
 
 /** Maximum size of a snapshot archive to restore, in bytes. */
 export const maxArchiveBytes = 8 * 2 ** 30;
@@ -32,7 +34,7 @@ export async function saveSnapshot(context: OperatorContext, stream: RpcStream):
   for await (const piece of archive.body) await stream.send(piece);
 }
 
-/** Receives a snapshot archive over an RPC stream, checks it and replaces the state with it. */
+/** Receives a snapshot archive over an RPC stream, checks it and replaces the state with it, except for withdrawn trust. */
 export async function restoreSnapshot(
   context: OperatorContext,
   stream: RpcStream,
@@ -43,7 +45,11 @@ export async function restoreSnapshot(
     await context.keyring.check(tables.rootKeys.rows.values() as readonly RootKeyRow[]);
   };
   await readArchive(
-    { ...context, accept },
+    {
+      ...context,
+      accept,
+      amend: { apply: preserveTrust, encode: (rows) => Readable.from(encodeRowStream(rows)) },
+    },
     Readable.from(receiveUpload(stream, { name: 'archive', maxBytes: maxArchiveBytes }, signal)),
   );
   await context.keyring.settled();

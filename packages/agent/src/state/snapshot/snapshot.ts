@@ -5,10 +5,13 @@ import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { AppError } from '#base';
 import { loadTables } from '../load.ts';
+import type { StateReader } from '../reader.ts';
 import type { StateEngine, StoredRows } from '../state-engine.ts';
 import type { StateStore } from '../store.ts';
+import { storedRowsAfter } from '../stored-rows.ts';
 import { isTableName } from '../tables/rows.ts';
 import type { TableSet } from '../tables/table.ts';
+import { Tx } from '../tx.ts';
 import type { WriteLoop } from '../write-loop.ts';
 import { type OpenedArchive, openArchive, packArchive, type SnapshotMeta, spool } from './archive.ts';
 
@@ -101,6 +104,12 @@ export interface RestoreDependencies {
   readonly writes: Pick<WriteLoop, 'pauseWhile'>;
   /** Checks the snapshot's tables first. If it rejects, nothing changes. */
   readonly accept?: (tables: TableSet) => Promise<void>;
+  /** Changes the snapshot's state before it is stored, so that the unchanged state is never in effect. */
+  readonly amend?: {
+    readonly apply: (restored: Tx, current: StateReader) => void;
+    /** The inverse of the engine's `readSnapshot`. */
+    readonly encode: (rows: StoredRows) => Readable;
+  };
 }
 
 /**
@@ -112,14 +121,19 @@ export async function readArchive(
   source: Readable,
   options: ArchiveOptions = {},
 ): Promise<number> {
-  const { engine, store, writes, accept } = dependencies;
+  const { engine, store, writes, accept, amend } = dependencies;
   return withArchive(source, options, async ({ meta, state }) => {
     const { index, rows } = await engine.readSnapshot(state.read());
     checkIndex(meta, index);
-    const { tables } = await loadTables(rows, { freezeRows: false });
+    const { tables, tableIndexes } = await loadTables(rows, { freezeRows: false });
     await accept?.(tables);
     return writes.pauseWhile(async () => {
-      await engine.restore(state.read());
+      const tx = new Tx({ index: Math.max(index, store.index) + 1, tables, tableIndexes, freezeRows: false });
+      amend?.apply(tx, store.snapshot());
+      if (amend && tx.changes.size > 0) {
+        const stored = await engine.readSnapshot(state.read());
+        await engine.restore(amend.encode({ index, rows: storedRowsAfter(tx, stored.rows) }));
+      } else await engine.restore(state.read());
       await store.load(await engine.open());
       return store.index;
     });

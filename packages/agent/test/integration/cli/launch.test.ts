@@ -11,6 +11,7 @@ import { systemClock } from '../../../src/base/index.ts';
 import { type LaunchOptions, launchInBackground } from '../../../src/bootstrap/process/launch.ts';
 import { runningProcess } from '../../../src/bootstrap/process/pid-file.ts';
 import { processIdentity } from '../../../src/bootstrap/process/process-identity.ts';
+import { stillStarting } from '../../../src/bootstrap/process/readiness-deadline.ts';
 
 const never = new AbortController().signal;
 
@@ -127,6 +128,28 @@ test('one that may have to wait for others runs on, and what it waits for is tol
   t.after(() => process.kill(started.pid, 'SIGKILL'));
   assert.equal(waitsFor, 'there is no leader yet');
   assert.deepEqual(await runningProcess(of.pidFile), started);
+});
+
+test('the time that an agent needs to start does not count as waiting for servers', async (t) => {
+  for (const [startTimeoutMs, expected] of [
+    [60_000, [undefined, false]],
+    [0, ['not listening', true]],
+  ] as const) {
+    let checks = 0;
+    const of = await options(t, forever, {
+      timeoutMs: 50,
+      startTimeoutMs,
+      mayWait: true,
+      ready: async () => {
+        checks += 1;
+        if (checks < 10) throw stillStarting('not listening');
+        return true;
+      },
+    });
+    const launched = await launchInBackground(of, { clock: systemClock, signal: never });
+    t.after(() => process.kill(launched.process.pid, 'SIGKILL'));
+    assert.deepEqual([launched.waitsFor, launched.isStarting], expected);
+  }
 });
 
 test('who waits says what its log has said, an error before a warning', async (t) => {

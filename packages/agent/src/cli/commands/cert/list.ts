@@ -11,7 +11,7 @@ import { formatList } from '../../output/ui.ts';
 /** The `serai cert list` command. */
 export const command: Command = {
   usage: 'cert list [options]',
-  help: "Lists the certificates that the cluster's CA has issued and that have not expired.",
+  help: "Lists the certificates that the cluster's CA has issued and that have not expired. The state is valid, revoked, or root removed. Only valid certificates are accepted.",
   flags: {
     ...dataFlags,
     role: { kind: 'text', hint: 'role', help: 'Only certificates with this role: server, client or cli.' },
@@ -20,7 +20,8 @@ export const command: Command = {
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const all = (await connect(context, flags).client.value(routes.pki.certificates, {})) ?? [];
+    const { client } = connect(context, flags);
+    const all = (await client.value(routes.pki.certificates, {})) ?? [];
     const matching = all.filter(
       (each) =>
         (!flags.has('role') || each.Role === flags.text('role')) &&
@@ -28,9 +29,13 @@ export const command: Command = {
     );
     if (await printData(context, flags, { value: matching, schema: schemaOf(routes.pki.certificates) }))
       return 0;
+    const { Authorities } = await client.value(routes.pki.status, {});
+    const trusted = new Set(
+      (Authorities ?? []).filter(({ State }) => State !== 'retired').map(({ ID }) => ID),
+    );
     const rows = matching
       .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
-      .map((each) => rowOf(each, context.clock.nowMs()));
+      .map((each) => rowOf(each, trusted, context.clock.nowMs()));
     context.ui.output(
       rows.length === 0
         ? 'No certificates found'
@@ -40,12 +45,13 @@ export const command: Command = {
   },
 };
 
-function rowOf(certificate: PkiCertificate, nowMs: number): string[] {
+function rowOf(certificate: PkiCertificate, trustedCaIds: ReadonlySet<string>, nowMs: number): string[] {
+  const state = trustedCaIds.has(certificate.RootID) ? 'valid' : 'root removed';
   return [
     certificate.Serial,
     `${certificate.Role}/${certificate.Holder}`,
     certificate.RootID.slice(0, 8),
     formatUntil(Date.parse(certificate.NotAfter), nowMs),
-    certificate.Revoked === zeroTime ? 'valid' : 'revoked',
+    certificate.Revoked === zeroTime ? state : 'revoked',
   ];
 }

@@ -30,7 +30,11 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
       hint: 'pattern',
       help: 'Only for nodes whose name matches this pattern. * matches any characters.',
     },
-    'node-pool': { kind: 'text', hint: 'pool', help: 'Only for this node pool.' },
+    'node-pool': {
+      kind: 'text',
+      hint: 'pool',
+      help: 'Only for machines that pass the same -node-pool to "serai join". Checked when joining; root on the machine can change its pool later.',
+    },
     ...jsonFlag,
   },
   usesApi: true,
@@ -61,6 +65,9 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
       formatKeyValue([
         ['Token ID', stub?.ID ?? ''],
         ['Role', stub?.Role ?? Role],
+        ...(body.NodePool === ''
+          ? []
+          : [['Node Pool', `${body.NodePool} (pass -node-pool=${body.NodePool} to "serai join")`] as const]),
         ['Uses', String(stub?.UsesLeft ?? body.Uses)],
         ['Expires', formatUntil(Date.parse(stub?.Expires ?? ''), context.clock.nowMs())],
       ]),

@@ -58,8 +58,14 @@ file is needed; "sentinel list -builtin" lists the built-in policies.`,
       client.value(routes.sentinel.put, { params: { name: stored }, body: policy }),
     );
     context.ui.output(`Successfully wrote ${JSON.stringify(stored)} Sentinel policy!`);
-    if (namespace !== '')
-      context.ui.output(`It applies only to jobs in the namespace ${JSON.stringify(namespace)}.`);
+    if (namespace === '') return 0;
+    context.ui.output(`It applies only to jobs in the namespace ${JSON.stringify(namespace)}.`);
+    // Not an error, because a policy may be put in place before its namespace is created.
+    const namespaces = await client.value(routes.namespaces.list, {}).catch(() => undefined);
+    if (namespaces && !namespaces.some(({ Name }) => Name === namespace))
+      context.ui.warn(
+        `Warning: the namespace ${JSON.stringify(namespace)} does not exist, so this policy applies to no job until it is created. Check the name with "serai namespace list".`,
+      );
     return 0;
   },
 };

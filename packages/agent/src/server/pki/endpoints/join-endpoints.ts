@@ -166,7 +166,7 @@ function checkJoiner(token: JoinTokenRow, args: Args<typeof Join_Claim>): AppErr
   if (token.NodePool !== '' && args.NodePool !== '' && args.NodePool !== token.NodePool) {
     return new AppError(
       'denied',
-      `the join token is for the node pool ${token.NodePool}, not ${args.NodePool}`,
+      `the join token is for the node pool ${token.NodePool}, not ${args.NodePool}: join with -node-pool=${token.NodePool}, or set client.node_pool`,
     );
   }
   return undefined;

@@ -35,7 +35,7 @@ async function force(region: Region): Promise<void> {
     ),
   );
   await region.type('s1', 'serai ca rotate -finish -force');
-  region.says((await region.try('c3', 'serai up')).text, /In that case, rejoin with.*/);
+  region.says((await region.try('c3', 'serai up')).text, /the CA was replaced; rejoin with.*/);
   await region.try('c3', 'serai down');
   await region.join('c3');
 }

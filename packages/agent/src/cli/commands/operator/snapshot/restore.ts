@@ -7,14 +7,15 @@ import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
 import { keyFileFlag, snapshotKeyOf } from '../../../snapshot-key.ts';
 
-const caReminder = `==> The CA and its revocations are now as they were when the snapshot was taken.
-    Repeat any later revocations. If you rotated the CA since, run "serai ca rotate" and "serai ca rotate -finish" again.
-    A client that was offline and cannot reconnect needs "serai join" with a new token.`;
+const trustReminder = `==> ACL tokens, policies and intentions are as they were when the snapshot was taken: repeat any later deletions.
+    If the snapshot is from this cluster, later certificate revocations and CA rotations still apply.
+    If it is from a lost or other cluster, its CA is back as it was. Repeat any later revocations, and if you
+    rotated the CA since, run "serai ca rotate" and "serai ca rotate -finish" again.`;
 
 /** The `serai operator snapshot restore` command. */
 export const command: Command = {
   usage: 'operator snapshot restore [options] <file>',
-  help: 'Replaces the state of the servers with a snapshot. The file is verified before anything is changed.',
+  help: 'Replaces the state of the servers with a snapshot. The file is verified before anything is changed. Certificate revocations and CA rotations that this cluster made after the snapshot stay in effect.',
   flags: { ...keyFileFlag },
   usesApi: true,
   run: async (context, flags, args) => {
@@ -28,7 +29,7 @@ export const command: Command = {
     const caStatus = await client.value(routes.pki.status, {}).catch(() => undefined);
     await client.value(routes.operator.snapshotRestore, { body: await openSnapshotFile(path, key) });
     context.ui.output('Snapshot Restored');
-    if (caStatus?.Enabled) context.ui.warn(caReminder);
+    if (caStatus?.Enabled) context.ui.warn(trustReminder);
     return 0;
   },
 };

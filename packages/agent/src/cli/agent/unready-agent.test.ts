@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeUnreadyAgent } from './unready-agent.ts';
+
+const describe = (waitsFor: string, isStarting = false) =>
+  describeUnreadyAgent(
+    { process: { pid: 7, identity: '' }, waitsFor, isStarting },
+    { dataDir: '/data', logFile: '/data/log' },
+    false,
+  );
+
+test('a client that the servers reject fails, with advice for a revoked node and for a replaced CA', () => {
+  for (const reason of ['EOF', 'read ECONNRESET', 'write EPIPE']) {
+    const { text, failed } = describe(`rpc error: ${reason}`);
+    assert.match(text, /revoked: .*join as a new node\n.*rejoin with/);
+    assert.ok(failed);
+  }
+});
+
+test('waiting for servers that are down is not a failure', () => {
+  const { text, failed } = describe('rpc error: failed to get conn: connection refused');
+  assert.match(text, /waiting for the servers/);
+  assert.doesNotMatch(text, /rejoin/);
+  assert.ok(!failed);
+});
+
+test('an agent that does not finish starting fails without blaming the servers', () => {
+  const { text, failed } = describe('it does not listen yet', true);
+  assert.doesNotMatch(text, /servers/);
+  assert.ok(failed);
+});

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import type { BackgroundAgent, DataDirLayout } from '#bootstrap';
+
+/**
+ * Explains why an agent that `serai up` left running is not ready. Waiting for servers that are down is not a failure,
+ * because machines start in any order. An agent that does not finish starting, or that the servers reject, is one.
+ */
+export function describeUnreadyAgent(
+  { process, waitsFor = '', isStarting }: Pick<BackgroundAgent, 'process' | 'waitsFor' | 'isStarting'>,
+  { dataDir, logFile }: Pick<DataDirLayout, 'dataDir' | 'logFile'>,
+  isServer: boolean,
+): { readonly text: string; readonly failed: boolean } {
+  const running = `==> The agent is running in the background (pid ${process.pid})`;
+  if (isStarting) return { text: `${running} but is not ready: ${waitsFor}\nSee ${logFile}`, failed: true };
+  if (isServer) {
+    const text = `${running} and waiting for the other servers of its region: start them, too\nIf they are running, this agent may still be starting: see ${logFile}`;
+    return { text, failed: false };
+  }
+  // A server closes the connection of a client that it does not trust without an explanation.
+  if (!/EOF|ECONNRESET|EPIPE/.test(waitsFor))
+    return { text: `${running} and waiting for the servers of its region: ${waitsFor}`, failed: false };
+  const text = `${running}, but the servers close its connections: ${waitsFor}
+If they are running, look for this node in "serai cert list" on a server:
+  revoked:       run "serai down -stop-tasks -data-dir=${dataDir}", delete that directory, and join as a new node
+  root removed:  the CA was replaced; rejoin with "serai join <token>@<host>"`;
+  return { text, failed: true };
+}

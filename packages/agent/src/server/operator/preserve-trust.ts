@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps a snapshot restore from undoing revocations and key rotations, which usually follow a leak.
+
+import { isDeepStrictEqual } from 'node:util';
+import { zeroTime } from '@serai/api';
+import { rootKeyIdOf } from '#secrets';
+import {
+  activeCa,
+  activeRootKey,
+  clusterMetadata,
+  listCas,
+  meshAuthorityKey,
+  rootKeys,
+  type StateReader,
+  type Tx,
+  trustedRoots,
+} from '#state';
+
+/**
+ * Copies the running cluster's CA rotations, revocations, join tokens and keyring rotations into the state that is about
+ * to be restored from a snapshot. A snapshot of another cluster is left unchanged. The snapshot can be newer than the
+ * running state, so neither side always wins.
+ */
+export function preserveTrust(restored: Tx, current: StateReader): void {
+  const clusterId = (state: StateReader): string | undefined => clusterMetadata(state)?.ClusterID;
+  if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
+  if (hasRotatedCa(restored, current)) {
+    for (const { ID } of listCas(restored)) restored.delete('pkiAuthorities', ID);
+    for (const row of listCas(current)) restored.put('pkiAuthorities', row);
+  }
+  preserveMeshCa(restored, current);
+  preserveCertificates(restored, current);
+  preserveJoinTokens(restored, current);
+  preserveRootKeys(restored, current);
+}
+
+/** Whether the running cluster has removed or replaced a root or signing CA that the snapshot still uses. */
+function hasRotatedCa(restored: StateReader, current: StateReader): boolean {
+  const signing = activeCa(restored, 'signing');
+  const currentRoot = activeCa(current, 'root');
+  if (!signing || !currentRoot) return false;
+  return [signing, ...trustedRoots(restored)].some(({ ID, Kind, Created }) => {
+    const known = current.get('pkiAuthorities', ID);
+    if (known) return known.State === 'retired';
+    // Only the latest retired CAs stay on record.
+    return Kind === 'root' && Date.parse(Created) < Date.parse(currentRoot.Created);
+  });
+}
+
+function preserveMeshCa(restored: Tx, current: StateReader): void {
+  const rotatedAt = (state: StateReader): number =>
+    state.get('meshAuthority', meshAuthorityKey)?.Trust.Roots?.at(-1)?.CreateIndex ?? 0;
+  const row = current.get('meshAuthority', meshAuthorityKey);
+  if (row && rotatedAt(current) > rotatedAt(restored)) restored.put('meshAuthority', row);
+}
+
+/** Merges the records of certificates and their holders. A revocation on either side wins, then the later record. */
+function preserveCertificates(restored: Tx, current: StateReader): void {
+  type Row = { readonly Revoked: string; readonly ModifyIndex: number };
+  const replaces = (row: Row, old: Row | undefined): boolean =>
+    !old || (old.Revoked === zeroTime && (row.Revoked !== zeroTime || row.ModifyIndex > old.ModifyIndex));
+  for (const row of current.list('pkiCertificates'))
+    if (replaces(row, restored.get('pkiCertificates', row.Serial))) restored.put('pkiCertificates', row);
+  for (const row of current.list('pkiHolders'))
+    if (replaces(row, restored.get('pkiHolders', row.ID))) restored.put('pkiHolders', row);
+}
+
+/** Keeps join tokens and invitations that were deleted or used from becoming valid again. */
+function preserveJoinTokens(restored: Tx, current: StateReader): void {
+  for (const old of [...restored.list('joinTokens')]) {
+    const row = current.get('joinTokens', old.ID);
+    if (!row) restored.delete('joinTokens', old.ID);
+    else if (row.UsesLeft < old.UsesLeft) restored.put('joinTokens', row);
+  }
+}
+
+/**
+ * Keeps the newer active key of the keyring, and the keys that encrypt the preserved CA keys. A key that was removed
+ * since the snapshot must return to decrypt its data. It is marked for re-encryption, after which it is collected.
+ */
+function preserveRootKeys(restored: Tx, current: StateReader): void {
+  const active = activeRootKey(current);
+  if (!active) return;
+  const retired = { State: 'rekeying', RetiredTime: active.CreateTime } as const;
+  if (active.CreateTime > (activeRootKey(restored)?.CreateTime ?? 0)) {
+    for (const old of rootKeys(restored))
+      if (!current.get('rootKeys', old.KeyID)) restored.put('rootKeys', { ...old, ...retired });
+    for (const row of rootKeys(current))
+      if (!isDeepStrictEqual(row, restored.get('rootKeys', row.KeyID))) restored.put('rootKeys', row);
+  }
+  for (const { SealedKey } of [...listCas(restored), ...restored.list('meshAuthority')]) {
+    const row = current.get('rootKeys', rootKeyIdOf(SealedKey) ?? '');
+    if (row && !restored.get('rootKeys', row.KeyID)) restored.put('rootKeys', { ...row, ...retired });
+  }
+}

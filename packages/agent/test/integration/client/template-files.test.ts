@@ -85,19 +85,13 @@ test('files are read and written in the directories of task and group alone', as
     );
   };
   const outside = /disable_file_sandbox/;
-  assert.match(
-    await refused({ EmbeddedTmpl: 'x', DestPath: '../../../src/client/x' }),
-    /is outside the task directory/,
-  );
+  assert.match(await refused({ EmbeddedTmpl: 'x', DestPath: '../../x' }), /is outside the task directory/);
   assert.notEqual(await refused({ EmbeddedTmpl: 'x', DestPath: 'local/door/x' }), 'nothing');
   assert.match(await refused({ SourcePath: '/etc/hostname', DestPath: 'local/x' }), outside);
   assert.match(await refused({ EmbeddedTmpl: '{{ file "/etc/hostname" }}', DestPath: 'local/x' }), outside);
   const open = { SourcePath: '/etc/hostname', DestPath: 'local/x' };
   assert.equal(await refused(open, { sandbox: false }), 'nothing');
-  assert.equal(
-    await refused({ EmbeddedTmpl: 'x', DestPath: '../../../src/client/task-runner/alloc/data/x' }),
-    'nothing',
-  );
+  assert.equal(await refused({ EmbeddedTmpl: 'x', DestPath: '../alloc/data/x' }), 'nothing');
 });
 
 test('a link that leads out shows nothing of the machine', async (t) => {
@@ -198,12 +192,12 @@ test('a restart keeps what the task changed in a file, unless render_templates i
 test("a symbolic link leads into the shared directory, but not into a sibling task's", async (t) => {
   const linked = async (of: Partial<Template>, target: string): Promise<[string, string[]]> => {
     const made = await scene(t, { templates: [{ DestPath: 'local/x', ...of }] });
-    for (const directory of ['../../../src/client/task-runner/other/secrets', '../alloc/data']) {
+    for (const directory of ['../other/secrets', '../alloc/data']) {
       await mkdir(made.path(directory), { recursive: true });
       await writeFile(made.path(`${directory}/token`), 'canary');
     }
     await symlink(target, made.path('local/door'));
-    return [await outcomeOf(made), await readdir(made.path('../../../src/client/task-runner/other/secrets'))];
+    return [await outcomeOf(made), await readdir(made.path('../other/secrets'))];
   };
   const uses = [
     { SourcePath: 'local/door/token' },
@@ -211,7 +205,7 @@ test("a symbolic link leads into the shared directory, but not into a sibling ta
     { EmbeddedTmpl: 'x', DestPath: 'local/door/planted' },
   ];
   for (const use of uses) {
-    for (const target of ['../../../src/client/other/secrets', '/other/secrets']) {
+    for (const target of ['../../other/secrets', '/other/secrets']) {
       const [outcome, files] = await linked(use, target);
       assert.match(outcome, /leads out of "web" and "alloc"/);
       assert.deepEqual(files, ['token']);

@@ -5,8 +5,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, type RequestOptions, request } from 'node:https';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { LogHub, systemClock } from '#base';
+import { connect as connectTls } from 'node:tls';
+import { LogHub, nullLogger, systemClock } from '#base';
 import type { HttpServer } from '#http';
 import { type PeerIdentity, type TlsRules, type TlsSetup, TlsStore } from '#pki';
 import { strictTls, TestCa, type TestCertificateOptions, testHttp, until } from '#testing';
@@ -194,4 +196,27 @@ test('a revoked certificate loses its keep-alive connection and gets no other', 
   await assert.rejects(get(stage, from));
   assert.equal(stage.peers.length, 1);
   assert.equal(await get(stage, await caller(t, ca, { role: 'cli', holder: 'alice' })), 200);
+});
+
+test('a request during which its certificate is revoked is answered, but one pipelined behind it is not', async (t) => {
+  const store = new TlsStore(await ca.setup(), { clock: systemClock, log: nullLogger });
+  let served = 0;
+  const authenticate = (): { accessorId: string } => {
+    served += 1;
+    store.setRevoked(() => 'revoked');
+    return { accessorId: '' };
+  };
+  const { port } = await testHttp(t, { dependencies: { tls: store, authenticator: { authenticate } } });
+  const { certificatePem: cert, keyPem: key } = await ca.issue({ role: 'cli' });
+  const socket = connectTls({
+    host: '127.0.0.1',
+    servername: 'localhost',
+    port,
+    cert,
+    key,
+    ca: ca.issuer.certificatePem,
+  });
+  socket.write('GET /v1/agent/health HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(2));
+  assert.deepEqual((await text(socket)).match(/HTTP\/1\.1 \d+/g), ['HTTP/1.1 200']);
+  assert.equal(served, 1);
 });

@@ -3,7 +3,7 @@
 // page without and with a filled browser cache; lists, another order, a filter; a log of 100 MB; frames per second of the nodes'
 // picture while nodes change, and how what the page holds grows meanwhile. Needs Chromium and `node scripts/bundle.mjs`. Wanted: first
 // page below 1 s cold and 0.3 s warm, order and filter below 0.3 s, 50 frames a second.
-//   SERAI_BENCH_JOBS, SERAI_BENCH_NODES: other sizes, without jobs only the nodes; SERAI_BENCH_OPEN: seconds that the page stands open
+//   SERAI_BENCH_JOBS, SERAI_BENCH_NODES: other sizes, where 0 skips that part; SERAI_BENCH_OPEN: seconds that the page stands open
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrowserContext, Page } from 'playwright-core';
@@ -144,7 +144,11 @@ async function measurePages(browser: TestBrowser): Promise<void> {
     atMost: 1_000,
   });
   const context = await browser.context();
-  await firstMs(context);
+  const scriptBytes = await (await first(context)).evaluate<number>(
+    `performance.getEntriesByType('resource').filter(({ name }) => name.endsWith('.js')).reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,
+  );
+  await context.pages()[0]?.close();
+  console.log(`its scripts, compressed: ${scriptBytes} bytes`);
   console.log(`first page, filled cache: ${await waited(() => firstMs(context))}`);
   const page = await first(context);
   const list = async (): Promise<void> => {
@@ -252,6 +256,15 @@ async function measureAllocations(browser: TestBrowser): Promise<void> {
   await context.close();
 }
 
+/** Resolves `window.shown` to the milliseconds from the start of navigation until a log line has been drawn. */
+const noteLogShown = `window.shown = new Promise((resolve) => {
+  const look = () => {
+    if (document.querySelector('.log-line')) setTimeout(() => resolve(performance.now()));
+    else requestAnimationFrame(look);
+  };
+  look();
+})`;
+
 /** All of it in the page, while the page goes on to answer. */
 async function measureLog(browser: TestBrowser, origin: string): Promise<void> {
   const script = `yes "$(printf '%099d' 0)" | head -n ${logLines}; sleep 600`;
@@ -259,12 +272,22 @@ async function measureLog(browser: TestBrowser, origin: string): Promise<void> {
   await put(origin, '/v1/jobs', { Job: { ID: 'writer', TaskGroups: [{ Name: 'a', Count: 1, Tasks }] } });
   await sleep(10_000);
   const context = await browser.context();
-  const page = await context.newPage();
-  const start = performance.now();
-  await page.goto('/ui/logs?job=writer&back=all', { waitUntil: 'commit' });
+  const openLog = async (): Promise<Page> => {
+    const tab = await context.newPage();
+    await tab.addInitScript(noteLogShown);
+    await sleep(windowMs);
+    await tab.goto('/ui/logs?job=writer&back=all', { waitUntil: 'commit' });
+    return tab;
+  };
+  const median = await waited(async () => {
+    const tab = await openLog();
+    const ms = await tab.evaluate<number>('window.shown');
+    await tab.close();
+    return ms;
+  });
+  const seen = Number.parseFloat(median);
+  const page = await openLog();
   const frames = framesOf(page);
-  await page.getByText(/^[1-9][\d,]* lines/).waitFor();
-  const seen = performance.now() - start;
   recordFigure({ what: 'First lines of a 100 MB log', value: seen, unit: 'ms', atMost: 500 });
   const { perSecond, longest } = await frames;
   await page.getByText(/^1,000,000 lines/).waitFor({ timeout: 60_000 });
@@ -314,12 +337,14 @@ try {
     await measurePages(browser);
     await measureLog(browser, origin);
   }
-  const clients = await populate(agent, origin);
-  try {
-    await measureAllocations(browser);
-    await measurePicture(browser, origin);
-  } finally {
-    await clients.stop();
+  if (nodeCount > 0) {
+    const clients = await populate(agent, origin);
+    try {
+      await measureAllocations(browser);
+      await measurePicture(browser, origin);
+    } finally {
+      await clients.stop();
+    }
   }
 } finally {
   for (const close of closers) await close();

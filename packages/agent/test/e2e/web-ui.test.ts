@@ -8,6 +8,7 @@ import { Stage } from './stage/stage.ts';
 import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';
 import { allocationChecks } from './ui/checks/allocations.ts';
+import { changingStateChecks } from './ui/checks/changing-state.ts';
 import { clusterChecks } from './ui/checks/cluster.ts';
 import { frameChecks } from './ui/checks/frame.ts';
 import { jobChecks } from './ui/checks/jobs.ts';
@@ -29,6 +30,7 @@ const checks = [
   ...journeyChecks,
   ...tenantChecks,
   ...usageChecks,
+  ...changingStateChecks,
 ].filter(({ name }) => wanted.test(name));
 
 /** Of the checks: one that waits longer will not come true. Milliseconds. */
@@ -45,7 +47,7 @@ const settings = `catalog {
 }
 ui {
   label {
-    text             = "R&D \\"east\\""
+    text             = "R&D \\"east\\" production cluster"
     background_color = "#7a1010"
     text_color       = "white"
   }

@@ -66,7 +66,7 @@ export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEv
 
 /** Routes whose responses depend on health checks, which cause no events. */
 const withChecks: ReadonlySet<string> = new Set(['overview.attention', 'overview.jobs', 'services.get']);
-const checksPollMs = 10_000;
+const checksPollMs = 5_000;
 
 /** Returns the interval in milliseconds at which the web UI refetches an API route without an event, if it does. */
 export const pollIntervalFor = (name: string): number | undefined =>

@@ -231,6 +231,13 @@ export const jobEditorStrings = {
   trace: 'Trace (may contain values from the job)',
   override: 'Override soft-mandatory policies, then plan again',
   planTitle: 'Planned changes',
+  outdated: 'This job changed after you started editing',
+  outdatedHint:
+    'Running your file would undo that change. Discard your changes to load the job again, or keep your file.',
+  showVersions: 'Show versions',
+  keepFile: 'Keep my file',
+  unsetVariable: (name: string): string =>
+    `Unset variable ${name}. Enter its value under “Variable values”, below the job file.`,
   conflict: 'Someone else changed this job. Plan again to compare with the current version.',
   submitted: (job: string): string => `Submitted ${job}`,
   warnings: 'Warnings',

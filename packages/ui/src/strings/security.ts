@@ -102,6 +102,14 @@ export const policyStrings = {
   policy = "read"
 }
 `,
+  attached: (to: Readonly<Record<'Namespace' | 'JobID' | 'Group' | 'Task', string>>): string =>
+    `This policy is attached to ${[
+      to.Task && `task ${to.Task}`,
+      to.Group && `group ${to.Group}`,
+      to.JobID ? `job ${to.JobID}` : 'every job',
+    ]
+      .filter(Boolean)
+      .join(' of ')} in namespace ${to.Namespace}`,
   allows: 'What it allows',
   allowsNothing: 'Nothing yet',
   test: 'Test the policy',

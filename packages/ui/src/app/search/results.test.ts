@@ -25,6 +25,6 @@ test('a find leads to the page of its object, jobs first', () => {
       { kind: 'alloc', id: '05237307' },
     ],
   );
-  assert.equal(task.scope, 'web / main');
+  assert.equal(task.scope, 'prod / web / main');
   assert.deepEqual(fromPrefixMatch('evals', 'e1').target, { kind: 'eval', id: 'e1' });
 });

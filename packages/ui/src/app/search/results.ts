@@ -60,7 +60,7 @@ export function findPages(pages: readonly PageEntry[], text: string): SearchResu
  * namespace, job, group and task; for a node it is the ID.
  */
 export function fromFuzzyMatch(kind: string, { ID, Scope }: FuzzyMatch): SearchResult {
-  const [first = '', second = '', ...rest] = Scope ?? [];
+  const [first = '', second = ''] = Scope ?? [];
   const scope = (Scope ?? []).join(' / ');
   switch (kind) {
     case 'jobs':
@@ -90,7 +90,7 @@ export function fromFuzzyMatch(kind: string, { ID, Scope }: FuzzyMatch): SearchR
       return {
         kind,
         title: ID,
-        scope: [second, ...rest].filter((each) => each !== '').join(' / '),
+        scope: (Scope ?? []).filter((each) => each !== '').join(' / '),
         target: second ? { kind: 'job', ID: second, Namespace: first } : undefined,
       };
     default:

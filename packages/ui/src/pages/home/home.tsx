@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The overview page.
 
-import { type Attention, jobStates, routes } from '@serai/api';
+import { ApiError, type Attention, type JobState, jobStates, type ResponseOf, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { ProblemNotice, to, useTitle } from '../../app/index.ts';
@@ -25,24 +25,35 @@ import { AttentionRow } from './item.tsx';
 const hourMs = 3_600_000;
 /** Number of recent changes shown. The Changes page has the rest. */
 const maxChanges = 5;
+/** Job states that rule out "healthy", even before they have lasted long enough to be an issue. */
+const unreadyStates: readonly JobState[] = ['failing', 'degraded', 'starting', 'deploying'];
+
+type JobCounts = ResponseOf<typeof routes.overview.jobs>;
 
 /** The overview page: cluster health in one sentence, then the issues by severity, each with its fix. */
 export function Page(): JSX.Element {
   const { value: attention, error, retry, first } = useLive(routes.overview.attention, {});
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
   const soon = total > 0 && total === (attention?.Totals?.['low'] ?? 0);
-  const headline =
-    attention === undefined || error !== undefined
-      ? strings.title
-      : total === 0
-        ? strings.healthy
-        : strings.issuesNeedAttention(total, soon);
+  const jobs = useLive(routes.overview.jobs, { options: { namespace: '*', perPage: 1 } });
+  const unready = unreadyStates.reduce((sum, state) => sum + (jobs.value?.States?.[state] ?? 0), 0);
+  // The page says below if the token can't read jobs.
+  const isDenied = jobs.error instanceof ApiError && jobs.error.status === 403;
+  const jobsError = isDenied ? undefined : jobs.error;
+  const summary = (): string => {
+    if (attention === undefined || error !== undefined) return strings.title;
+    if (total > 0 && !soon) return strings.issuesNeedAttention(total, false);
+    if (jobs.first || jobsError !== undefined) return strings.title;
+    if (total > 0) return strings.issuesNeedAttention(total, unready === 0);
+    return unready > 0 ? strings.unready(unready) : strings.healthy;
+  };
+  const headline = summary();
   useTitle(total === 0 ? strings.title : `(${total}) ${strings.title}`);
   const quiet = parseTimestamp(attention?.QuietSince);
   return (
     <>
       <PageHeader title={headline}>
-        {total === 0 && error === undefined && quiet !== undefined && (
+        {headline === strings.healthy && quiet !== undefined && (
           <>
             {strings.healthySince} <Time at={quiet} exact />
           </>
@@ -51,7 +62,10 @@ export function Page(): JSX.Element {
       {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       {first && <Loading lines={6} />}
       {attention && total > 0 && <Items attention={attention} total={total} />}
-      <Jobs />
+      {error === undefined && jobsError !== undefined && (
+        <ProblemNotice error={jobsError} retry={jobs.retry} />
+      )}
+      {jobs.value && <Jobs value={jobs.value} />}
       {attention && <Changed />}
       {attention && <Hidden attention={attention} />}
     </>
@@ -73,9 +87,7 @@ function Items({ attention, total }: { readonly attention: Attention; readonly t
 }
 
 /** Job counts by state, each linking to the filtered job list. */
-function Jobs(): JSX.Element | null {
-  const { value } = useLive(routes.overview.jobs, { options: { namespace: '*', perPage: 1 } });
-  if (!value) return null;
+function Jobs({ value }: { readonly value: JobCounts }): JSX.Element {
   if (value.Total === 0)
     return (
       <EmptyState

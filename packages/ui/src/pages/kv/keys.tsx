@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { type PageProps, setQuery, to, usePermissions } from '../../app/index.ts';
-import { EmptyState, Field, LinkButton, PageHeader, Table } from '../../design/index.ts';
+import { EmptyState, Field, LinkButton, Notice, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { kvStrings as strings } from '../../strings/storage.ts';
@@ -55,8 +55,14 @@ function Keys({ prefix, find }: { readonly prefix: string; readonly find: string
         const keys = (all ?? []).filter(
           (key) => key !== prefix && key.slice(prefix.length).toLowerCase().includes(find.toLowerCase()),
         );
+        const isKey = all?.includes(prefix) === true;
         return (
           <>
+            {isKey && (
+              <Notice tone="off" title={strings.directoryKey(prefix)}>
+                {strings.directoryKeyHint}
+              </Notice>
+            )}
             <Table
               label={strings.title}
               rows={keys.slice(0, maxListedKeys)}
@@ -66,7 +72,7 @@ function Keys({ prefix, find }: { readonly prefix: string; readonly find: string
               list={find}
               empty={
                 find === '' ? (
-                  <EmptyState title={strings.none}>{strings.noneHint}</EmptyState>
+                  <EmptyState title={isKey ? strings.noOthers : strings.none}>{strings.noneHint}</EmptyState>
                 ) : (
                   <EmptyState title={strings.noMatch} />
                 )

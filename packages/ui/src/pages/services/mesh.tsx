@@ -8,6 +8,7 @@ import { client, GuardedButton, type PageProps, useClusterActions } from '../../
 import { Badge, ConfirmDialog, EmptyState, Notice, Section, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
+import { designStrings } from '../../strings/design.ts';
 import { meshStrings as strings } from '../../strings/mesh.ts';
 import { edgeTone, MeshDrawing } from './mesh-graph.tsx';
 import { NamespaceFilter, ServicesHeader } from './tabs.tsx';
@@ -59,12 +60,25 @@ export function Page({ query }: PageProps): JSX.Element {
   );
 }
 
-function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.Element {
-  const [chosen, setChosen] = useState<MeshEdge>();
+/** Returns the actions of the intentions between two services as one string, to detect a change. */
+const actionsBetween = (all: readonly MeshIntention[] | null, source: string, destination: string): string =>
+  (all ?? [])
+    .filter((row) => sourceOf(row) === source && destinationOf(row) === destination)
+    .map(({ Action }) => Action)
+    .join();
+
+function AllowDialog(props: { readonly edge: MeshEdge; readonly onClose: () => void }): JSX.Element {
+  const { Source, Destination } = props.edge;
+  const [SourceNS, SourceName] = partsOf(Source);
+  const [DestinationNS, DestinationName] = partsOf(Destination);
+  const options = { namespace: DestinationNS };
+  const { value, first } = useLive(routes.mesh.intentions, { options }, { everyMs });
+  const revision = value === undefined ? undefined : actionsBetween(value, Source, Destination);
   const { change } = useClusterActions();
-  const allow = ({ Source, Destination }: MeshEdge): Promise<unknown> => {
-    const [SourceNS, SourceName] = partsOf(Source);
-    const [DestinationNS, DestinationName] = partsOf(Destination);
+  const allow = async (): Promise<unknown> => {
+    // An intention may have been saved since the last poll.
+    const current = await client().value(routes.mesh.intentions, { options });
+    if (actionsBetween(current, Source, Destination) !== revision) throw new Error(designStrings.outdated);
     const body = make(MeshIntention, {
       SourceNS,
       SourceName,
@@ -72,11 +86,24 @@ function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.El
       DestinationName,
       Action: 'allow',
     });
-    return change(
-      () => client().value(routes.mesh.putIntention, { body, options: { namespace: DestinationNS } }),
-      strings.nowAllowed(Source, Destination),
-    );
+    return await client().value(routes.mesh.putIntention, { body, options });
   };
+  return (
+    <ConfirmDialog
+      title={strings.allowTitle(Source, Destination)}
+      action={strings.allow}
+      loading={first}
+      revision={revision}
+      run={() => change(allow, strings.nowAllowed(Source, Destination))}
+      onClose={props.onClose}
+    >
+      <p>{strings.allowHint}</p>
+    </ConfirmDialog>
+  );
+}
+
+function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.Element {
+  const [chosen, setChosen] = useState<MeshEdge>();
   return (
     <Section title={strings.connections}>
       <Table
@@ -121,16 +148,7 @@ function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.El
           },
         ]}
       />
-      {chosen && (
-        <ConfirmDialog
-          title={strings.allowTitle(chosen.Source, chosen.Destination)}
-          action={strings.allow}
-          run={() => allow(chosen)}
-          onClose={() => setChosen(undefined)}
-        >
-          <p>{strings.allowHint}</p>
-        </ConfirmDialog>
-      )}
+      {chosen && <AllowDialog edge={chosen} onClose={() => setChosen(undefined)} />}
     </Section>
   );
 }
@@ -187,12 +205,7 @@ function Intentions({ namespace }: { readonly namespace: string }): JSX.Element 
           danger
           title={strings.deleteTitle(sourceOf(doomed), destinationOf(doomed))}
           action={strings.delete}
-          revision={result.value
-            ?.filter(
-              (row) => sourceOf(row) === sourceOf(doomed) && destinationOf(row) === destinationOf(doomed),
-            )
-            .map(({ Action }) => Action)
-            .join()}
+          revision={actionsBetween(result.value ?? null, sourceOf(doomed), destinationOf(doomed))}
           run={() => remove(doomed)}
           onClose={() => setDoomed(undefined)}
         >

@@ -11,6 +11,7 @@ import { Button, Notice } from '../../design/index.ts';
 import { terminalStrings as strings } from '../../strings/logs.ts';
 import { withStyleSheets } from '../style-sheets.ts';
 import { type ExecResult, ExecSession } from './exec-session.ts';
+import { supportInputMethods } from './input-methods.ts';
 import { splitCommand } from './split-command.ts';
 import { TrueColorDownsampler } from './true-color.ts';
 
@@ -112,6 +113,7 @@ function open(container: HTMLElement): { readonly screen: Screen; readonly fit: 
   const fit = new FitAddon();
   screen.loadAddon(fit);
   withStyleSheets(document, () => screen.open(container));
+  if (screen.textarea) supportInputMethods(screen.textarea, (text) => screen.input(text));
   fit.fit();
   screen.focus();
   return { screen, fit };

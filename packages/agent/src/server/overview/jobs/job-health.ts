@@ -8,6 +8,7 @@ import {
   JobOverview,
   type JobState,
   make,
+  rootCauseEvent,
   zeroTime,
 } from '@serai/api';
 import { isParameterized, isPeriodic, isSystemLike, isTerminal } from '#model';
@@ -45,7 +46,8 @@ export function jobHealth(state: StateReader, job: Job): JobHealth {
   // An allocation in a crash loop is pending between its restarts. It counts as crashing, not as starting.
   const running = live.filter(
     (alloc) =>
-      alloc.ClientStatus === 'running' || (alloc.ClientStatus === 'pending' && lastRestartMs(alloc) > 0),
+      alloc.ClientStatus === 'running' ||
+      (alloc.ClientStatus === 'pending' && (awaitsRestart(alloc) || lastRestartMs(alloc) > 0)),
   );
   const completed = allocs.filter(({ ClientStatus }) => ClientStatus === 'complete').length;
   const count = (job.TaskGroups ?? []).reduce((sum, group) => sum + group.Count, 0);
@@ -114,8 +116,14 @@ function unplaced(state: StateReader, job: Job): number {
 const isGivenUp = ({ ClientStatus, DesiredStatus, NextAllocation }: Allocation): boolean =>
   (ClientStatus === 'failed' || ClientStatus === 'lost') && DesiredStatus === 'run' && !NextAllocation;
 
+/** Whether a task of the allocation has failed and is not running again yet. */
+const awaitsRestart = ({ TaskStates }: Allocation): boolean =>
+  Object.values(TaskStates ?? {}).some(
+    (task) => task.State === 'pending' && task.Restarts > 0 && rootCauseEvent(task) !== undefined,
+  );
+
 const crashedMs = (alloc: Allocation): number =>
-  alloc.ClientStatus === 'pending' ? Number.POSITIVE_INFINITY : lastRestartMs(alloc);
+  alloc.ClientStatus === 'pending' || awaitsRestart(alloc) ? Number.POSITIVE_INFINITY : lastRestartMs(alloc);
 
 function lastRestartMs({ TaskStates }: Allocation): number {
   const often = Object.values(TaskStates ?? {}).filter(({ Restarts }) => Restarts >= manyRestarts);
@@ -193,7 +201,8 @@ function stateOf(
     if (starting > 0) return 'starting';
     if (waiting > 0) return 'waiting';
     if (lost > 0) return 'failed';
-    return completed ? 'complete' : 'starting';
+    if (completed) return 'complete';
+    return overview.Type === 'batch' && wanted === 0 ? 'scaled-down' : 'starting';
   }
   if (wanted === 0) return overview.Type === 'system' ? 'waiting' : 'scaled-down';
   if (running === 0 && lost > 0 && starting === 0) return 'failing';

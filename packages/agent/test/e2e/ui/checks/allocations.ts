@@ -91,6 +91,18 @@ export const allocationChecks: readonly UiCheck[] = [
       await terminal.getByText(/[#$]/).first().waitFor();
       await page.keyboard.type('echo $((40 + 2))0\n');
       await terminal.getByText('420').waitFor();
+      // Text without a key press, as from an emoji picker, and text composed after an arrow key.
+      await page.keyboard.type('xyz');
+      for (const key of ['ArrowLeft', 'ArrowLeft', 'Control+e', 'Control+u']) await page.keyboard.press(key);
+      await page.keyboard.type('echo $((1');
+      await page.keyboard.insertText('2');
+      const devTools = await page.context().newCDPSession(page);
+      await devTools.send('Input.imeSetComposition', { text: '7', selectionStart: 1, selectionEnd: 1 });
+      await devTools.send('Input.insertText', { text: '7' });
+      await devTools.detach();
+      await terminal.getByText('echo $((127').waitFor();
+      await page.keyboard.type('*3))\n');
+      await terminal.getByText('381').waitFor();
       await assertAccessible(page, 'a terminal');
       await page.keyboard.press('Shift+Tab');
       await page.locator('button:focus').getByText('Open').waitFor();

@@ -2,7 +2,7 @@
 // Browser checks of the job pages.
 
 import assert from 'node:assert/strict';
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { eventually, waitTimeoutMs } from '../../stage/program.ts';
 import {
   assertAccessible,
@@ -196,9 +196,24 @@ export const jobChecks: readonly UiCheck[] = [
       await field.fill(text.replace('memory = 16', 'memory = 20'));
       await press(page, 'Plan');
       await page.getByText('MemoryMB').waitFor();
+      // Holding back the page's refresh shows that Run and Plan detect the change by themselves.
+      const held: Route[] = [];
+      await page.route(/\/v1\/job\/web\?/, (route) => void held.push(route));
       await submit(stage.agent, text.replace('count = 3', 'count = 2'), stage.admin);
       await press(page, 'Run');
       await page.getByText('Someone else changed this job').waitFor();
+      await press(page, 'Plan');
+      const notice = page.locator('.notice').getByText('This job changed after you started editing');
+      await notice.waitFor();
+      await page.getByRole('button', { name: 'Run', exact: true, disabled: true }).waitFor();
+      await Promise.all(held.map((route) => route.continue()));
+      await page.unrouteAll();
+      await press(page, 'Keep my file');
+      await press(page, 'Plan');
+      await page.getByRole('button', { name: 'Run', exact: true, disabled: false }).waitFor();
+      assert.equal(await notice.count(), 0);
+      await press(page, 'Discard changes');
+      await field.getByText('count = 2').waitFor();
       assert.equal((await jobOf(stage, 'web')).Version, 1);
     },
   },

@@ -49,7 +49,8 @@ job "billing" {
   }
 }`;
 
-const api = ({ agent }: UiFixture, path: string): string => `http://${agent.address}:4646/v1/${path}`;
+/** Returns the URL of an API path on the fixture's agent. */
+export const api = ({ agent }: UiFixture, path: string): string => `http://${agent.address}:4646/v1/${path}`;
 /** Sends a GET request to the API, by default as the administrator. */
 export const request = (stage: UiFixture, path: string, token = stage.admin): Promise<Response> =>
   fetch(api(stage, path), { headers: { 'x-nomad-token': token } });
@@ -184,6 +185,15 @@ export const tenantChecks: readonly UiCheck[] = [
       await sees(page, 'A policy named reader already exists');
       assert.match((await read<{ Rules: string }>(stage, 'acl/policy/reader')).Rules, /node/);
 
+      const JobACL = { Namespace: 'default', JobID: 'none', Group: 'api' };
+      await put(
+        api(stage, 'acl/policy/workload'),
+        { Name: 'workload', Rules: 'node { policy = "read" }', JobACL },
+        stage.admin,
+      );
+      await visit(page, 'access-control/policies/workload');
+      await sees(page, 'attached to group api of job none in namespace default');
+
       await visit(page, 'tenancy');
       await press(page, 'New namespace');
       await fill(page, 'Name', 'default');
@@ -217,7 +227,8 @@ export const tenantChecks: readonly UiCheck[] = [
     run: async (stage) => {
       await using opened = await open(stage, 'tenancy/quotas');
       const { page } = opened;
-      await page.getByRole('complementary').getByText('R&D "east"').waitFor();
+      const label = page.getByRole('complementary').getByText('R&D "east" production cluster');
+      assert.ok(await label.evaluate((span) => span.scrollWidth <= span.clientWidth), 'the label is not cut');
       await sees(page, 'No quotas');
       await press(page, 'New quota');
       await fill(page, 'Name', 'team');

@@ -24,6 +24,7 @@ import {
   Dialog,
   Field,
   Loading,
+  Notice,
   PageHeader,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
@@ -78,6 +79,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
           </>
         }
       />
+      <Workload scope={policy.JobACL} />
       <div class="row">
         {isNew && (
           <Field
@@ -106,6 +108,12 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
       </div>
     </>
   );
+}
+
+/** Names the workloads that hold the policy's permissions without a token. */
+function Workload({ scope }: { readonly scope: ACLPolicy['JobACL'] }): JSX.Element | null {
+  if (!scope?.Namespace && !scope?.JobID) return null;
+  return <Notice tone="off" title={strings.attached(scope)} />;
 }
 
 function PolicyActions({

@@ -6,7 +6,13 @@ import type { JSX } from 'preact';
 import { linkTo } from '../../../app/index.ts';
 import { LinkButton, Notice, Section, StackedBar } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { AllocationTable, allocationState, type JobTarget, jobSegments } from '../../../objects/index.ts';
+import {
+  AllocationTable,
+  allocationState,
+  type JobTarget,
+  jobSegments,
+  Loaded,
+} from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { LastLines } from '../../../widgets/logs/index.ts';
 import { UsageCharts } from '../../../widgets/usage/index.ts';
@@ -58,7 +64,7 @@ function Newest(props: {
   readonly stableVersion?: number;
 }): JSX.Element | null {
   const { job, title, stableVersion = 0 } = props;
-  const { value } = useLive(
+  const result = useLive(
     routes.allocations.list,
     {
       options: {
@@ -70,11 +76,15 @@ function Newest(props: {
     },
     { about: job.ID },
   );
-  if (!value?.length) return null;
+  const { value } = result;
+  if (!value) return <Loaded result={result}>{() => null}</Loaded>;
+  if (value.length === 0) return null;
   const running = value.find(({ ClientStatus }) => ClientStatus === 'running');
   const pending = value.find(({ ClientStatus }) => ClientStatus === 'pending');
-  // Failures of earlier versions are history once the current one is healthy.
-  const current = value.filter(({ JobVersion }) => JobVersion >= stableVersion);
+  // Failures of earlier versions are history once a later one has been healthy.
+  const healthy = value.filter(({ DeploymentStatus }) => DeploymentStatus?.Healthy === true);
+  const since = Math.max(stableVersion, ...healthy.map(({ JobVersion }) => JobVersion));
+  const current = value.filter(({ JobVersion }) => JobVersion >= since);
   const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
   const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');
   return (

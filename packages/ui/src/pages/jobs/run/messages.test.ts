@@ -18,6 +18,10 @@ test('errors of a job file have their place', () => {
     { line: 4, column: 5, message: 'Invalid expression; Expected the value.' },
   ]);
   assert.equal(parseJobErrors('variables:2,1-2: Undefined variable; A "w" …').variables[0]?.line, 2);
+  assert.match(
+    parseJobErrors('job:1,1-15: Unset variable "key"; Use -var.').source[0]?.message ?? '',
+    /^Unset variable "key"\. Enter its value under “Variable values”/,
+  );
   assert.equal(parseJobErrors('no cluster leader\n').other, 'no cluster leader');
 });
 

@@ -18,12 +18,18 @@ export interface JobErrors {
 
 const none: JobErrors = { source: [], variables: [], other: '' };
 
+/** Replaces the server's advice for an unset variable, which names CLI flags. */
+function forBrowser(message: string): string {
+  const name = /^Unset variable ("[^"]+")/.exec(message)?.[1];
+  return name === undefined ? message : strings.unsetVariable(name);
+}
+
 /** Extracts diagnostics from a parse error such as `Failed to parse job: job:4,5-10: Invalid expression; …`. */
 export function parseJobErrors(text: string): JobErrors {
   const found = [...text.matchAll(/\b(job|variables):(\d+),(\d+)(?:-[\d,]+)?: ([^\n]+)/g)].map(
     ([, where, line, column, message = '']) => ({
       where,
-      mark: { line: Number(line), column: Number(column), message },
+      mark: { line: Number(line), column: Number(column), message: forBrowser(message) },
     }),
   );
   if (found.length === 0) return { ...none, other: text.trim() };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The job editor: edit a job file, review the plan, then run it.
 
-import { ApiError } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import {
@@ -18,7 +18,8 @@ import {
   useHomeNamespace,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, Field, Loading, Notice, PageHeader } from '../../../design/index.ts';
+import { Button, Field, LinkButton, Loading, Notice, PageHeader } from '../../../design/index.ts';
+import { useLive } from '../../../live/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
@@ -43,7 +44,7 @@ function NewJob(): JSX.Element {
   return <JobEditor title={strings.title} draft={draft} draftName="new job" />;
 }
 
-/** Loads the job file once, so that changes by others don't overwrite the user's edits. */
+/** Loads the job file, again whenever the job changes. Unsaved input is kept apart from it. */
 function Edit(props: {
   readonly id: string;
   readonly namespace: string;
@@ -52,18 +53,31 @@ function Edit(props: {
   const { id, namespace, version } = props;
   const [draft, setDraft] = useState<JobDraft>();
   const [failure, setFailure] = useState<unknown>();
+  const { value: job, error } = useLive(routes.jobs.get, { params: { id }, options: { namespace } });
   useEffect(() => {
-    loadDraft({ ID: id, Namespace: namespace }, version).then(setDraft, setFailure);
-  }, [id, namespace, version]);
-  if (failure !== undefined) return <ProblemNotice error={failure} whole />;
-  if (!draft) return <Loading lines={10} />;
+    if (!job) return;
+    let isLatest = true;
+    setFailure(undefined);
+    loadDraft(job, version).then(
+      (loaded) => isLatest && setDraft(loaded),
+      (cause: unknown) => isLatest && setFailure(cause),
+    );
+    return () => {
+      isLatest = false;
+    };
+  }, [job?.JobModifyIndex, version]);
+  const problem = failure ?? error;
+  if (!draft) return problem === undefined ? <Loading lines={10} /> : <ProblemNotice error={problem} whole />;
   return (
-    <JobEditor
-      title={strings.editTitle(id)}
-      draft={draft}
-      draftName={`job ${namespace} ${id} ${version}`}
-      job={{ ID: id, Namespace: namespace }}
-    />
+    <>
+      {failure !== undefined && <ProblemNotice error={failure} />}
+      <JobEditor
+        title={strings.editTitle(id)}
+        draft={draft}
+        draftName={`job ${namespace} ${id} ${version}`}
+        job={{ ID: id, Namespace: namespace }}
+      />
+    </>
   );
 }
 
@@ -115,12 +129,46 @@ function useSubmission(draft: JobDraft, onSubmitted: () => void): Submission {
   return { planned, errors, busy, look, run };
 }
 
+/** Returns the opened job's modify index if the job has changed since the draft's file was loaded. */
+function newerIndex(
+  { stored, job }: { readonly stored: JobDraft; readonly job: PlannedJob['target'] },
+  draft: JobDraft,
+  planned: PlannedJob | undefined,
+): number | undefined {
+  // A plan can learn of a change before the event stream does.
+  const isOpened = planned?.target.ID === job.ID && planned.target.Namespace === job.Namespace;
+  const latest = Math.max(stored.baseIndex ?? 0, isOpened ? planned.result.JobModifyIndex : 0);
+  return latest > (draft.baseIndex ?? Number.POSITIVE_INFINITY) ? latest : undefined;
+}
+
+function JobChanged(props: { readonly job: PlannedJob['target']; readonly onKeep: () => void }): JSX.Element {
+  return (
+    <Notice
+      tone="warn"
+      title={strings.outdated}
+      actions={
+        <>
+          <LinkButton small href={linkTo.job(props.job, 'versions')}>
+            {strings.showVersions}
+          </LinkButton>
+          <Button small onClick={props.onKeep}>
+            {strings.keepFile}
+          </Button>
+        </>
+      }
+    >
+      {strings.outdatedHint}
+    </Notice>
+  );
+}
+
 function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX.Element {
   const unsaved = useDraft<JobDraft>(draftName);
   const { value: draft = given, set: setDraft } = unsaved;
   const { planned, errors, busy, look, run } = useSubmission(draft, unsaved.discard);
   const isPlanned = planned?.draft === draft;
   const isCompose = isComposeFile(draft.source);
+  const newer = job && newerIndex({ stored: given, job }, draft, planned);
   // Other contents have nothing to do with an earlier conversion.
   const replace = (source: string): void =>
     setDraft({ ...draft, source, secrets: undefined, converted: undefined });
@@ -143,13 +191,22 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
               </Button>
             )}
             {isPlanned && (
-              <Button kind="main" icon="play" busy={busy === 'run'} onClick={() => void run(planned)}>
+              <Button
+                kind="main"
+                icon="play"
+                busy={busy === 'run'}
+                disabledReason={newer === undefined ? undefined : strings.outdated}
+                onClick={() => void run(planned)}
+              >
                 {strings.run}
               </Button>
             )}
           </>
         }
       />
+      {job && newer !== undefined && (
+        <JobChanged job={job} onKeep={() => setDraft({ ...draft, baseIndex: newer })} />
+      )}
       {errors.other !== '' && <PolicyFailures tone="bad" text={errors.other} />}
       <PolicyOverride draft={draft} failure={errors.other} onChange={setDraft} />
       {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}

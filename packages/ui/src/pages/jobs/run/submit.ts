@@ -22,6 +22,8 @@ export interface JobDraft {
   readonly variables: string;
   /** The namespace of the job, unless its file names one. */
   readonly namespace: string;
+  /** The job's modify index when its file was loaded, or when the user chose to overwrite a later change. */
+  readonly baseIndex?: number;
   /** Whether to override soft-mandatory Sentinel policies. */
   readonly override?: boolean;
   /** The `-var` flags that the edited version was submitted with. */
@@ -43,15 +45,15 @@ export interface PlannedJob {
 
 /**
  * Loads a job version's job file for the web UI's job editor, or the job as JSON if the file isn't stored. A null
- * `version` selects the newest.
+ * `version` selects that of `job`.
  */
 export async function loadDraft(
-  job: { readonly ID: string; readonly Namespace: string },
+  job: Pick<Job, 'ID' | 'Namespace' | 'Version' | 'JobModifyIndex'>,
   version: string | null,
 ): Promise<JobDraft> {
   const target = { params: { id: job.ID }, options: { namespace: job.Namespace } };
   const { Versions } = await client().value(routes.jobs.versions, target);
-  const found = Versions?.find(({ Version }) => version === null || String(Version) === version);
+  const found = Versions?.find(({ Version }) => String(Version) === (version ?? String(job.Version)));
   if (!found) throw new ApiError(404, 'job version not found');
   const fileOf = (of: Job): Promise<JobSubmission | null | undefined> =>
     findExisting(client().value(routes.jobs.submission, { ...target, query: { version: of.Version } }));
@@ -65,6 +67,7 @@ export async function loadDraft(
     variables: kept?.Variables ?? '',
     flags: kept?.VariableFlags ?? null,
     namespace: job.Namespace,
+    baseIndex: job.JobModifyIndex,
   };
 }
 

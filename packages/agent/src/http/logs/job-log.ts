@@ -90,7 +90,8 @@ export class JobLog {
     this.#lastMs = this.#clock.monotonicMs();
     (this.#before ?? this.#waiting).push(line);
     this.#bufferedChars += sizeOf(line);
-    this.#wake();
+    // Existing lines are only collected, and waking the reader for each would cost a timer per line.
+    if (!this.#before || this.#isFull) this.#wake();
     while (this.#isFull)
       await new Promise<void>((resolve) => {
         const before = this.#room;
@@ -136,8 +137,9 @@ export class JobLog {
     const startMs = this.#clock.monotonicMs();
     while (this.#open > 0 && !signal.aborted && !this.#isFull) {
       const nowMs = this.#clock.monotonicMs();
-      if (nowMs - Math.max(this.#lastMs, startMs) >= quietMs || nowMs - startMs >= longestMs) break;
-      await this.#change(signal, quietMs);
+      const endMs = Math.min(Math.max(this.#lastMs, startMs) + quietMs, startMs + longestMs);
+      if (nowMs >= endMs) break;
+      await this.#change(signal, endMs - nowMs);
     }
     const before = this.#before ?? [];
     this.#before = undefined;

@@ -47,7 +47,11 @@ export function useLogs(request: LogRequest): LogsState {
     let reconnect: ReturnType<typeof setTimeout> | undefined;
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
+    let wasEmpty = true;
     const changed = (): void => {
+      // The first lines are drawn without delay.
+      if (wasEmpty && buffer.length > 0) draw(undefined as never);
+      wasEmpty = buffer.length === 0;
       timer ??= setTimeout(() => {
         timer = undefined;
         draw(undefined as never);

@@ -2,6 +2,7 @@
 // Reads the settings and state of zero-downtime rollouts: surge and rolling restarts.
 
 import { type Allocation, allocRestartStatus, type TaskGroup } from '@serai/api';
+import { isTerminal } from './alloc.ts';
 
 /**
  * Name of the node attribute with which a client advertises support for rolling restarts, in which the servers tell a
@@ -32,4 +33,31 @@ export function isAllocRestarting(alloc: Allocation): boolean {
 /** Whether an allocation waits for its turn in a rolling restart. */
 export function isAllocRestartQueued(alloc: Allocation): boolean {
   return alloc.DesiredTransition.Restart?.Status === allocRestartStatus.queued;
+}
+
+/**
+ * Identifies the instance of a task group that an allocation and its replacements run: by name, or by node in a system
+ * job, whose allocations all have the same name.
+ */
+export function instanceKey(alloc: Allocation): string {
+  return alloc.Job?.Type === 'system' ? alloc.NodeID : alloc.Name;
+}
+
+/** Whether an allocation's in-place rolling restart has failed, and the allocation has not recovered since. */
+export function isAllocBrokenByRestart(alloc: Allocation): boolean {
+  const restart = alloc.DesiredTransition.Restart;
+  return restart?.Status === allocRestartStatus.failed && !restart.Replace && !isTerminal(alloc);
+}
+
+/**
+ * Returns the `instanceKey` of each instance of a task group that a rolling restart has taken down and that is not
+ * healthy again. Deployments and drains count these against their `max_parallel`.
+ */
+export function instancesDownForRestart(allocs: readonly Allocation[]): Set<string> {
+  const isDown = (alloc: Allocation): boolean => {
+    if (!isAllocRestarting(alloc)) return isAllocBrokenByRestart(alloc);
+    const { Restart, Surge } = alloc.DesiredTransition;
+    return Restart?.Replace ? !Surge : !isTerminal(alloc);
+  };
+  return new Set(allocs.filter(isDown).map(instanceKey));
 }

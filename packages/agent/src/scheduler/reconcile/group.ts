@@ -25,7 +25,7 @@ import { stopExcess } from './stops.ts';
 import { pairSurgeAllocs, SurgeBudget } from './surge.ts';
 import { sortByTaint } from './taint.ts';
 import { delayLost, noteDisconnected } from './unreachable.ts';
-import { updateLimit } from './update-limit.ts';
+import { updateLimit, updateOrder } from './update-limit.ts';
 
 /**
  * What the scheduler needs to reconcile one task group with its allocations, and the object that collects the resulting
@@ -258,7 +258,6 @@ class GroupReconciler {
       }
     }
     this.#counts.inplace += updated;
-    this.#destructive.sort(byIndex);
     if (!this.#hasState) this.#wantTotal(this.#destructive.length + updated);
     return updated;
   }
@@ -293,13 +292,15 @@ class GroupReconciler {
 
   /** Replacements, missing ones and destructive updates, as far as the deployment allows. Number of placements. */
   #placeMissing(wantsCanaries: boolean): number {
-    const { collected } = this.#from;
+    const { collected, group, allocs } = this.#from;
     const { progress } = collected;
+    const { outdated, restarting } = updateOrder(group, { allocs, outdated: this.#destructive });
     const wanted = this.#missing();
     if (!this.#hasState) this.#wantTotal(wanted.length);
     const limit = updateLimit({
-      group: this.#from.group,
+      group,
       progress,
+      restarting,
       running: this.#untainted,
       changing: this.#destructive.length + this.#migrate.length,
       isCanarying: this.#isCanarying(),
@@ -312,7 +313,7 @@ class GroupReconciler {
       if (placement.stopPrevious !== undefined) this.#counts.stop++;
     }
     const updates = ready && !wantsCanaries ? Math.max(0, limit - placing.length) : 0;
-    this.#noteFailed(this.#replaceUpdated(updates));
+    this.#noteFailed(this.#replaceUpdated(outdated, updates));
     return wanted.length;
   }
 
@@ -397,11 +398,11 @@ class GroupReconciler {
   }
 
   /** Replaces up to `limit` outdated allocations, and returns them. */
-  #replaceUpdated(limit: number): Allocation[] {
+  #replaceUpdated(outdated: readonly Allocation[], limit: number): Allocation[] {
     const { collected, group } = this.#from;
     const surge = group.Update?.Surge ?? 0;
     const now: Allocation[] = [];
-    for (const alloc of this.#destructive) {
+    for (const alloc of outdated) {
       if (now.length >= limit) break;
       if (surge === 0 || this.#surge?.isExpendable(alloc))
         collected.place({ name: alloc.Name, group, previous: alloc, stopPrevious: stopReason.updating });

@@ -2,6 +2,8 @@
 // How many allocations of a group may be replaced by the new version now.
 
 import type { Allocation, TaskGroup } from '@serai/api';
+import { instanceKey, instancesDownForRestart } from '#model';
+import { byIndex } from './alloc-lists.ts';
 import { type DeploymentProgress, hasUpdateStrategy } from './deployment-progress.ts';
 
 /**
@@ -16,23 +18,44 @@ export interface UpdateLimitInput {
   /** how many are to be replaced or moved */
   readonly changing: number;
   readonly isCanarying: boolean;
+  /** Instances that a rolling restart has taken down, except those that the update replaces first. */
+  readonly restarting?: ReadonlySet<string>;
 }
 
 /**
- * Returns how many allocations may be updated now: `surge` or `max_parallel`, minus those in the deployment with unknown health, or
- * 0 once one is unhealthy.
+ * Returns how many allocations may be updated now: `surge` or `max_parallel`, minus those in the deployment with unknown health
+ * and those that are restarting, or 0 once one is unhealthy.
  */
 export function updateLimit(input: UpdateLimitInput): number {
   const { group, running } = input;
   const { current, paused, failed } = input.progress;
   if (!hasUpdateStrategy(group) || input.changing === 0) return group.Count;
   let limit = group.Update?.Surge || (group.Update?.MaxParallel ?? 0);
-  if (!current) return limit;
+  const restarting = new Set(input.restarting);
+  if (!current) return Math.max(0, limit - restarting.size);
   if (paused || failed || input.isCanarying) return 0;
   for (const alloc of running) {
     if (alloc.DeploymentID !== current.ID) continue;
     if (alloc.DeploymentStatus?.Healthy === false) return 0;
-    if (alloc.DeploymentStatus?.Healthy !== true) limit--;
+    if (alloc.DeploymentStatus?.Healthy === true) continue;
+    limit--;
+    restarting.delete(instanceKey(alloc));
   }
-  return Math.max(0, limit);
+  return Math.max(0, limit - restarting.size);
+}
+
+/**
+ * Sorts the allocations that a rolling update must replace. Those that a rolling restart has taken down go first, since
+ * replacing them costs no availability. Also returns the other restarting instances, which the update must wait for.
+ */
+export function updateOrder(
+  group: TaskGroup,
+  of: { readonly allocs: readonly Allocation[]; readonly outdated: readonly Allocation[] },
+): { readonly outdated: Allocation[]; readonly restarting: ReadonlySet<string> } {
+  // A surge update takes no instance down.
+  const restarting = instancesDownForRestart(group.Update?.Surge ? [] : of.allocs);
+  const rank = (alloc: Allocation): number => Number(!restarting.has(instanceKey(alloc)));
+  const outdated = of.outdated.toSorted((a, b) => rank(a) - rank(b) || byIndex(a, b));
+  for (const alloc of outdated) restarting.delete(instanceKey(alloc));
+  return { outdated, restarting };
 }

@@ -3,7 +3,7 @@
 // the number of allocations to deploy follows the nodes.
 
 import type { Allocation, Deployment, DeploymentState, Job, Node, TaskGroup } from '@serai/api';
-import { compareVersions, isTerminal, parseVersion } from '#model';
+import { compareVersions, isAllocBrokenByRestart, isAllocRestarting, isTerminal, parseVersion } from '#model';
 import { newCanary } from '../alloc-rows.ts';
 import {
   DeploymentProgress,
@@ -42,7 +42,7 @@ interface GroupRollout {
   state: DeploymentState;
   /** Allocations that have yet to be placed or become healthy. */
   pending: number;
-  /** Allocations of this deployment that are not healthy yet. They count against `max_parallel`. */
+  /** Allocations of this deployment that are not healthy yet, or are restarting. They count against `max_parallel`. */
   inFlight: number;
   canaries: number;
   hasUnhealthy: boolean;
@@ -150,7 +150,10 @@ export class SystemDeployment {
     const rollout = this.#groups.get(alloc.TaskGroup);
     if (!rollout || alloc.DeploymentID !== this.progress.current?.ID) return;
     if (alloc.DeploymentStatus?.Canary) rollout.canaries++;
-    if (alloc.DeploymentStatus?.Healthy === true) return;
+    if (alloc.DeploymentStatus?.Healthy === true) {
+      if (isAllocRestarting(alloc) || isAllocBrokenByRestart(alloc)) rollout.inFlight++;
+      return;
+    }
     rollout.pending++;
     rollout.inFlight++;
     if (alloc.DeploymentStatus?.Healthy === false) rollout.hasUnhealthy = true;

@@ -3,7 +3,7 @@
 
 import type { Allocation, AllocMetric, DesiredUpdates, Job, Node, TaskGroup } from '@serai/api';
 import { matchesAnyGlob } from '#base';
-import { clientStatus, tasksUpdated } from '#model';
+import { clientStatus, isAllocBrokenByRestart, isAllocRestarting, tasksUpdated } from '#model';
 import { preemptedAllocation, stoppedAllocation } from '../alloc-rows.ts';
 import {
   type AttemptInput,
@@ -209,8 +209,8 @@ class SystemAttempt {
     const staggerNs = now.size < staggered.length ? rolling?.waitNs : undefined;
     for (const [group, all] of byGroup) {
       if (!deployment.covers(group)) continue;
-      // Broken allocations go first, so that a fix reaches them before it costs a working one.
-      const sorted = all.toSorted((a, b) => Number(isUnhealthy(b)) - Number(isUnhealthy(a)));
+      // Broken and restarting allocations go first, so that a fix reaches them before it costs a working one.
+      const sorted = all.toSorted((a, b) => Number(isDown(b)) - Number(isDown(a)));
       for (const item of sorted.slice(0, deployment.replacementLimit(group, all.length))) now.add(item);
     }
     for (const { alloc, group } of now) {
@@ -305,8 +305,10 @@ class SystemAttempt {
   }
 }
 
-function isUnhealthy({ alloc }: Outdated): boolean {
-  return alloc.DeploymentStatus?.Healthy === false;
+function isDown({ alloc }: Outdated): boolean {
+  return (
+    alloc.DeploymentStatus?.Healthy === false || isAllocRestarting(alloc) || isAllocBrokenByRestart(alloc)
+  );
 }
 
 /** In the job's pool and datacenters, ready or not. */

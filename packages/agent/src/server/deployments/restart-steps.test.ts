@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Allocation, AllocRestart, DesiredTransition, make, zeroTime } from '@serai/api';
+import { type Allocation, AllocRestart, DesiredTransition, Evaluation, make, zeroTime } from '@serai/api';
 import { mockAlloc, mockJob, mockTaskGroup, mockUpdate } from '#testing';
 import { planRestarts } from './restart-steps.ts';
 
@@ -28,6 +28,7 @@ function alloc(index: number, restart: Partial<AllocRestart>, more: Partial<Allo
     Name: `web.web[${index}]`,
     ClientStatus: 'running',
     CreateIndex: 1,
+    DeploymentStatus: { Healthy: true, Timestamp: zeroTime, Canary: false, ModifyIndex: 0 },
     DesiredTransition: transition,
     ...more,
   });
@@ -45,8 +46,12 @@ function replacement(Healthy: boolean | null): Allocation {
   });
 }
 
-function step(allocs: readonly Allocation[], nowMs = 0): string[] {
-  const plan = planRestarts({ job: () => job, allocsByJob: () => allocs }, job, { nowMs, index: 20 });
+function step(allocs: readonly Allocation[], nowMs = 0, evals: readonly Evaluation[] = []): string[] {
+  const plan = planRestarts(
+    { job: () => job, allocsByJob: () => allocs, evalsByJob: () => evals, latestDeployment: () => undefined },
+    job,
+    { nowMs, index: 20 },
+  );
   const changes = [...plan.transitions].map(([id, { Restart, Migrate, Surge }]) =>
     [id, Restart?.Status, Migrate === null ? '' : `migrate=${Migrate}`, Surge ? 'surge' : '']
       .filter(Boolean)
@@ -86,4 +91,26 @@ test('a replacement surges, and an unhealthy one is stopped while the old alloca
   assert.deepEqual(step([old, replacement(null)]), []);
   assert.deepEqual(step([old, replacement(false)]), ['a0 failed migrate=false', 'new stopped']);
   assert.deepEqual(step([{ ...old, DesiredStatus: 'stop' }, replacement(true)]), ['a0 complete']);
+});
+
+test('a restart waits while the scheduler may be stopping another instance, but not for a delayed evaluation', () => {
+  const pending = make(Evaluation, { Status: 'pending' });
+  assert.deepEqual(step([alloc(1, {})], 0, [pending]), []);
+  assert.deepEqual(step([alloc(1, {})], 0, [{ ...pending, WaitUntil: '2030-01-01T00:00:00Z' }]), [
+    'a1 restarting',
+  ]);
+});
+
+test("an unhealthy instance holds up template restarts of the others, but not its own or a user's", () => {
+  const unhealthy = replacement(false);
+  assert.deepEqual(step([unhealthy, alloc(1, { Automatic: true })]), []);
+  assert.deepEqual(step([unhealthy, alloc(1, {})]), ['a1 restarting']);
+  const { DeploymentStatus } = unhealthy;
+  const both = [0, 1].map((index) => alloc(index, { Automatic: true }, { DeploymentStatus }));
+  assert.deepEqual(step(both), ['a0 restarting']);
+});
+
+test('an allocation that a surge update is replacing gets no second replacement', () => {
+  const updated = { ...replacement(null), Job: { ...job, Version: job.Version + 1 } };
+  assert.deepEqual(step([alloc(0, { Replace: true }), updated]), []);
 });

@@ -23,6 +23,12 @@ import {
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
+import {
+  hasActiveDeployment,
+  isBeingScheduled,
+  RestartBudget,
+  type RolloutReader,
+} from './restart-budget.ts';
 
 const { canceled, complete, failed, restarting } = allocRestartStatus;
 const unchanged = { Migrate: null, Reschedule: null, ForceReschedule: null, NoShutdownDelay: null };
@@ -58,7 +64,7 @@ export function restartTransition(Restart: AllocRestart): DesiredTransition {
 
 /** Decides which of a job's rolling restarts have ended, and which allocations restart next. */
 export function planRestarts(
-  state: Pick<StateReader, 'job' | 'allocsByJob'>,
+  state: Pick<StateReader, 'job' | 'allocsByJob'> & RolloutReader,
   of: Pick<Job, 'Namespace' | 'ID'>,
   now: Now,
 ): RestartPlan {
@@ -68,6 +74,7 @@ export function planRestarts(
   const failedIds = new Set(
     allocs.map(restartOf).flatMap((each) => (each?.Status === failed ? each.ID : [])),
   );
+  const [isDeploying, isScheduling] = [hasActiveDeployment(state, of), isBeingScheduled(state, of)];
   for (const [name, members] of Map.groupBy(allocs, (alloc) => alloc.TaskGroup)) {
     const group = job?.Stop ? undefined : findTaskGroup(job, name);
     const running = members.filter(isAllocRestarting);
@@ -83,8 +90,9 @@ export function planRestarts(
         end(plan, alloc, canceled, 'another allocation failed to restart');
     }
     // The next step sees these results before it starts anything.
-    if (group && plan.transitions.size === changes)
-      startNext(plan, { group, members, queued, busy: running.length }, now);
+    if (!group || plan.transitions.size > changes || queued.length === 0) continue;
+    const budget = isScheduling ? undefined : new RestartBudget(members, isDeploying);
+    startNext(plan, { group, members, queued, busy: running.length, budget }, now);
   }
   return plan;
 }
@@ -142,12 +150,20 @@ function settle(
 
 function startNext(
   plan: RestartPlan,
-  of: { group: TaskGroup; members: readonly Allocation[]; queued: readonly Allocation[]; busy: number },
+  of: {
+    group: TaskGroup;
+    members: readonly Allocation[];
+    queued: readonly Allocation[];
+    busy: number;
+    /** Undefined while no instance may be taken down. */
+    budget: RestartBudget | undefined;
+  },
   { nowMs, index }: Now,
 ): void {
   const { group } = of;
   const isHeldUp = of.members.some(holdsUpTemplateRestarts);
   const failedBefore = (alloc: Allocation): number => Number(Boolean(restartOf(alloc)?.Description));
+  const byName = Map.groupBy(of.members, (alloc) => alloc.Name);
   let { busy } = of;
   for (const alloc of of.queued.toSorted(
     (a, b) => failedBefore(b) - failedBefore(a) || allocIndex(a.Name) - allocIndex(b.Name),
@@ -156,6 +172,8 @@ function startNext(
     if (!restart || (restart.Automatic && isHeldUp && !failedBefore(alloc))) continue;
     const surge = restart.Replace ? (group.Update?.Surge ?? 0) : 0;
     if (busy >= Math.min(restart.BatchSize, surge || Infinity)) continue;
+    if (surge > 0 ? hasSurgeReplacement(alloc, byName.get(alloc.Name) ?? []) : !of.budget?.take(alloc))
+      continue;
     busy++;
     const DeadlineMs = nowMs + Math.ceil(restartTimeNs(group) / 1e6);
     const transition = restartTransition({
@@ -170,6 +188,17 @@ function startNext(
     const migrate = { Migrate: true, Surge: surge > 0, NoShutdownDelay: restart.NoShutdownDelay || null };
     plan.transitions.set(alloc.ID, marks ? { ...transition, ...migrate } : transition);
   }
+}
+
+/** Whether an update or drain has placed an allocation's replacement already, so that a restart would get none. */
+function hasSurgeReplacement(alloc: Allocation, namesakes: readonly Allocation[]): boolean {
+  return namesakes.some(
+    (each) =>
+      each.CreateIndex > alloc.CreateIndex &&
+      !isTerminal(each) &&
+      !each.DeploymentStatus?.Canary &&
+      (alloc.DesiredTransition.Migrate || each.Job?.Version !== alloc.Job?.Version),
+  );
 }
 
 /** Whether an allocation suggests that the new template data is bad: its restart failed, or it was rescheduled and is not healthy. */
@@ -188,12 +217,17 @@ function restartTimeNs({ Update, ShutdownDelay, Tasks }: TaskGroup): number {
   return (Update?.HealthyDeadline || 5 * minute) + (ShutdownDelay ?? 0) + Math.max(0, ...stops) + minute;
 }
 
-/** Writes the next step of a job's rolling restarts, with an evaluation if allocations are to be replaced. */
+/** Writes the next step of a job's rolling restarts, with an evaluation if allocations are to be replaced or a deployment may continue. */
 export function applyRestartStep(tx: Tx, of: Pick<Job, 'Namespace' | 'ID'>, stamp: Stamp): void {
   const { nowMs, nowNs } = stamp;
   const { transitions, abandoned } = planRestarts(tx, of, { nowMs, index: tx.index });
   const job = tx.job(of.Namespace, of.ID);
-  const schedules = job && [...transitions.values()].some(({ Migrate }) => Migrate !== null);
+  const isDeploying = hasActiveDeployment(tx, of);
+  const schedules =
+    job &&
+    [...transitions.values()].some(
+      ({ Migrate, Restart }) => Migrate !== null || (isDeploying && Restart?.Status !== restarting),
+    );
   const evals = schedules ? [jobEvaluation(job, { triggeredBy: 'alloc-stop' }, stamp)] : [];
   stopAllocs(tx, {
     ids: abandoned,

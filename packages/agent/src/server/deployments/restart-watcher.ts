@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The leader's watcher of rolling restarts.
 
-import type { Allocation, Job } from '@serai/api';
+import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
 import type { TaskSet, Timer } from '#base';
 import { isAllocRestarting, isAllocRestartQueued } from '#model';
 import type { RowChange, StateSnapshot } from '#state';
@@ -16,7 +16,11 @@ interface Watched extends Pick<Job, 'Namespace' | 'ID'> {
   timer?: Timer;
 }
 
-/** Advances the rolling restarts of jobs when their allocations change or a deadline passes. */
+type JobRow = Pick<Allocation, 'Namespace' | 'JobID'>;
+
+const keyOf = ({ Namespace, JobID }: JobRow): string => `${Namespace}\u0000${JobID}`;
+
+/** Advances the rolling restarts of jobs when their allocations, evaluations or deployments change or a deadline passes. */
 export class RestartWatcher {
   readonly #context: CoreContext;
   readonly #tasks: TaskSet;
@@ -45,15 +49,21 @@ export class RestartWatcher {
   onCommit(changes: readonly RowChange[]): void {
     for (const { table, before, after } of changes)
       if (table === 'allocs') this.#note((after ?? before) as Allocation);
+      else if (table === 'evals' || table === 'deployments')
+        this.#wake((after ?? before) as Evaluation | Deployment);
     this.#kick();
   }
 
   #note(alloc: Allocation): void {
     const isActive = isAllocRestartQueued(alloc) || isAllocRestarting(alloc);
-    if (!isActive && this.#watched.size === 0) return;
-    const key = `${alloc.Namespace}\u0000${alloc.JobID}`;
-    if (isActive && !this.#watched.has(key))
-      this.#watched.set(key, { Namespace: alloc.Namespace, ID: alloc.JobID });
+    if (isActive && !this.#watched.has(keyOf(alloc)))
+      this.#watched.set(keyOf(alloc), { Namespace: alloc.Namespace, ID: alloc.JobID });
+    this.#wake(alloc);
+  }
+
+  #wake(row: JobRow): void {
+    if (this.#watched.size === 0) return;
+    const key = keyOf(row);
     if (this.#watched.has(key)) this.#due.add(key);
   }
 

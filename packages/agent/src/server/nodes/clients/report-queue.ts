@@ -2,11 +2,18 @@
 // Batches clients' allocation status reports. Reports that arrive while a write is queued join it, so job summaries are
 // written once for many reports.
 
-import type { Allocation, Evaluation, Job } from '@serai/api';
+import { type Allocation, allocRestartStatus, type Evaluation, type Job } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, groupSurge, isClientTerminal, isSystemLike } from '#model';
+import {
+  findTaskGroup,
+  groupSurge,
+  isAllocBrokenByRestart,
+  isAllocRestarting,
+  isClientTerminal,
+  isSystemLike,
+} from '#model';
 import { hasReason } from '#rpc';
-import { type StateReader, type Tx, updateAllocsFromClient } from '#state';
+import { isTerminalDeployment, type StateReader, type Tx, updateAllocsFromClient } from '#state';
 import type { CoreContext } from '../../core/context.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { jobEvaluation } from '../../evals/evaluations.ts';
@@ -168,15 +175,15 @@ function followUps(
 ): Evaluation[] {
   const byJob = new Map<string, Evaluation>();
   for (const { reported, stored } of reports) {
-    const endsSurge = mayEndSurge(stored, reported);
-    if (stored.ClientStatus !== 'unknown' && !isClientTerminal(reported) && !endsSurge) continue;
+    const unblocks = mayEndSurge(stored, reported) || endsRestartInDeployment(state, { stored, reported });
+    if (stored.ClientStatus !== 'unknown' && !isClientTerminal(reported) && !unblocks) continue;
     const job = state.job(stored.Namespace, stored.JobID);
     if (!job) continue;
     const key = `${job.Namespace}\u0000${job.ID}`;
     if (byJob.has(key)) continue;
     const triggeredBy =
       triggerOf(state, { job, stored, status: reported.ClientStatus, restoredIndex }) ??
-      (endsSurge ? 'alloc-healthy' : undefined);
+      (unblocks ? 'alloc-healthy' : undefined);
     if (triggeredBy) byJob.set(key, jobEvaluation(job, { triggeredBy }, stamp));
   }
   return [...byJob.values()];
@@ -191,6 +198,16 @@ function mayEndSurge(stored: Allocation, reported: Allocation): boolean {
     return false;
   if (stored.ClientStatus === 'running' && stored.DeploymentStatus?.Healthy) return false;
   return groupSurge(findTaskGroup(stored.Job, stored.TaskGroup)) > 0;
+}
+
+/** Whether a report completes a rolling restart that the job's deployment may be waiting for. */
+function endsRestartInDeployment(state: StateReader, { stored, reported }: Taken): boolean {
+  if (!isAllocRestarting(stored) && !isAllocBrokenByRestart(stored)) return false;
+  const result = reported.DesiredTransition.Restart;
+  if (result?.Status !== allocRestartStatus.complete || result.ID !== stored.DesiredTransition.Restart?.ID)
+    return false;
+  const deployment = state.latestDeployment(stored.Namespace, stored.JobID);
+  return deployment !== undefined && !isTerminalDeployment(deployment);
 }
 
 function triggerOf(

@@ -8,7 +8,15 @@
 //   deadline passed (or forced)   everything that is left, at once
 
 import type { Allocation, DrainStrategy, Job, TaskGroup } from '@serai/api';
-import { findTaskGroup, isClientTerminal, isServerTerminal, isSystemLike, isTerminal } from '#model';
+import {
+  findTaskGroup,
+  isAllocBrokenByRestart,
+  isAllocRestarting,
+  isClientTerminal,
+  isServerTerminal,
+  isSystemLike,
+  isTerminal,
+} from '#model';
 import type { StateReader } from '#state';
 
 /** A node whose drain has finished. */
@@ -112,9 +120,8 @@ class Planner {
     if (!job || job.Stop || !group) return;
     const movable = onNodes.filter(isMovable);
     // Moving an unhealthy allocation doesn't reduce availability.
-    const broken = movable.filter((alloc) => alloc.DeploymentStatus?.Healthy === false);
-    this.#move(broken);
-    const working = movable.filter((alloc) => alloc.DeploymentStatus?.Healthy !== false);
+    this.#move(movable.filter(isBroken));
+    const working = movable.filter((alloc) => !isBroken(alloc));
     const surge = group.Migrate?.Surge ?? 0;
     if (surge > 0) {
       const allocs = this.#state.allocsByJob(job.Namespace, job.ID);
@@ -158,8 +165,13 @@ function isMovable(alloc: Allocation): boolean {
   return !isServerTerminal(alloc) && alloc.DesiredTransition.Migrate !== true;
 }
 
+function isBroken(alloc: Allocation): boolean {
+  return alloc.DeploymentStatus?.Healthy === false || isAllocBrokenByRestart(alloc);
+}
+
 /** Clients report health for groups with a migrate block. For other groups, running counts as healthy. */
 function isHealthy(alloc: Allocation, group: TaskGroup): boolean {
+  if (isAllocRestarting(alloc) || isAllocBrokenByRestart(alloc)) return false;
   const healthy = alloc.DeploymentStatus?.Healthy ?? null;
   if (healthy !== null) return healthy;
   return !isWatched(group) && alloc.ClientStatus === 'running';

@@ -19,7 +19,9 @@ const causeTypes: ReadonlySet<string> = new Set([
  */
 export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): TaskEvent | undefined {
   let cause: TaskEvent | undefined;
-  let isStopping = false;
+  // Only the latest events are kept, so the request for the oldest restart may be gone.
+  const first = events?.find(({ Type }) => ['Started', 'Restarting'].includes(Type));
+  let isStopping = first !== undefined && isRequestedRestart(first);
   for (const event of events ?? []) {
     const { Type: type } = event;
     if (type === 'Started') isStopping = false;
@@ -35,4 +37,9 @@ export function rootCauseEvent({ Events: events }: Pick<TaskState, 'Events'>): T
     } else if (type === 'Not Restarting' && event.FailsTask) cause ??= event;
   }
   return cause;
+}
+
+/** Whether a task event records a restart that a user or a template requested. One after a failure has a reason. */
+export function isRequestedRestart({ Type, RestartReason, Details }: TaskEvent): boolean {
+  return Type === 'Restarting' && RestartReason === '' && Details?.['start_delay'] === '0';
 }

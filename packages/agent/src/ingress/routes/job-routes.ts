@@ -82,6 +82,23 @@ export function ingressJobProblems(job: Job, settings: IngressSettings): string[
   return [...problems];
 }
 
+/** Returns a warning for each service whose `canary_tags` add a guard to a route that its other instances serve too. */
+export function ingressCanaryWarnings(job: Job): string[] {
+  const routes = new Map(ingressRoutesOfJob(job).map((route) => [ingressRouteKey(route), route.Policy]));
+  if (routes.size > maxIngressRoutes) return [];
+  return servicesOf(job).flatMap(({ service }) => {
+    const { publication } = parseIngressTags(service.CanaryTags);
+    const guards = (['Allow', 'BasicAuth'] as const).filter((key) => publication?.policy[key]?.length);
+    if (!publication || guards.length === 0) return [];
+    const shared = routesOfPublication(publication, { Namespace: '', JobID: '', Service: '' })
+      .map(ingressRouteKey)
+      .find((key) => guards.some((guard) => !routes.get(key)?.[guard]?.length));
+    return shared === undefined
+      ? []
+      : `service "${service.Name}": ingress.allow or ingress.basic_auth in canary_tags restricts all of ${shared} while a canary runs: give the canary its own ingress.host`;
+  });
+}
+
 /** Services of one job may share a route, as with blue and green groups, but not with different options. */
 function overlapProblems(
   publication: IngressPublication,

@@ -433,3 +433,24 @@ test('a supplied certificate is checked, reported before it expires, and replace
   await eventually(async () => /global ingress CA/.test(await issuer()));
   await assert.rejects(put(), /it is valid from/);
 });
+
+test("the web UI can't take a host that a running job publishes", async (t) => {
+  const { cluster, submit, serves, configure } = await start(t);
+  await submit(jobWith('host=a.test'));
+  await serves('default a.test');
+  await assert.rejects(configure({ UIHost: 'a.test' }), /job "app" in namespace "default" publishes it/);
+  await cluster.call(Job_Deregister, { JobID: 'app' });
+  await configure({ UIHost: 'a.test' });
+});
+
+test('a plan warns if a guard in canary_tags would restrict the production route', async (t) => {
+  const { cluster } = await start(t);
+  const warnings = async (host: string): Promise<string> => {
+    const Job = jobWith('host=a.test', {
+      service: { CanaryTags: tagsOf(`host=${host} allow=192.0.2.0/24`) },
+    });
+    return (await cluster.call(Job_Plan, { Job })).Warnings;
+  };
+  assert.match(await warnings('a.test'), /canary_tags restricts all of a.test/);
+  assert.doesNotMatch(await warnings('canary.test'), /canary_tags/);
+});

@@ -4,7 +4,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { IngressSettings, IngressSettingsChange } from '@serai/api';
 import { AppError, parseCidr } from '#base';
-import { isIngressHost, tcpPortOfHost } from '#ingress';
+import { ingressRoutesOfJob, isIngressHost, tcpPortOfHost } from '#ingress';
 import {
   ingressSettingsRow,
   noIngressFailures,
@@ -103,6 +103,23 @@ function nodesOf(state: StateReader, list: string): string[] {
     });
 }
 
+/** The web UI's host takes precedence over all routes, so it would take a job's site offline. */
+function checkUiHostIsFree(state: StateReader, host: string): void {
+  const namespace = state.get('ingressHosts', host)?.Namespace;
+  const job = state
+    .byIndex('jobs', 'ingress', 'yes')
+    .find(
+      (each) =>
+        each.Namespace === namespace &&
+        !each.Stop &&
+        ingressRoutesOfJob(each).some(({ Host }) => Host === host),
+    );
+  if (job)
+    reject(
+      `${host} can't be the web UI's host, because job "${job.ID}" in namespace "${namespace}" publishes it: use another name, or stop that job`,
+    );
+}
+
 /** Applies a change to the ingress settings, and returns the index of the write. @throws AppError `invalid` */
 export async function configureIngress(
   { writes, keyring }: IngressContext,
@@ -125,6 +142,7 @@ export async function configureIngress(
   );
   const { index } = await writes.write('configure ingress', (tx) => {
     const before = ingressSettingsRow(tx).Settings;
+    if (change.UIHost && change.UIHost !== before.UIHost) checkUiHostIsFree(tx, change.UIHost);
     const Settings: IngressSettings = {
       ...before,
       ...Object.fromEntries(given),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import type { Job } from '@serai/api';
 import {
+  ingressCanaryWarnings,
   ingressHostProblem,
   ingressJobProblems,
   ingressRouteKey,
@@ -29,7 +30,10 @@ export const ingressRule: AdmissionRule = {
     const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
     const unserved =
       'the job has ingress tags, but no node serves the ingress: add "ingress { enabled = true }" to a client\'s configuration';
-    return { errors: errors.slice(0, maxIngressErrors), warnings: hasNodes ? [] : [unserved] };
+    return {
+      errors: errors.slice(0, maxIngressErrors),
+      warnings: [...(hasNodes ? [] : [unserved]), ...ingressCanaryWarnings(job).slice(0, maxIngressErrors)],
+    };
   },
 };
 

@@ -59,3 +59,30 @@ test('the first crash is an issue only if the group has no other running instanc
   assert.deepEqual(issues(alloc('running', { Restarts: 1, Events })), [['task-crashing', 'medium', 121_000]]);
   assert.deepEqual(issues(waiting, alloc('running', {})), []);
 });
+
+test('requested restarts are not crashes, even if the oldest request is no longer among the events', () => {
+  const job = mockJob();
+  const event = (Type: string, more: Partial<TaskEvent> = {}) =>
+    make(TaskEvent, { Type, Time: 1e9, ...more });
+  const exit = (RestartReason: string) => [
+    event('Terminated', { Signal: 2 }),
+    event('Restarting', { RestartReason, Details: { start_delay: '0' } }),
+    event('Started'),
+  ];
+  const [requested, crash] = [[event('Restart Signaled'), ...exit('')], exit('Restart within policy')];
+  const issues = (Events: readonly TaskEvent[]): string[] => {
+    const TaskStates = { web: make(TaskState, { State: 'running', Restarts: 5, Events }) };
+    const state = {
+      allocsByJob: () => [{ ...mockAlloc(), Job: job, ClientStatus: 'running', TaskStates }],
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      get: () => undefined,
+      servicesByAlloc: () => [],
+      deploymentsByJob: () => [],
+    };
+    return jobIssues(state as unknown as StateReader, job).map(({ why }) => why);
+  };
+  assert.deepEqual(issues([...exit(''), ...requested]), []);
+  assert.deepEqual(issues([...requested, ...crash]), ['killed by signal 2; it was restarted']);
+  assert.deepEqual(issues([...crash, ...crash]), ['killed by signal 2; restarted 5 times']);
+});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Attention issues for one job. They are cached until its rows change, so nothing here reads the clock.
 
-import type { Allocation, Job } from '@serai/api';
+import { type Allocation, isRequestedRestart, type Job, type TaskState } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike, isTerminal } from '#model';
 import { isOrdinaryWait } from '#scheduler';
@@ -85,19 +85,26 @@ function unplacedIssue({ state, job, live }: JobView): Issue | undefined {
   };
 }
 
+/** Counts a task's restarts after failures. If some were requested, only those in its remaining events are known. */
+function crashRestarts({ Restarts, Events }: TaskState): number {
+  const known = (Events ?? []).filter(({ Type }) => Type === 'Restarting');
+  const requested = known.filter(isRequestedRestart).length;
+  return requested > 0 ? known.length - requested : Restarts;
+}
+
 function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
   const crashes: { readonly failure: TaskFailure; readonly restarts: number }[] = [];
   const firstExitsMs: number[] = [];
   let waits = false;
   for (const alloc of live) {
     const states = Object.values(alloc.TaskStates ?? {});
-    const restarts = states.reduce((sum, { Restarts }) => sum + Restarts, 0);
+    const restarts = states.reduce((sum, state) => sum + crashRestarts(state), 0);
     const failure = restarts >= manyRestarts ? lastFailure(alloc) : undefined;
     if (!failure) continue;
     crashes.push({ failure, restarts });
     const restarted = states
       .flatMap(({ Events }) => Events ?? [])
-      .filter(({ Type }) => Type === 'Restarting');
+      .filter((event) => event.Type === 'Restarting' && !isRequestedRestart(event));
     firstExitsMs.push(...restarted.map(({ Time }) => Time / 1e6));
     waits ||= states.some(({ State, Restarts }) => State === 'pending' && Restarts > 0);
   }

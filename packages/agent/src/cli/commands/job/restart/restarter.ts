@@ -2,6 +2,7 @@
 // Implements `job restart`.
 
 import {
+  type Allocation,
   type AllocListStub,
   ApiError,
   allocRestartStatus,
@@ -9,6 +10,7 @@ import {
   type JobListStub,
   routes,
 } from '@serai/api';
+import { isAllocRestarting, isServerTerminal } from '#model';
 import type { CommandContext } from '../../../command.ts';
 import type { Api } from '../../../connection/api.ts';
 import { jobTarget } from '../../../connection/find.ts';
@@ -28,6 +30,12 @@ interface Target {
 
 /** The restart was aborted: by the user, by `-on-error=fail`, or because the job changed. */
 class RestartAborted extends Error {}
+
+/** The servers canceled an allocation's restart, for example because the allocation has stopped. */
+class RestartCanceled extends Error {}
+
+/** Number of polls after which the command says why a restart is still queued. */
+const queuedNoticePolls = 30;
 
 /** Restarts a job's allocations batch by batch and prints the progress. */
 export class JobRestarter {
@@ -148,10 +156,49 @@ export class JobRestarter {
     const { job, options } = this.#target;
     const names = selectedTaskNames(job, alloc, options.tasks);
     this.#announce(alloc, names);
-    const id = await this.#queue(alloc, { names, batchSize });
-    if (id !== undefined) await this.#untilHealthy(alloc, id);
-    else if (options.reschedule) await this.#reschedule(alloc);
+    for (;;) {
+      try {
+        const id = await this.#queue(alloc, { names, batchSize });
+        if (id !== undefined) return await this.#untilHealthy(alloc, id);
+        break;
+      } catch (error) {
+        const isBusy = error instanceof ApiError && error.status === 409;
+        const isGone =
+          error instanceof RestartCanceled || (error instanceof ApiError && error.status === 400);
+        if (!isBusy && !isGone) throw error;
+        if (await this.#isReplacedMeanwhile(alloc.ID)) return;
+        if (isGone) throw error;
+        await this.#timeline.pause();
+      }
+    }
+    if (options.reschedule) await this.#reschedule(alloc);
     else await this.#inPlace(alloc, names);
+  }
+
+  /** Waits for another restart of an allocation to end. Returns whether that, an update or a drain has replaced it. */
+  async #isReplacedMeanwhile(id: string): Promise<boolean> {
+    let alloc = await this.#read(id);
+    if (isAllocRestarting(alloc))
+      this.#timeline.line(`Allocation ${this.#id(id)} is already restarting, waiting for that`);
+    for (; isAllocRestarting(alloc); alloc = await this.#read(id)) await this.#timeline.pause();
+    if (!isServerTerminal(alloc) || alloc.DesiredTransition.Restart?.Status === allocRestartStatus.failed)
+      return false;
+    const all = (await this.#api.client.value(routes.jobs.allocations, this.#of())) ?? [];
+    const successor = all.find(
+      ({ Name, NodeID, CreateIndex, DesiredStatus, ClientStatus }) =>
+        Name === alloc.Name &&
+        (this.#target.job.Type !== 'system' || NodeID === alloc.NodeID) &&
+        CreateIndex > alloc.CreateIndex &&
+        DesiredStatus === 'run' &&
+        ['pending', 'running'].includes(ClientStatus),
+    );
+    if (successor)
+      this.#timeline.line(`Allocation ${this.#id(id)} was already replaced by ${this.#id(successor.ID)}`);
+    return successor !== undefined;
+  }
+
+  #read(id: string): Promise<Allocation> {
+    return this.#api.client.value(routes.allocations.get, { params: { id }, signal: this.#context.signal });
   }
 
   /** Queues a rolling restart on the servers and returns its ID. Undefined for batch jobs and older agents. */
@@ -182,14 +229,16 @@ export class JobRestarter {
   }
 
   async #untilHealthy({ ID: id, TaskGroup }: AllocListStub, restartId: string): Promise<void> {
-    const { signal } = this.#context;
-    for (;;) {
-      const alloc = await this.#api.client.value(routes.allocations.get, { params: { id }, signal });
-      const restart = alloc.DesiredTransition.Restart;
+    for (let polls = 1; ; polls++) {
+      const restart = (await this.#read(id)).DesiredTransition.Restart;
       if (restart?.ID !== restartId) throw new Error('another restart of it has taken over');
       if (restart.Status === allocRestartStatus.complete) break;
-      if (restart.Status === allocRestartStatus.failed || restart.Status === allocRestartStatus.canceled)
-        throw new Error(restart.Description);
+      if (restart.Status === allocRestartStatus.failed) throw new Error(restart.Description);
+      if (restart.Status === allocRestartStatus.canceled) throw new RestartCanceled(restart.Description);
+      if (restart.Status === allocRestartStatus.queued && polls === queuedNoticePolls)
+        this.#timeline.line(
+          `Allocation ${this.#id(id)} waits for other allocations of its group to be healthy`,
+        );
       await this.#timeline.pause();
     }
     const { job, options } = this.#target;

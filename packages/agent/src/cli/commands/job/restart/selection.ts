@@ -39,7 +39,13 @@ export function selectAllocsToRestart(
     .filter((alloc) => alloc.ClientStatus === 'running' && alloc.DesiredStatus === 'run')
     .filter((alloc) => options.groups.length === 0 || options.groups.includes(alloc.TaskGroup))
     .filter((alloc) => options.tasks.length === 0 || selectedTaskNames(job, alloc, options.tasks).length > 0)
-    .toSorted((a, b) => byName(a.TaskGroup, b.TaskGroup) || indexOf(a) - indexOf(b) || byName(a.ID, b.ID));
+    .toSorted(
+      (a, b) =>
+        byName(a.TaskGroup, b.TaskGroup) ||
+        indexOf(a) - indexOf(b) ||
+        a.CreateIndex - b.CreateIndex ||
+        byName(a.ID, b.ID),
+    );
 }
 
 /**

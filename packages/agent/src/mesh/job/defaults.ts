@@ -90,7 +90,7 @@ function neededPorts(service: Service): string[] {
   const ofChecks = (service.Checks ?? [])
     .map(({ PortLabel }) => PortLabel)
     .filter((label) => label.startsWith(checkPortPrefix(service)));
-  return sidecar.Port === '' ? [sidecarPortLabel(service), ...ofChecks] : ofChecks;
+  return [sidecarPortLabel(service), ...ofChecks];
 }
 
 function withPorts({ Networks }: TaskGroup, labels: readonly string[]): TaskGroup['Networks'] {

@@ -35,8 +35,18 @@ test("a submitted job gets Nomad's ports, loses its Envoy task, and is unchanged
   assert.deepEqual(checkMeshJob(job), { errors: [], warnings: [] });
 });
 
+test('a sidecar port that the group does not declare becomes a dynamic port, as in Nomad', () => {
+  const job = jobWith({ Connect: { SidecarService: { Port: 'sc' } } });
+  assert.deepEqual(
+    job.TaskGroups?.[0]?.Networks?.[0]?.DynamicPorts?.map(({ Label, To }) => [Label, To]),
+    [['sc', -1]],
+  );
+  assert.deepEqual(checkMeshJob(job), { errors: [], warnings: [] });
+});
+
 test('what would have no effect is rejected or warned about', () => {
   const cases: readonly (readonly [object, 'errors' | 'warnings', RegExp])[] = [
+    [{ Connect: { SidecarService: { Port: '21000' } } }, 'warnings', /is a label, not a number/],
     [{ Connect: { Gateway: {} } }, 'errors', /gateways are not supported/],
     [proxy({ TransparentProxy: { OutboundPort: 9001 } }), 'errors', /both use port 9001/],
     [proxy({ TransparentProxy: { OutboundPort: 70_000 } }), 'errors', /outbound_port .* needs a port/],

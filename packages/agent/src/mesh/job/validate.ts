@@ -228,6 +228,10 @@ function checkPorts({ group, service, error, warn }: Place, taken: Map<string, s
   const local = { address: service.Connect?.SidecarService?.Proxy?.LocalServiceAddress ?? '' };
   if (sidecarLocalPort(service) !== '') claim(sidecarLocalPort(service), 'the application', local);
   claim(sidecarPortLabel(service), `the sidecar of ${quote(service.Name)}`, { mustBeLabel: true });
+  if (/^\d+$/.test(sidecarPortLabel(service)))
+    warn(
+      'the port of sidecar_service is a label, not a number; for a fixed number, name a static port of the network block',
+    );
   const transparent = transparentProxyOf(service);
   if (transparent)
     claim(String(transparentOutboundPort(transparent)), 'the outbound_port of transparent_proxy');

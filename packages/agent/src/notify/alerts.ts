@@ -44,6 +44,10 @@ const maxClusterAlerts = 200;
 
 const rank = (severity: string): number => ['low', 'medium', 'high'].indexOf(severity);
 
+/** Whether a notification's alert is about a failed deployment, with or without a rollback. */
+export const isFailedDeploymentAlert = ({ Kind }: Pick<AttentionItem, 'Kind'>): boolean =>
+  Kind === 'deployment-failed' || Kind === 'deployment-rolled-back';
+
 /** Holds back the alerts beyond the limit of each namespace, so that one namespace can't crowd out the others. */
 export function withOverflow(alerts: readonly Alert[]): Alert[] {
   return [...Map.groupBy(alerts, ({ item }) => item.Namespace)].flatMap(([Namespace, own]) => {
@@ -84,6 +88,13 @@ export class AlertTracker {
   /** When each unannounced change was first seen. */
   #pendingSinceMs = new Map<string, number>();
 
+  readonly #isUnresolved: (alert: AnnouncedAlert) => boolean;
+
+  /** `isUnresolved` says whether an announced problem continues although it is no longer among the current alerts. */
+  constructor(isUnresolved: (alert: AnnouncedAlert) => boolean = () => false) {
+    this.#isUnresolved = isUnresolved;
+  }
+
   /** Returns the notification that is due now, if any. Call it regularly with all current alerts. */
   next(
     current: ReadonlyMap<string, Alert>,
@@ -98,7 +109,9 @@ export class AlertTracker {
       const threshold = told ? rank(told.Severity) + 1 : 0;
       return !isHeld && covers(item) && rank(item.Severity) >= Math.max(threshold, rank(target.Severity));
     });
-    const absent = [...announced.keys()].filter((key) => !current.has(key));
+    const absent = [...announced.values()]
+      .filter((alert) => !current.has(alert.Key) && !this.#isUnresolved(alert))
+      .map(({ Key }) => Key);
     this.#absentSinceMs = firstSeen(this.#absentSinceMs, absent, nowMs);
     const ended = [...announced.values()].filter(
       ({ Key }) => nowMs - (this.#absentSinceMs.get(Key) ?? nowMs) >= resolveAfterMs,
@@ -107,7 +120,7 @@ export class AlertTracker {
     this.#pendingSinceMs = firstSeen(this.#pendingSinceMs, keys, nowMs);
     const hasNodes = [...started.map(({ item }) => item), ...ended].some((each) => each.Object === 'node');
     if (!this.#isDue(hasNodes ? nodeGroupWaitMs : groupWaitMs, nowMs)) return undefined;
-    return notificationOf({ started, ended, announced });
+    return notificationOf({ started, ended, announced, current });
   }
 
   #isDue(quietMs: number, nowMs: number): boolean {
@@ -130,8 +143,9 @@ function notificationOf(of: {
   readonly started: readonly Alert[];
   readonly ended: readonly AnnouncedAlert[];
   readonly announced: Map<string, AnnouncedAlert>;
+  readonly current: ReadonlyMap<string, Alert>;
 }): DueNotification {
-  const { announced } = of;
+  const { announced, current } = of;
   const changes: AlertChange[] = [];
   // Problems of the cluster go first, since they are often the cause of those of jobs.
   const started = of.started.toSorted(
@@ -140,6 +154,15 @@ function notificationOf(of: {
   );
   for (const { key, item, explain } of started.slice(0, maxAlertsPerMessage)) {
     const { Kind, Severity, Namespace, ID, Name, What } = item;
+    // A job's newest failed deployment stands for the earlier ones, so that they don't pile up.
+    for (const old of isFailedDeploymentAlert(item) ? announced.values() : [])
+      if (
+        isFailedDeploymentAlert(old) &&
+        old.Namespace === Namespace &&
+        old.ID === ID &&
+        !current.has(old.Key)
+      )
+        announced.delete(old.Key);
     announced.set(key, { Key: key, Kind, Severity, Object: item.Object, Namespace, ID, Name, What });
     changes.push({ ...item, ...(changes.length < maxExplained ? explain?.() : {}), Status: 'firing' });
   }

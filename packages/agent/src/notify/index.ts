@@ -2,7 +2,14 @@
 // Notifications: decides when a problem is announced or resolved, formats messages, and sends them to webhooks, chat
 // rooms and mailboxes. Must not know where problems come from or how targets are stored.
 
-export { type Alert, type AlertChange, AlertTracker, type AnnouncedAlert, withOverflow } from './alerts.ts';
+export {
+  type Alert,
+  type AlertChange,
+  AlertTracker,
+  type AnnouncedAlert,
+  isFailedDeploymentAlert,
+  withOverflow,
+} from './alerts.ts';
 export type { Notification } from './formats.ts';
 export { DeliveryError, type Receiver, sendNotification } from './send.ts';
 export { checkTargetSpec, destinationOf, newSigningSecret } from './target.ts';

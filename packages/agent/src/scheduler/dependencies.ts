@@ -51,7 +51,12 @@ export function dependencyWaitMessage(
     return groups.length > 0 ? `${waiting} to be healthy` : `${waiting}, which is scaled to zero`;
   }
   if (job.Status !== 'dead') return `${waiting} to complete`;
-  return hasSucceeded(ownAllocs(state, job)) ? undefined : `${waiting}, which failed`;
+  return hasBatchJobFailed(state, job) ? `${waiting}, which failed` : undefined;
+}
+
+/** Whether a job is a batch job that has ended without completing all of its allocations. */
+export function hasBatchJobFailed(state: DependencyState, job: Job): boolean {
+  return isBatch(job) && job.Status === 'dead' && !hasSucceeded(ownAllocs(state, job));
 }
 
 /** Whether a job waits for one that is starting or running, as opposed to one that failed, is stopped or is missing. */

@@ -29,6 +29,7 @@ export type {
 export { type YieldPoint, yieldPoint } from './contract.ts';
 export {
   dependencyWaitMessage,
+  hasBatchJobFailed,
   healthyAllocsByGroup,
   isOrdinaryWait,
   longRunningDependencies,

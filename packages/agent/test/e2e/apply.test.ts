@@ -157,6 +157,23 @@ test('a batch job that was garbage collected runs again only for a job that depe
   ]);
 });
 
+test('a repeated apply waits for an earlier deployment, and keeps failing after a failure', async () => {
+  write({ 'again/late.nomad.hcl': job('late') });
+  await ok('apply -detach -namespace=shop again', tenant);
+  await ok('apply -namespace=shop again', tenant);
+  assert.match(await ok('job deployments -latest -namespace=shop late'), /successful/);
+  write({
+    'again/late.nomad.hcl': null,
+    'again/lost.nomad.hcl': job('lost', { head: 'datacenters = ["none"]' }),
+  });
+  await exits(1, 'apply -namespace=shop again', tenant);
+  assert.match(
+    await exits(1, 'apply -namespace=shop again', tenant),
+    /shop\/lost is not deployed: it can't be placed/,
+  );
+  await exits(2, 'apply -check -namespace=shop again', tenant);
+});
+
 /** Commits the files of the repository `site`, signed with an SSH key, and returns the commit. */
 function commit(files: Readonly<Record<string, string | null>>, key = 'trusted'): string {
   write(Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name}`, text])));

@@ -56,6 +56,18 @@ export const ApplyChange = struct('ApplyChange', {
 /** One step of the plan of `serai apply`. */
 export interface ApplyChange extends Static<typeof ApplyChange> {}
 
+/** A job that matches its file in `serai apply`, but is not deployed. */
+export const UndeployedJob = struct('UndeployedJob', {
+  Namespace: str,
+  ID: str,
+  Path: str,
+  /** False while it is still being scheduled or deployed. */
+  Failed: bool,
+  Reason: str,
+});
+/** A job that matches its file in `serai apply`, but is not deployed. */
+export interface UndeployedJob extends Static<typeof UndeployedJob> {}
+
 /** The plan of `serai apply`, and how far it was carried out. */
 export const ApplyResult = struct('ApplyResult', {
   PlanID: str,
@@ -63,6 +75,8 @@ export const ApplyResult = struct('ApplyResult', {
   Changes: list(ApplyChange),
   /** The number of objects that already match. */
   Unchanged: uint,
+  /** The jobs among them that were not deployed when the plan was made. */
+  Undeployed: list(UndeployedJob),
   Warnings: list(str),
   /** Why the first step that is not done failed, or ''. */
   Error: str,

@@ -17,6 +17,7 @@ import {
   rejectInvalidObject,
   requireForApply,
 } from './kind.ts';
+import { deploymentOfCurrentVersion } from './undeployed.ts';
 
 /** Jobs as objects of `serai apply`. Pruning stops a job and keeps its history. */
 export const jobKind: ObjectKind = {
@@ -73,12 +74,16 @@ async function compareJob(
   const context = afterEarlierSteps(planning);
   await runCooperatively(checkJobSize(job));
   const wanted = withScaledCounts(job, stored);
-  if (stored && !jobSpecChanged(stored, withServerFields(await withJobDefaults(context, wanted), stored)))
-    return undefined;
+  const isSame =
+    stored !== undefined &&
+    !jobSpecChanged(stored, withServerFields(await withJobDefaults(context, wanted), stored));
+  // A Git source would retry at every sync.
+  const isRetry = isSame && commit === '' && deploymentOfCurrentVersion(state, stored)?.Status === 'failed';
+  if (isSame && !isRetry) return undefined;
   if (record?.RolledBack.includes(commit))
     return {
       Action: 'hold',
-      Details: ['its deployment failed and was rolled back; the next commit submits it again'],
+      Details: ['its deployment failed and was rolled back; it is left as it is until the next commit'],
     };
   const admitted = await admitSpecification(context, wanted, {
     namespace: Namespace,
@@ -88,9 +93,11 @@ async function compareJob(
   const isRunning = stored !== undefined && !stored.Stop;
   return {
     Action: isRunning ? 'update' : 'create',
-    Diff: isRunning
-      ? await runCooperatively(diffInSlices(stored, withServerFields(admitted.job, stored), false))
-      : null,
+    Details: isRetry ? ['unchanged, but its deployment failed; it is deployed again'] : null,
+    Diff:
+      isRunning && !isRetry
+        ? await runCooperatively(diffInSlices(stored, withServerFields(admitted.job, stored), false))
+        : null,
     warnings: admitted.warnings,
     authorize: () => {
       requireForApply(guard, Job_Register.access.capability, Namespace);
@@ -103,6 +110,7 @@ async function compareJob(
         Job: wanted,
         Submission: object.Submission,
         Origin: { Source: source, Path: object.Path, Commit: commit },
+        RetryFailed: isRetry,
         EnforceIndex: true,
         JobModifyIndex: stored?.JobModifyIndex ?? 0,
       });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compares a source's objects with the state, and returns the steps that make them match. It changes nothing.
 
-import type { ApplyObject, ApplyRequest } from '@serai/api';
+import type { ApplyObject, ApplyRequest, UndeployedJob } from '@serai/api';
 import { AppError } from '#base';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
 import { intentionKind, namespaceKind, policyKind } from './access-kinds.ts';
@@ -15,6 +15,7 @@ import {
   rejectInvalidObject,
   requireForApply,
 } from './kind.ts';
+import { whyUndeployed } from './undeployed.ts';
 import { csiVolumeKind, hostVolumeKind } from './volume-kinds.ts';
 
 /** Maximum number of objects in one `serai apply` or Git source. */
@@ -52,6 +53,7 @@ export interface ApplyPlan {
   readonly declared: readonly DeclaredObject[];
   readonly steps: readonly PlanStep[];
   readonly warnings: readonly string[];
+  readonly undeployed: readonly UndeployedJob[];
 }
 
 /** Collects the errors of all files. A denial ends the plan at once. */
@@ -139,7 +141,48 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
     }
   }
   problems.throwIfAny();
-  return { owner, declared, steps, warnings };
+  warnings.push(...prunedDependencyWarnings(state, declared, steps));
+  return { owner, declared, steps, warnings, undeployed: undeployedJobs(state, declared, steps) };
+}
+
+/** Returns the declared jobs that need no step, but are not deployed. */
+function undeployedJobs(
+  state: StateReader,
+  declared: readonly DeclaredObject[],
+  steps: readonly PlanStep[],
+): UndeployedJob[] {
+  const changed = new Set(steps.map(appliedObjectId));
+  return declared.flatMap((object) => {
+    const { Kind, Namespace, ID, Path } = object;
+    const job = Kind === 'job' && !changed.has(appliedObjectId(object)) && state.job(Namespace, ID);
+    const why = job && whyUndeployed(state, job);
+    return why ? [{ Namespace, ID, Path, ...why }] : [];
+  });
+}
+
+/** Warns about each job that stays, whether declared or not, and depends on a job that the steps prune. */
+function prunedDependencyWarnings(
+  state: StateReader,
+  declared: readonly DeclaredObject[],
+  steps: readonly PlanStep[],
+): string[] {
+  const removals = steps.filter(({ Action, Kind }) => Action === 'remove' && Kind === 'job');
+  const pruned = new Set(removals.map(appliedObjectId));
+  const running = [...new Set(removals.map(({ Namespace }) => Namespace))]
+    .flatMap((namespace) => [...state.jobs({ namespace })])
+    .filter(({ Status, Stop, ParentID }) => Status !== 'dead' && !Stop && ParentID === '')
+    .map(({ Namespace, ID, DependsOn }) => ({ Kind: 'job', Namespace, ID, after: DependsOn ?? [] }));
+  // A job's file takes precedence over its stored version.
+  const jobs = new Map([...running, ...declared].map((job) => [appliedObjectId(job), job]));
+  return [...jobs].flatMap(([name, job]) =>
+    (pruned.has(name) ? [] : (job.after ?? []))
+      .map((ID) => appliedObjectId({ ...job, ID }))
+      .filter((id) => pruned.has(id))
+      .map(
+        (id) =>
+          `${id} is pruned, but ${name} still names it in depends_on; its new allocations may wait forever`,
+      ),
+  );
 }
 
 /** Returns the IDs of the jobs on which a job depends that runs or is going to. `declared` is in dependency order. */
@@ -199,21 +242,16 @@ async function declareAll(
   return inDependencyOrder(declared);
 }
 
-/** Sorts objects by kind, and each job after those that it depends on. */
+/** Sorts objects by kind, and each job after those that it depends on. Job admission rejects the job that closes a cycle. */
 function inDependencyOrder(declared: ReadonlyMap<string, DeclaredObject>): DeclaredObject[] {
-  const ordered = new Set<DeclaredObject>();
-  const open = new Set<DeclaredObject>();
+  const ordered: DeclaredObject[] = [];
+  const seen = new Set<DeclaredObject>();
   const visit = (object: DeclaredObject | undefined): void => {
-    if (!object || ordered.has(object)) return;
-    if (open.has(object)) {
-      const chain = [...open, object].slice([...open].indexOf(object)).map(({ ID }) => JSON.stringify(ID));
-      throw new AppError('invalid', `${object.Path}: depends_on forms a cycle: ${chain.join(' -> ')}`);
-    }
-    open.add(object);
+    if (!object || seen.has(object)) return;
+    seen.add(object);
     for (const ID of object.after ?? []) visit(declared.get(appliedObjectId({ ...object, ID })));
-    open.delete(object);
-    ordered.add(object);
+    ordered.push(object);
   };
   for (const object of [...declared.values()].sort((a, b) => rankOf(a) - rankOf(b))) visit(object);
-  return [...ordered];
+  return ordered;
 }

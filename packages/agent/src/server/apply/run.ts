@@ -83,7 +83,7 @@ async function apply(
   );
   const Warnings = [...plan.warnings];
   const Unchanged = declared.length - steps.filter(({ Action }) => Action !== 'remove').length;
-  const result = { PlanID, Changes, Warnings, Unchanged, Error: '' };
+  const result = { PlanID, Changes, Warnings, Unchanged, Undeployed: plan.undeployed, Error: '' };
   if (request.DryRun) return result;
   if (request.PlanID !== '' && request.PlanID !== PlanID)
     throw new AppError('conflict', 'the cluster has changed since the plan was made; nothing was applied');

@@ -171,7 +171,8 @@ function groupOf(job: Job, name: string): TaskGroup {
   throw invalid(`task group ${JSON.stringify(name)} specified for scaling does not exist in job`);
 }
 
-function withCount(job: Job, name: string, count: number): Job {
+/** The result has no `Origin`, since no file or commit declares the new count. */
+function withCount({ Origin: _, ...job }: Job, name: string, count: number): Job {
   const groups = (job.TaskGroups ?? []).map((group) =>
     group.Name === name ? { ...group, Count: count } : group,
   );

@@ -2,12 +2,13 @@
 // Collects what notifications report: the attention list, high security findings and bursts of denied requests.
 
 import { AttentionItem, make, Notify_CountDenied, type PostureFinding } from '@serai/api';
-import { type Alert, withOverflow } from '#notify';
-import { isTerminalDeployment, type StateSnapshot } from '#state';
+import { type Alert, type AnnouncedAlert, isFailedDeploymentAlert, withOverflow } from '#notify';
+import { isJobHeldByGitSource, isTerminalDeployment, type StateSnapshot } from '#state';
 import { type Issue, isIssueActive, toAttentionItem } from '../overview/attention/issue.ts';
 import { nodeIssuesOneByOne } from '../overview/attention/nodes.ts';
 import { IssueSources } from '../overview/attention/sources.ts';
 import { type AgentResults, auditCluster, queryAgentsAsServer } from '../posture/audit.ts';
+import { MisplacedAllocFinder } from '../posture/misplaced-allocs.ts';
 import type { NotifyContext } from './context.ts';
 
 /** Number of denied requests per minute, on all servers together, from which a notification is sent. */
@@ -36,10 +37,16 @@ export class AlertSources {
   #denied: readonly Alert[] = [];
   #agents: { readonly atMs: number; readonly nodes: number; readonly results: AgentResults } | undefined;
   #auditedMs = Number.NEGATIVE_INFINITY;
+  #misplaced = new MisplacedAllocFinder();
 
   constructor(context: NotifyContext) {
     this.#context = context;
     this.#issues = new IssueSources(context, nodeIssuesOneByOne);
+  }
+
+  /** Call it when a leadership term begins, because the state may have been restored from a snapshot. */
+  reset(): void {
+    this.#misplaced = new MisplacedAllocFinder();
   }
 
   /** Returns the current alerts by key. */
@@ -116,7 +123,7 @@ export class AlertSources {
       };
       this.#agents = { atMs, nodes, results };
     }
-    const { Findings } = auditCluster(this.#context, store.snapshot(), results);
+    const { Findings } = auditCluster(this.#context, store.snapshot(), results, this.#misplaced);
     const high = (Findings ?? []).filter(({ Severity }) => Severity === 'high');
     // A finding's text changes with its details, so the findings of one check on one object are numbered instead.
     this.#findings = [...Map.groupBy(high, ({ Check, Where }) => `posture ${Check} ${Where}`)].flatMap(
@@ -124,6 +131,21 @@ export class AlertSources {
         same.map((finding, at) => ({ key: `${key} ${at}`, item: findingItem(finding, clock.nowIso()) })),
     );
   }
+}
+
+/**
+ * Whether an announced failed deployment is still unresolved after it has left the attention list: the job's Git source
+ * is still at the bad commit, or the next deployment has not succeeded.
+ */
+export function isDeploymentAlertUnresolved(state: StateSnapshot, alert: AnnouncedAlert): boolean {
+  const job = isFailedDeploymentAlert(alert) ? state.job(alert.Namespace, alert.ID) : undefined;
+  if (!job) return false;
+  if (isJobHeldByGitSource(state, job)) return true;
+  const latest = state.latestDeployment(job.Namespace, job.ID);
+  const isCurrent = latest?.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version;
+  // A new version has no deployment while it waits for a dependency.
+  const isBlocked = state.evalsByJob(job.Namespace, job.ID).some(({ Status }) => Status === 'blocked');
+  return !job.Stop && !job.Stable && (isCurrent ? latest.Status !== 'successful' : isBlocked);
 }
 
 function keyOf({ kind, object, namespace = '', id, what }: Issue): string {

@@ -10,7 +10,7 @@ import {
   queueNotification,
   recordDelivery,
 } from '#state';
-import { AlertSources } from './alert-sources.ts';
+import { AlertSources, isDeploymentAlertUnresolved } from './alert-sources.ts';
 import type { NotifyContext } from './context.ts';
 import { receiverOf } from './receivers.ts';
 
@@ -42,6 +42,7 @@ export class NotificationService {
   /** Forgets the timers, which are valid only within one leadership term. */
   reset(): void {
     this.#progress.clear();
+    this.#sources?.reset();
   }
 
   /** Call it about once a second. Its background work ends with `tasks`. */
@@ -76,7 +77,10 @@ export class NotificationService {
   #progressOf({ Name, ModifyIndex }: NotifyTargetRow): TargetProgress {
     const known = this.#progress.get(Name);
     if (known?.modifyIndex === ModifyIndex) return known;
-    return { modifyIndex: ModifyIndex, tracker: new AlertTracker(), failures: 0, retryAtMs: 0 };
+    const tracker = new AlertTracker((alert) =>
+      isDeploymentAlertUnresolved(this.#context.store.snapshot(), alert),
+    );
+    return { modifyIndex: ModifyIndex, tracker, failures: 0, retryAtMs: 0 };
   }
 
   /** Runs a step in the background, unless it is still running from an earlier tick. */

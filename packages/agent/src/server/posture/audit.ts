@@ -10,22 +10,25 @@ import { callNode } from '../cluster/to-node.ts';
 import { catalogFacts } from './catalog-facts.ts';
 import { auditInputFromState } from './cluster-facts.ts';
 import type { PostureContext } from './context.ts';
+import { MisplacedAllocFinder } from './misplaced-allocs.ts';
 
 /** Maximum number of agents that the security audit queries concurrently. */
 const maxConcurrentAgents = 32;
 /** Timeout for one agent's part of the security audit, which includes probing its own ports, in milliseconds. */
 const agentTimeoutMs = 4_000;
 
-/** Runs the security checks on a region's state and the settings of its agents. */
+/** Runs the security checks on a region's state and the settings of its agents. A caller that repeats them keeps `misplaced`. */
 export function auditCluster(
   context: PostureContext,
   state: StateReader,
   agents: AgentResults,
+  misplaced = new MisplacedAllocFinder(),
 ): PostureReport {
   const report = postureReport({
     ...auditInputFromState(state),
     ...tenantFacts(context, state),
     ...agents,
+    misplacedAllocs: misplaced.find(state),
     region: context.options.region,
     nowMs: context.clock.nowMs(),
   });

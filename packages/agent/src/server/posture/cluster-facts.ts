@@ -31,7 +31,6 @@ export function auditInputFromState(state: StateReader): OfState {
       .flatMap((job) =>
         meshBypasses(job).map((found) => ({ ...found, job: job.ID, namespace: job.Namespace })),
       ),
-    misplacedAllocs: misplacedAllocs(state),
     sentinelPolicies: [...state.list('sentinelPolicies')],
     cas: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
       name: ID,
@@ -46,23 +45,6 @@ export function auditInputFromState(state: StateReader): OfState {
     gossipKeyMs: rotation ? rotation.StartTime / 1e6 : createdMs,
     rootKeyMs: activeKey ? activeKey.CreateTime / 1e6 : createdMs,
   };
-}
-
-function misplacedAllocs(state: StateReader): NonNullable<ClusterFacts['misplacedAllocs']> {
-  const nodes = new Map([...state.list('nodes')].map((node) => [node.ID, node]));
-  const pools = new Map(
-    [...state.list('jobs')].map((job) => [`${job.Namespace}/${job.ID}`, job.NodePool || 'default']),
-  );
-  const found = [];
-  for (const { ID: id, JobID: job, Namespace: namespace, NodeID, ClientStatus } of state.list('allocs')) {
-    if (!['pending', 'running', 'unknown'].includes(ClientStatus)) continue;
-    const node = nodes.get(NodeID);
-    const jobPool = pools.get(`${namespace}/${job}`);
-    const nodePool = node?.NodePool || 'default';
-    if (node && jobPool !== undefined && jobPool !== 'all' && jobPool !== nodePool)
-      found.push({ id, job, namespace, jobPool, node: node.Name, nodePool });
-  }
-  return found;
 }
 
 /** A policy that doesn't parse grants nothing. */

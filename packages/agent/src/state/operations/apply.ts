@@ -2,7 +2,8 @@
 // State operations of Git sources.
 
 import type { GitSource, Job } from '@serai/api';
-import { appliedObjectKey } from '../tables/apply-rows.ts';
+import type { StateReader } from '../reader.ts';
+import { appliedObjectId, appliedObjectKey } from '../tables/apply-rows.ts';
 import type { Tx } from '../tx.ts';
 
 const ownerOf = ({ Namespace, Name }: GitSource): string => `${Namespace}/git:${Name}`;
@@ -12,6 +13,18 @@ export function deleteGitSource(tx: Tx, source: GitSource): void {
   for (const row of [...tx.byIndex('appliedObjects', 'owner', ownerOf(source))])
     tx.delete('appliedObjects', appliedObjectKey(row));
   tx.delete('gitSources', source.Name);
+}
+
+/** Whether a Git source is still at a commit whose version of the job was rolled back. */
+export function isJobHeldByGitSource(state: StateReader, { Namespace, ID }: Job): boolean {
+  return state
+    .byIndex('appliedObjects', 'object', appliedObjectId({ Kind: 'job', Namespace, ID }))
+    .some(({ Owner, Declared, RolledBack }) => {
+      const source = Declared ? state.get('gitSources', Owner.replace(/^.*git:/, '')) : undefined;
+      return (
+        source && RolledBack.some((commit) => [source.AppliedCommit, source.FetchedCommit].includes(commit))
+      );
+    });
 }
 
 /** Keeps the Git source that submitted a job version, if any, from submitting it again until its commit changes. */

@@ -10,7 +10,7 @@ import { exactArgs, verboseFlag } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { formatJobDiff } from '../../output/job-diff.ts';
 import { type Color, paint, type Ui } from '../../output/ui.ts';
-import { waitForAppliedJobs } from './wait.ts';
+import { waitForAppliedJobs, waitForUnchangedJobs } from './wait.ts';
 
 /** The exit code of `apply -check` if the cluster differs from the directory. */
 const driftExitCode = 2;
@@ -24,9 +24,11 @@ Makes the cluster match the files below a directory: jobs (*.nomad.hcl, with var
 applies to objects that name none.
 
 It shows one plan, asks for confirmation on a terminal, applies the changes in dependency order and waits for the
-deployments. If any file has an error, nothing is changed.
+deployments, including those of an earlier run. A deployment that failed is tried again. If any file has an error, nothing is
+changed.
 
-Exits with 0 on success and 1 on an error or a failed deployment. With -check, exits with 2 if the cluster differs.`,
+Exits with 0 on success and 1 on an error or a failed deployment. With -check, exits with 2 if the cluster differs or a job
+has failed.`,
   flags: {
     check: { kind: 'bool', help: 'Show the plan and change nothing.' },
     detach: { kind: 'bool', help: 'Do not wait for deployments.' },
@@ -67,8 +69,19 @@ Exits with 0 on success and 1 on an error or a failed deployment. With -check, e
     });
     for (const warning of [...warnings, ...(plan.Warnings ?? [])]) ui.warn(`Warning: ${warning}`);
     printPlan(ui, plan, flags.bool('verbose'));
-    if (!plan.Changes?.length) return 0;
-    if (flags.bool('check')) return driftExitCode;
+    if (flags.bool('check')) {
+      for (const { Namespace, ID, Reason } of plan.Undeployed ?? [])
+        ui.warn(`Job ${Namespace}/${ID} is not deployed: ${Reason}`);
+      return plan.Changes?.length || plan.Undeployed?.some(({ Failed }) => Failed) ? driftExitCode : 0;
+    }
+    const detach = flags.bool('detach');
+    const awaitUnchanged = (hasFailed = false): Promise<number> =>
+      waitForUnchangedJobs(api, context, {
+        jobs: plan.Undeployed ?? [],
+        request: { ...request, Objects },
+        once: detach || hasFailed,
+      });
+    if (!plan.Changes?.length) return await awaitUnchanged();
     if (ask && !flags.bool('yes') && !/^y(es)?$/i.test((await ask('Apply these changes? [y/N] ')).trim()))
       return 1;
     const result = await api.client.value(routes.apply.run, {
@@ -80,7 +93,8 @@ Exits with 0 on success and 1 on an error or a failed deployment. With -check, e
     const done = (result.Changes ?? []).filter(({ Done }) => Done);
     ui.output(`Applied ${done.length} of ${plan.Changes.length} changes.`);
     if (result.Error !== '') throw new Error(result.Error);
-    return flags.bool('detach') || (await waitForAppliedJobs(api, context, done)) ? 0 : 1;
+    const isDeployed = detach || (await waitForAppliedJobs(api, context, done));
+    return Math.max(isDeployed ? 0 : 1, await awaitUnchanged(!isDeployed));
   },
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Waits for the jobs that `serai apply` submitted. They deploy at the same time, and are followed in dependency order.
 
-import { type ApplyChange, type Evaluation, routes } from '@serai/api';
+import { type ApplyChange, type ApplyRequest, type Evaluation, routes, type UndeployedJob } from '@serai/api';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
@@ -13,6 +13,10 @@ import { hintIfInterrupted } from '../../monitor/interrupted.ts';
 const pollMs = 500;
 /** Number of checks in a row that must find a dependency dead or absent before the job that waits for it is given up. */
 const maxHopelessPolls = 20;
+/** Interval for checking the jobs that an earlier `serai apply` left deploying, in milliseconds. */
+const replanMs = 2_000;
+
+const interruptedHint = 'the deployments continue. See "serai status".';
 
 /** Waits until the jobs that `serai apply` registered are placed and deployed. Returns whether all succeeded. */
 export async function waitForAppliedJobs(
@@ -26,11 +30,56 @@ export async function waitForAppliedJobs(
     const name = `${change.Namespace}/${change.ID}`;
     context.ui.output(`\n==> Waiting for job ${name}`);
     const waiting = waitForJob(api, context, { change, failed }).then((isDeployed) => (isDeployed ? 0 : 1));
-    if ((await hintIfInterrupted(context, 'the deployments continue. See "serai status".', waiting)) !== 0)
-      failed.add(name);
+    if ((await hintIfInterrupted(context, interruptedHint, waiting)) !== 0) failed.add(name);
   }
   if (failed.size > 0) context.ui.error(`Not deployed: ${[...failed].join(', ')}`);
   return failed.size === 0;
+}
+
+interface UnchangedJobs {
+  readonly jobs: readonly UndeployedJob[];
+  readonly request: Pick<ApplyRequest, 'Source' | 'Objects'>;
+  /** Whether to report their state without waiting. */
+  readonly once: boolean;
+}
+
+/**
+ * Waits until the jobs that an earlier `serai apply` submitted are deployed, or one has failed. Returns the exit code.
+ */
+export function waitForUnchangedJobs(api: Api, context: CommandContext, of: UnchangedJobs): Promise<number> {
+  return hintIfInterrupted(context, interruptedHint, pollUnchangedJobs(api, context, of));
+}
+
+async function pollUnchangedJobs(
+  { client }: Api,
+  { ui, clock, signal }: CommandContext,
+  { jobs, request, once }: UnchangedJobs,
+): Promise<number> {
+  const shown = new Set<string>();
+  for (let open = jobs; open.length > 0; ) {
+    const paths = new Set(open.map(({ Path }) => Path));
+    const Objects = (request.Objects ?? []).filter(({ Path }) => paths.has(Path));
+    const body = { Source: request.Source, Objects, Prune: false, DryRun: true, PlanID: '' };
+    const { Undeployed, Changes } = await client.value(routes.apply.run, { body, signal });
+    open = Undeployed ?? [];
+    const failed = [
+      ...open.filter(({ Failed }) => Failed),
+      ...(Changes ?? []).map((change) => ({
+        ...change,
+        Reason: 'its deployment failed, or it was changed meanwhile',
+      })),
+    ];
+    for (const { Namespace, ID, Reason } of failed)
+      ui.error(`Job ${Namespace}/${ID} is not deployed: ${Reason}`);
+    if (failed.length > 0) return 1;
+    for (const line of open.map(({ Namespace, ID, Reason }) => `==> Job ${Namespace}/${ID}: ${Reason}`)) {
+      if (!shown.has(line)) ui.output(line);
+      shown.add(line);
+    }
+    if (once) break;
+    if (open.length > 0) await clock.sleep(replanMs, signal);
+  }
+  return 0;
 }
 
 const failuresOf = (evaluation: Evaluation) => Object.values(evaluation.FailedTGAllocs ?? {});

@@ -86,3 +86,21 @@ test('requested restarts are not crashes, even if the oldest request is no longe
   assert.deepEqual(issues([...requested, ...crash]), ['killed by signal 2; it was restarted']);
   assert.deepEqual(issues([...crash, ...crash]), ['killed by signal 2; restarted 5 times']);
 });
+
+test('a start after a reboot is not slow because the allocation is old', () => {
+  const job = mockJob();
+  const reportedFromMs = (Type: string): unknown => {
+    const web = make(TaskState, { State: 'pending', Events: [make(TaskEvent, { Type })] });
+    const times = { CreateTime: 1e9, ModifyTime: 1_000e9 };
+    const state = {
+      allocsByJob: () => [
+        { ...mockAlloc(), ...times, Job: job, ClientStatus: 'pending', TaskStates: { web } },
+      ],
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      deploymentsByJob: () => [],
+    };
+    return jobIssues(state as unknown as StateReader, job)[0]?.fromMs;
+  };
+  assert.deepEqual([reportedFromMs('Received'), reportedFromMs('Started')], [121_000, 1_120_000]);
+});

@@ -220,14 +220,23 @@ function isMissing(
   return live.filter((alloc) => alloc.TaskGroup === name).length < wanted;
 }
 
+/** An allocation whose tasks start again after a reboot is timed from its last report, not from its creation. */
+function pendingSinceMs({ TaskStates, CreateTime, ModifyTime }: Allocation): number {
+  const hasRun = Object.values(TaskStates ?? {}).some(
+    ({ State, StartedAt, Events }) =>
+      State === 'pending' && (Date.parse(StartedAt) > 0 || Events?.some(({ Type }) => Type === 'Started')),
+  );
+  return (hasRun ? ModifyTime : CreateTime) / 1e6;
+}
+
 function slowStartIssue({ job, live }: JobView): Issue | undefined {
   const slow = live.filter(
     ({ ClientStatus, TaskStates }) =>
       ClientStatus === 'pending' && Object.values(TaskStates ?? {}).every(({ Restarts }) => Restarts === 0),
   );
-  const [first] = slow.toSorted((a, b) => a.CreateTime - b.CreateTime);
+  const [first] = slow.toSorted((a, b) => pendingSinceMs(a) - pendingSinceMs(b));
   if (!first) return undefined;
-  const sinceMs = first.CreateTime / 1e6;
+  const sinceMs = pendingSinceMs(first);
   const [task, state] =
     Object.entries(first.TaskStates ?? {}).find(([, { State }]) => State === 'pending') ?? [];
   const lastEvent = state?.Events?.at(-1);

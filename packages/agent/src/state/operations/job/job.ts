@@ -129,7 +129,8 @@ export interface StopJob {
 
 /** Stops a job by registering a new version with `Stop` set. */
 export function stopJob(tx: Tx, input: StopJob): Job {
-  const existing = found(tx, input.namespace, input.jobId);
+  // No file or commit declares the stopped version.
+  const { Origin: _, ...existing } = found(tx, input.namespace, input.jobId);
   return upsertJob(tx, {
     job: { ...existing, Stop: true, SubmitTime: input.nowNs },
     ...(input.evals ? { evals: input.evals } : {}),

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds out whether a job that matches its file is also deployed, so that a repeated `serai apply` doesn't hide a failure.
+
+import type { Deployment, Job, UndeployedJob } from '@serai/api';
+import { dependencyWaitMessage, hasBatchJobFailed, isOrdinaryWait } from '#scheduler';
+import type { StateReader } from '#state';
+import { jobCommand } from '../overview/attention/job-view.ts';
+
+/** Returns the deployment of a job's current version, if it has one. */
+export function deploymentOfCurrentVersion(state: StateReader, job: Job): Deployment | undefined {
+  const latest = state.latestDeployment(job.Namespace, job.ID);
+  return latest?.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version ? latest : undefined;
+}
+
+/** Says why a job's current version is not deployed. A batch job counts as deployed once it is placed, unless it failed. */
+export function whyUndeployed(
+  state: StateReader,
+  job: Job,
+): Pick<UndeployedJob, 'Failed' | 'Reason'> | undefined {
+  if (job.Stop || job.Stable) return undefined;
+  const failed = (Reason: string) => ({ Failed: true, Reason });
+  const waiting = (Reason: string) => ({ Failed: false, Reason });
+  if (hasBatchJobFailed(state, job))
+    return failed(
+      `it failed; change it, or retry it with "${jobCommand('job eval -force-reschedule', job)}"`,
+    );
+  const deployment = deploymentOfCurrentVersion(state, job);
+  if (deployment?.Status === 'successful') return undefined;
+  if (deployment?.Status === 'failed') return failed(deployment.StatusDescription);
+  const evals = state.evalsByJob(job.Namespace, job.ID);
+  const unscheduled = waiting('waiting for the scheduler');
+  // An evaluation with WaitUntil is a delayed reschedule.
+  if (evals.some(({ Status, WaitUntil }) => Status === 'pending' && !(Date.parse(WaitUntil) > 0)))
+    return unscheduled;
+  const blocked = evals.find(({ Status }) => Status === 'blocked');
+  const [metric] = Object.values(blocked?.FailedTGAllocs ?? {});
+  if (metric?.WaitingFor) {
+    // The evaluation's own message may be out of date.
+    const { JobID } = metric.WaitingFor;
+    const Message = dependencyWaitMessage(state, job.Namespace, JobID);
+    if (Message === undefined) return unscheduled;
+    return isOrdinaryWait({ JobID, Message }) ? waiting(Message) : failed(Message);
+  }
+  if (metric) return failed(`it can't be placed; see "${jobCommand('job placement', job)}"`);
+  return deployment && deployment.Status !== 'cancelled' ? waiting(deployment.StatusDescription) : undefined;
+}

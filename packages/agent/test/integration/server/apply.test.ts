@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: MPL-2.0
+// The plans of `serai apply` and the alerts of Git sources, on a whole server with a fake node.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import {
+  Apply_Run,
+  ApplyObject,
+  ApplyRequest,
+  GitSource_Put,
+  GitSource_Sync,
+  GitSourceSpec,
+  type Job,
+  Job_Scale,
+  make,
+  Notify_Put,
+  NotifyTargetSpec,
+  System_GarbageCollect,
+} from '@serai/api';
+import { TestCluster } from '#testing';
+
+const job = (
+  ID: string,
+  {
+    version = 'good',
+    AutoRevert = false,
+    ...more
+  }: Partial<Job> & { version?: string; AutoRevert?: boolean } = {},
+): ApplyObject =>
+  make(ApplyObject, {
+    Kind: 'job',
+    Path: `${ID}.nomad.hcl`,
+    Spec: {
+      ID,
+      ...more,
+      TaskGroups: [
+        {
+          Name: 'main',
+          ...(more.Type === 'batch' ? {} : { Update: { AutoRevert, ProgressDeadline: 0 } }),
+          ReschedulePolicy: { Attempts: 0, Unlimited: false },
+          Tasks: [{ Name: 'main', Driver: 'raw_exec', Config: { command: '/bin/true' }, Env: { version } }],
+        },
+      ],
+    },
+  });
+
+async function start(t: TestContext) {
+  const head = { commit: '', objects: [] as ApplyObject[] };
+  const cluster = await TestCluster.start(t, {
+    dependencies: {
+      readGitSource: async () => ({ commit: head.commit, declared: { objects: head.objects, warnings: [] } }),
+    },
+  });
+  const failing = new Set(['bad']);
+  (await cluster.addNode()).outcome = ({ Job }) => {
+    const version = Job?.TaskGroups?.[0]?.Tasks?.[0]?.Env?.['version'] ?? '';
+    if (version === 'slow') return { status: 'running', healthy: null };
+    if (failing.has(version)) return { status: 'failed', healthy: false };
+    return Job?.Type === 'batch' ? { status: 'complete' } : { status: 'running', healthy: true };
+  };
+  const apply = async (Objects: ApplyObject[], more: Partial<ApplyRequest> = {}) => {
+    const Apply = make(ApplyRequest, { Source: 'test', Objects, ...more });
+    const { Result } = await cluster.call(Apply_Run, { Apply, Namespace: 'default' });
+    await cluster.advance(3_000, 1_000);
+    return Result;
+  };
+  return { cluster, apply, failing, head };
+}
+
+test('a repeated apply retries a failed deployment, and reports unchanged jobs that are not deployed', async (t) => {
+  const { cluster, apply, failing } = await start(t);
+  const objects = [
+    job('fine'),
+    job('web', { version: 'bad' }),
+    job('slow', { version: 'slow' }),
+    job('huge', { Datacenters: ['nowhere'] }),
+    job('migrate', { Type: 'batch', version: 'bad' }),
+    job('api', { DependsOn: ['migrate'] }),
+  ];
+  await apply(objects);
+  failing.clear();
+  const { Changes, Undeployed } = await apply(objects);
+  assert.deepEqual(
+    Changes?.map(({ Action, ID }) => [Action, ID]),
+    [['update', 'web']],
+  );
+  assert.deepEqual(
+    Undeployed?.map(({ ID, Failed, Reason }) => [ID, Failed, Reason.split(';')[0]]),
+    [
+      ['slow', false, 'Deployment is running'],
+      ['huge', true, "it can't be placed"],
+      ['migrate', true, 'it failed'],
+      ['api', true, 'waiting for job "migrate", which failed'],
+    ],
+  );
+  await cluster.evaluate('migrate', { forceReschedule: true });
+  await cluster.advance(5_000, 1_000);
+  const last = await apply(objects);
+  assert.deepEqual([last.Changes, last.Undeployed?.map(({ ID }) => ID)], [[], ['slow', 'huge']]);
+});
+
+test('pruning warns about the remaining jobs that depend on a pruned one', async (t) => {
+  const { apply } = await start(t);
+  const DependsOn = ['db'];
+  await apply([job('db'), ...['kept', 'freed', 'gone'].map((id) => job(id, { DependsOn }))]);
+  await apply([job('foreign', { DependsOn })], { Source: 'other' });
+  const { Warnings } = await apply([job('kept', { DependsOn }), job('freed')], { Prune: true, DryRun: true });
+  assert.deepEqual(
+    Warnings?.flatMap((text) => /^job default\/db is pruned, but job default\/(\w+) /.exec(text)?.[1] ?? []),
+    ['foreign', 'kept'],
+  );
+});
+
+test('a cycle among new, changed or unchanged jobs changes nothing, and reversing a dependency is no cycle', async (t) => {
+  const { cluster, apply } = await start(t);
+  const [a, b] = [job('a', { DependsOn: ['b'] }), job('b', { DependsOn: ['a'] })];
+  await assert.rejects(apply([a, b]), /a\.nomad\.hcl: .*cycle: "a" -> "b" -> "a"/s);
+  assert.deepEqual([...cluster.state.jobs()], []);
+  await apply([a, job('b')]);
+  for (const objects of [
+    [a, b],
+    [b, a],
+  ])
+    await assert.rejects(apply(objects), /b\.nomad\.hcl: .*cycle/s);
+  assert.equal((await apply([b, job('a')])).Error, '');
+});
+
+test('a rolled-back commit stays unresolved until a later one deploys, and manual versions have no commit', async (t) => {
+  const { cluster, head } = await start(t);
+  const push = async (commit: string, version: string): Promise<void> => {
+    Object.assign(head, { commit, objects: [job('web', { version, AutoRevert: true })] });
+    await cluster.call(GitSource_Sync, { Name: 'site' });
+    await cluster.advance(10_000, 1_000);
+  };
+  Object.assign(head, { commit: 'c1', objects: [job('web')] });
+  const Source = make(GitSourceSpec, {
+    Namespace: 'default',
+    URL: 'https://git.invalid/site',
+    Management: true,
+  });
+  await cluster.call(GitSource_Put, { Name: 'site', Source });
+  const receiver = createServer((_, response) => response.end());
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => receiver.close());
+  const URL = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  await cluster.call(Notify_Put, {
+    Name: 'ops',
+    Target: make(NotifyTargetSpec, { URL, Namespaces: ['default'] }),
+  });
+  const firingLater = async (): Promise<string[] | undefined> => {
+    await cluster.advance(80_000);
+    return cluster.state
+      .get('notifyTargets', 'ops')
+      ?.Announced.filter(({ Kind }) => Kind.startsWith('deployment'))
+      .map(({ What }) => What.split(' of ')[0] ?? '');
+  };
+  await push('c1', 'good');
+  await push('c2', 'bad');
+  assert.deepEqual(await firingLater(), ['Version 1']);
+  assert.equal(cluster.job('web').Origin?.Commit, 'c1');
+  await cluster.call(System_GarbageCollect, {});
+  await cluster.call(Job_Scale, { JobID: 'web', Target: { Group: 'main' }, Count: 2 });
+  assert.equal(cluster.job('web').Origin, undefined);
+  assert.deepEqual(await firingLater(), ['Version 1']);
+  await push('c3', 'bad');
+  assert.deepEqual(await firingLater(), ['Version 4']);
+  await push('c4', 'slow');
+  assert.deepEqual(await firingLater(), ['Version 4']);
+  await push('c5', 'fixed');
+  assert.deepEqual(await firingLater(), []);
+  await cluster.stopJob('web');
+  assert.equal(cluster.job('web').Origin, undefined);
+});

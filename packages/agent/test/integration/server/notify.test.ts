@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: MPL-2.0
+// Notifications of three servers across a change of leader.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { Job_Register, make, Notify_Put, NotifyTargetSpec } from '@serai/api';
+import { eventually, mockJob, ServerGroup } from '#testing';
+
+test('a new leader sends the queued message and the problem that was not queued yet, each once', async (t) => {
+  let status = 503;
+  const requests: { id: unknown; jobs: string[]; status: number }[] = [];
+  const receiver = createServer(async (request, response) => {
+    const jobs = JSON.parse(await text(request)).data.Alerts.map(({ ID }: { ID: string }) => ID);
+    requests.push({ id: request.headers['webhook-id'], jobs, status });
+    response.writeHead(status).end();
+  });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => receiver.close());
+  const group = await ServerGroup.start(t, 3);
+  const old = await group.leader();
+  const URL = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  await group.call(old, Notify_Put, {
+    Name: 'ops',
+    Target: make(NotifyTargetSpec, { URL, Namespaces: ['default'] }),
+  });
+  // Without nodes, no job can be placed.
+  const register = (ID: string) =>
+    group.call(old, Job_Register, { Job: mockJob({ ID }), Namespace: 'default' });
+  await register('queued');
+  await eventually(() => requests.length > 0, 'the first attempt');
+  await register('unqueued');
+  old.engine.cut({ unaware: false });
+  await eventually(async () => (await group.leader()) !== old, 'another server leads');
+  status = 204;
+  const delivered = () => requests.filter((request) => request.status === 204);
+  await eventually(() => delivered().some(({ jobs }) => jobs.includes('unqueued')), 'the second message');
+  assert.deepEqual(
+    delivered().map(({ jobs }) => jobs),
+    [['queued'], ['unqueued']],
+  );
+  assert.equal(delivered()[0]?.id, requests[0]?.id);
+});

@@ -45,22 +45,6 @@ const hasRoom = ({ session, streams }: PooledSession): boolean =>
   !session?.destroyed &&
   streams < (session?.remoteSettings?.maxConcurrentStreams ?? assumedStreams);
 
-/**
- * Makes a socket discard writes that its peer has refused, instead of closing with data unread. A backend may respond
- * and close before an upload ends. Reading then yields that response, or else the error.
- */
-function readAfterReset(socket: Socket): Socket {
-  type Done = (error?: NodeJS.ErrnoException | null) => void;
-  const tolerant =
-    (done: Done): Done =>
-    (error) =>
-      done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
-  const [write, writev] = [socket._write.bind(socket), socket._writev?.bind(socket)];
-  socket._write = (chunk, encoding, done) => write(chunk, encoding, tolerant(done));
-  if (writev) socket._writev = (chunks, done) => writev(chunks, tolerant(done));
-  return socket;
-}
-
 /** One service instance behind the ingress, with its pooled connections and requests in flight. */
 export class Backend {
   readonly target: IngressBackend;
@@ -156,7 +140,7 @@ export class Backend {
     agent.getName = () => 'backend';
     agent.createConnection = (_, done) => {
       this.connect().then(
-        (socket) => done?.(null, readAfterReset(socket)),
+        (socket) => done?.(null, socket),
         (error: Error) => (done as (error: Error) => void)(error),
       );
       return undefined;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { routesOf, serve, TestIngress } from './proxy-fixture.ts';
 
@@ -25,22 +23,4 @@ test('small responses arrive whole over one backend connection, and a truncated 
   assert.ok(connections.size < 3, 'a connection is reused');
   assert.equal((await ingress.get('/empty')).status, 200);
   await assert.rejects(ingress.get('/cut'), /NGHTTP2_INTERNAL_ERROR/);
-});
-
-test('a response that a backend sends before it closes on an unread upload is relayed', async (t) => {
-  const early = 'HTTP/1.1 401 Unauthorized\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno';
-  const backend = createServer((socket) =>
-    socket.once('data', (head) => socket.write(head.includes('/early') ? early : '', () => socket.destroy())),
-  );
-  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [await serve(t, backend)]));
-  const upload = async (path: string): Promise<unknown> => {
-    const session = ingress.newSession();
-    const stream = session.request({ ':method': 'POST', ':authority': 'shop.test', ':path': path });
-    stream.on('error', () => {}).end(Buffer.alloc(2_000_000));
-    const [headers] = await once(stream, 'response');
-    session.destroy();
-    return headers[':status'];
-  };
-  for (let i = 0; i < 10; i++) assert.equal(await upload('/early'), 401);
-  assert.equal(await upload('/silent'), 502);
 });

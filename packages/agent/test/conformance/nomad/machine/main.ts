@@ -21,7 +21,8 @@ const observers: Readonly<Record<Part, () => Promise<Observations>>> = {
 const [product, program = '', ...parts] = process.argv.slice(2) as [Product, string, ...Part[]];
 mkdirSync(root);
 makeImageTree();
-if (parts.includes('tasks')) await startDocker();
+// Without a daemon, Serai warns at validation that no node has the docker driver.
+if (parts.includes('tasks') || parts.includes('validation')) await startDocker();
 await serveFiles(`${root}/www`, 8080);
 await startAgent(product, program);
 for (const part of parts) writeFileSync(`${root}/${part}.json`, JSON.stringify(await observers[part]()));

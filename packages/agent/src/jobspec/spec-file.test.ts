@@ -19,6 +19,20 @@ const random = seededRandom(1);
 const hcl = (source: string) => ({ source, filename: 'x.hcl', json: false });
 const json = (source: string) => ({ source, filename: 'x.json', json: true });
 
+test('a misspelled field of a JSON file gets a warning, and free-form keys and empty fields get none', () => {
+  const warnings: string[] = [];
+  const source = JSON.stringify({
+    name: 'dev',
+    Meta: { owner: 'sre' },
+    Future: null,
+    Capabilities: { DisabledTaskDriver: ['raw_exec'] },
+  });
+  parseNamespace({ ...json(source), warn: (text) => warnings.push(text) }, random);
+  assert.deepEqual(warnings, [
+    'x.json: the unknown field "Capabilities.DisabledTaskDriver" is ignored; did you mean "DisabledTaskDrivers"?',
+  ]);
+});
+
 describe('node pool files', () => {
   test('the examples are node pools', () => {
     const plain = parseNodePool(hcl(exampleNodePoolHcl), random);

@@ -28,6 +28,10 @@ import {
 } from '#hcl';
 import { type BlockSpec, blockSpec, type Fields, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
+import { unknownFieldMessages } from './unknown-fields.ts';
+
+/** Maximum number of unknown fields of a JSON specification file that get a warning. Further ones are omitted. */
+const maxUnknownFields = 20;
 
 /** A specification file of a namespace, node pool, quota, volume or variable. */
 export interface SpecFileInput {
@@ -174,7 +178,11 @@ export function fromJson<F>(
   const { filename } = input;
   const value = readJson(input);
   try {
-    return decode(schema, prepare(value));
+    const prepared = prepare(value);
+    const decoded = decode(schema, prepared);
+    for (const message of unknownFieldMessages(schema, prepared).take(maxUnknownFields))
+      input.warn?.(`${filename}: ${message}`);
+    return decoded;
   } catch (error) {
     if (error instanceof DecodeError)
       throw new AppError('invalid', `${filename}: ${error.message}`, { cause: error });

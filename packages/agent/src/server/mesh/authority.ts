@@ -108,7 +108,7 @@ async function rotated(
   const kept = force ? [] : (trust.Roots ?? []);
   if (kept.length >= maxMeshRoots)
     throw new AppError(
-      'limit',
+      'conflict',
       `the mesh trusts ${maxMeshRoots} roots already: wait until the oldest retires at ${kept[0]?.RetiresAt}, or force the rotation`,
     );
   const TrustDomain =

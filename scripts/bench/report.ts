@@ -1,80 +1,110 @@
 // SPDX-License-Identifier: MPL-2.0
-// `npm run bench -- report`: runs the benchmarks that docs/performance.md has a table for, and rewrites those tables.
+// `npm run bench -- report [name…]`: runs the benchmarks that docs/performance.md has tables for, and rewrites those
+// tables and the one in the README.
 
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Figure } from '../../packages/agent/test/bench/figures.ts';
+import { runIsolated } from '../../packages/agent/test/bench/isolated.ts';
+import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables } from './tables.ts';
 
-const page = 'docs/performance.md';
-/** A generated block: `<!-- bench: NAME… | TITLE OF THE PEER -->`, its table, and `<!-- end -->`. */
-const block = /(<!-- bench: ([\w -]+?)(?: \| (.+?))? -->\n)[\s\S]*?(<!-- end -->)/g;
-const runBlock = /(<!-- run -->\n)[\s\S]*?(<!-- end -->)/;
+const pages = ['docs/performance.md', 'README.md'] as const;
+/** Time limit of the whole report, in seconds. It leaves time to clean up within ten minutes. */
+const maxReportSeconds = 585;
+/** Time limits in a full report, in seconds, so that a benchmark that hangs leaves time for the others. */
+const maxSeconds: Readonly<Record<string, number>> = { peer: 240, 'web-ui': 120, ingress: 90 };
+const defaultMaxSeconds = 60;
+/** The longest benchmark. It runs last, with all the time that is left. */
+const longest = 'c2m';
+/** Skips the web UI's pages of simulated nodes, which take minutes and have no table. */
+const sizes = { SERAI_BENCH_NODES: '0' };
+/** A result counts as measured under load if other programs used more than this many cores on average. */
+const maxForeignCores = 0.2;
+/** Milliseconds per tick of the times in /proc/<pid>/stat. */
+const tickMs = 10;
 
-function formatValue(value: number | undefined, unit: string): string {
-  if (value === undefined) return '';
-  const digits = value.toLocaleString('en-US', { maximumSignificantDigits: value < 10 ? 2 : 3 });
-  return /^[/%]/.test(unit) ? digits + unit : `${digits} ${unit}`;
+/** The programs that each benchmark needs. */
+const programs: Readonly<Record<string, readonly string[]>> = {
+  peer: [process.env['PEER_NOMAD'] || '$PEER_NOMAD'],
+  mesh: ['haproxy'],
+  ingress: ['caddy', 'h2load'],
+  dns: ['dnsmasq'],
+  'web-ui': ['chromium'],
+};
+
+const isInstalled = (program: string): boolean =>
+  spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin command -v "$1"', 'sh', program]).status === 0;
+
+/** The CPU time of the whole machine minus that of this process's finished descendants, in milliseconds. */
+function foreignCpuMs(): number {
+  const fields = readFileSync('/proc/self/stat', 'latin1').split(') ')[1]?.split(' ') ?? [];
+  const ownMs = (Number(fields[13]) + Number(fields[14])) * tickMs;
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0) - ownMs;
 }
 
-function formatTarget({ value, unit, atMost, atLeast }: Figure): string {
-  if (atMost === undefined && atLeast === undefined) return '';
-  const isMet = value <= (atMost ?? value) && value >= (atLeast ?? value);
-  return `${atMost === undefined ? '≥' : '≤'} ${formatValue(atMost ?? atLeast, unit)}${isMet ? '' : ', **missed**'}`;
+/** Returns undefined if the benchmark fails or reports nothing. */
+function measure(name: string, timeoutSeconds: number): BenchmarkResult | undefined {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'serai-report-'));
+  const file = join(directory.path, 'figures.jsonl');
+  const [startMs, foreignMs] = [performance.now(), foreignCpuMs()];
+  console.log(`\n## ${name}`);
+  const succeeded = runIsolated(`packages/agent/test/bench/${name}.bench.ts`, {
+    timeoutSeconds,
+    env: { ...sizes, SERAI_BENCH_FIGURES: file },
+  });
+  const elapsedMs = performance.now() - startMs;
+  const foreignCores = (foreignCpuMs() - foreignMs) / elapsedMs;
+  console.log(
+    `${name} took ${Math.round(elapsedMs / 1_000)} s; other programs used ${foreignCores.toFixed(2)} cores`,
+  );
+  if (!succeeded || !existsSync(file)) return undefined;
+  const lines = readFileSync(file, 'utf8').trim().split('\n');
+  const figures: Figure[] = lines.map((line) => JSON.parse(line));
+  // JSON turns NaN and Infinity into null.
+  if (figures.some(({ value, peer = 0 }) => !Number.isFinite(value) || !Number.isFinite(peer)))
+    return undefined;
+  return { figures, isUnderLoad: foreignCores > maxForeignCores };
 }
 
-function table(figures: readonly Figure[], peer: string | undefined): string {
-  const columns: (readonly [string, (figure: Figure) => string])[] = [
-    ['Measurement', ({ what }) => what],
-    ['Serai', ({ value, unit }) => formatValue(value, unit)],
-    [peer ?? '', (figure) => formatValue(figure.peer, figure.unit)],
-    ['Ratio', ({ value, peer }) => (peer ? (value / peer).toPrecision(2).replace(/e.*/, '0') : '')],
-    ['Target', formatTarget],
-  ];
-  const used = columns.filter(([, cell]) => figures.some((figure) => cell(figure) !== ''));
-  const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`;
-  const rule = `|---|${'--:|'.repeat(used.length - 1)}\n`;
-  return [
-    row(used.map(([title]) => title)),
-    rule,
-    ...figures.map((figure) => row(used.map(([, cell]) => cell(figure)))),
-  ].join('');
+function describeRun(): string {
+  const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
+  const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
+  return `${new Date().toISOString().slice(0, 10)}, commit ${commit}, ${machine}.`;
 }
 
 /**
- * Rewrites the tables of the performance page. The page is left as it is if a benchmark fails or reports nothing.
- * @param run runs one benchmark with additional environment variables, and returns whether it succeeded
+ * Runs the named benchmarks of the performance page, or all of them, and rewrites their tables after each one. A
+ * benchmark that fails keeps its old table. Returns what went wrong, one message per problem.
  */
-export function writeReport(run: (name: string, env: Readonly<Record<string, string>>) => boolean): void {
-  if (!process.env['PEER_NOMAD'])
-    throw new Error('set PEER_NOMAD to the path of the Nomad program to compare with');
-  if (readFileSync(page, 'utf8').search(block) < 0)
-    throw new Error(`${page} has no <!-- bench: NAME --> blocks to fill`);
-  const directory = mkdtempSync(join(tmpdir(), 'serai-report-'));
-  const measure = (name: string): Figure[] => {
-    const file = join(directory, name);
-    if (!run(name, { SERAI_BENCH_FIGURES: file }) || !existsSync(file))
-      throw new Error(`benchmark ${name} failed`);
-    return readFileSync(file, 'utf8')
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line));
-  };
-  try {
-    const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
-    const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
-    const text = readFileSync(page, 'utf8')
-      .replace(
-        runBlock,
-        `$1Measured on ${new Date().toISOString().slice(0, 10)} at commit \`${commit}\`: ${machine}.\n$2`,
-      )
-      .replace(block, (_, start: string, names: string, peer: string | undefined, end: string) =>
-        [start, table(names.split(' ').flatMap(measure), peer), end].join('\n'),
-      );
-    writeFileSync(page, text);
-    console.log(`\nwrote ${page}`);
-  } finally {
-    rmSync(directory, { recursive: true });
+export function writeBenchmarkReport(wanted: readonly string[]): string[] {
+  const known = benchmarksOfPage(readFileSync(pages[0], 'utf8'));
+  const names = wanted.length > 0 ? wanted : known;
+  const missing = names.flatMap((name) => programs[name] ?? []).filter((program) => !isInstalled(program));
+  const problems = [
+    ...(known.length === 0 ? [`${pages[0]} has no <!-- bench: NAME --> blocks to fill`] : []),
+    ...(process.getuid?.() === 0 ? [] : ['the report needs root']),
+    ...names.filter((name) => !known.includes(name)).map((name) => `${pages[0]} has no table for ${name}`),
+    ...missing.map((program) => `program not found: ${program}`),
+  ];
+  if (problems.length > 0) return problems;
+  execFileSync(process.execPath, ['scripts/bundle.mjs'], { stdio: 'inherit' });
+  const caption = describeRun();
+  const results = new Map<string, BenchmarkResult>();
+  for (const name of names.toSorted((a, b) => Number(a === longest) - Number(b === longest))) {
+    const left = Math.floor(maxReportSeconds - process.uptime());
+    const isLimited = wanted.length === 0 && name !== longest;
+    const limit = isLimited ? Math.min(left, maxSeconds[name] ?? defaultMaxSeconds) : left;
+    const result = limit > 0 ? measure(name, limit) : undefined;
+    if (!result) continue;
+    results.set(name, result);
+    for (const page of pages)
+      writeFileSync(page, fillBenchmarkTables(readFileSync(page, 'utf8'), results, caption));
   }
+  const failed = names.filter((name) => !results.has(name)).join(' ');
+  if (failed === '') return [];
+  return [
+    `failed or out of time, so their tables are unchanged. To repeat them: npm run bench -- report ${failed}`,
+  ];
 }

@@ -11,7 +11,7 @@ import { DnsServer, defaultDnsSettings } from '#consul';
 import { freePorts } from '#testing';
 import { MemoryCatalog } from '../../src/consul/dns/fixture.ts';
 import { encodeQuery } from '../../src/consul/dns/wire/encode.ts';
-import { recordFigure } from './figures.ts';
+import { programVersion, recordFigure } from './figures.ts';
 
 const seconds = 3;
 const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -77,9 +77,10 @@ if (dnsmasq.pid !== undefined) {
   recordFigure({
     what: 'DNS answers per CPU second',
     value: own,
-    unit: '/s',
+    unit: '',
     peer: theirs,
-    atLeast: theirs / 2,
+    peerName: `dnsmasq ${programVersion('dnsmasq', '--version')}`,
+    ratioAtLeast: 0.5,
   });
   dnsmasq.kill();
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The results that benchmarks contribute to docs/performance.md.
 
+import { execFileSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 
 /** One row of a table in docs/performance.md. */
@@ -8,14 +9,26 @@ export interface Figure {
   readonly what: string;
   readonly value: number;
   readonly unit: string;
+  /** Selects the table, for a benchmark that fills several. */
+  readonly topic?: string | undefined;
   /** The same measurement of the program that the table compares Serai with. */
   readonly peer?: number | undefined;
+  /** That program's name and version. */
+  readonly peerName?: string | undefined;
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
+  /** A target for `value` divided by `peer`. */
+  readonly ratioAtLeast?: number | undefined;
 }
 
 /** Passes a result to `npm run bench -- report`. Does nothing when a benchmark runs by itself. */
 export function recordFigure(figure: Figure): void {
   const file = process.env['SERAI_BENCH_FIGURES'];
   if (file) appendFileSync(file, `${JSON.stringify(figure)}\n`);
+}
+
+/** Runs a program with the argument that prints its version, and returns the version number. */
+export function programVersion(program: string, argument: string): string {
+  const output = execFileSync(program, [argument], { encoding: 'utf8' });
+  return /\d+(\.\d+)+/.exec(output)?.[0] ?? '(unknown version)';
 }

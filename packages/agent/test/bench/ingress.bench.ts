@@ -36,7 +36,7 @@ import {
   keyPairs,
   routesOf,
 } from '../integration/ingress/proxy-fixture.ts';
-import { recordFigure } from './figures.ts';
+import { programVersion, recordFigure } from './figures.ts';
 
 const [rounds, roundSeconds] = [2, 1.5];
 /** The JIT compiler needs about this many requests. A busy machine may not manage them in time, and its figure is too low. */
@@ -104,9 +104,10 @@ async function compare(proxies: readonly Proxy[]): Promise<void> {
     recordFigure({
       what: `${protocol} requests per CPU second`,
       value: 1e6 / seraiUs,
-      unit: '/s',
+      unit: '',
       peer,
-      atLeast: 0.6 * peer,
+      peerName: `Caddy ${programVersion('caddy', 'version')}`,
+      ratioAtLeast: 0.6,
     });
     print({
       protocol,

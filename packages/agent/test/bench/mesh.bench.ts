@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { systemClock } from '#base';
 import { freePorts, until } from '#testing';
 import { at, endpointAt, TestMeshProxy, testMeshCa } from '../integration/mesh/mesh-fixture.ts';
-import { recordFigure } from './figures.ts';
+import { programVersion, recordFigure } from './figures.ts';
 
 /** Each phase ends after its count or after this many milliseconds, so that a busy machine can't prolong the run. */
 const phaseMs = 5_000;
@@ -171,6 +171,7 @@ const figures = [
     value: serai.medianMs - direct.medianMs,
     unit: 'ms',
     peer: haproxy && haproxy.medianMs - direct.medianMs,
+    peerName: haproxy && `HAProxy ${programVersion('haproxy', '-v')}`,
     atMost: targets.addedMs,
   },
   {

@@ -1,220 +1,174 @@
 // SPDX-License-Identifier: MPL-2.0
-// The same work for Serai and for another program that speaks Nomad's API, one after the other on the same machine: start,
-// memory, submission to running, requests by kind with and without TLS, jobs of 1,000 tasks on simulated nodes. What counts is
-// the last column. Both run in a network of their own that leads nowhere.
-//   PEER_NOMAD=/path/of/nomad npm run bench -- peer       needs root and Linux
+// The same work for Serai and for Nomad, one after the other on the same machine: start, memory, submission to running,
+// recovery, and requests without and with security. Each runs in namespaces of its own, without a route to other hosts.
+//   PEER_NOMAD=/path/to/nomad npm run bench -- peer       needs root and Linux
 
-import { spawnSync } from 'node:child_process';
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Job } from '@serai/api';
-import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
-import { ConnectionPool, clientPool, Router, ServersCaller, tcpDial } from '#rpc';
 import { TestCa } from '#testing';
-import { SimulatedClient } from './c2m/simulated-client.ts';
-import { challengeJob, simulatedNode } from './c2m/world.ts';
-import { recordFigure } from './figures.ts';
-import { type Certificates, Contender } from './peer/contender.ts';
+import { type Figure, programVersion, recordFigure } from './figures.ts';
+import { runIsolated } from './isolated.ts';
+import { type Certificates, Contender, taskPids } from './peer/contender.ts';
 
 const serai = join(import.meta.dirname, '../../../../serai');
-const insideVariable = 'SERAI_BENCH_INSIDE';
-const simulatedNodes = 200;
-const datacenter = 'simulated';
-const listedJobs = 100;
-const submissions = 10;
-const largeJobs = 3;
-/** Load of each kind of request. */
-const seconds = 2;
+const tasks = Number(process.env['SERAI_BENCH_JOBS'] ?? 100);
+const submissions = 7;
+/** Time for an agent to settle before its memory is read, in milliseconds. */
 const idleMs = 6_000;
-const paths = {
-  'GET /v1/status/leader': '/v1/status/leader',
-  'GET /v1/jobs, 100 jobs': '/v1/jobs',
-  'GET /v1/job/:id': '/v1/job/listed-7',
-  'GET /v1/allocations': '/v1/allocations',
-  'GET /v1/nodes': '/v1/nodes',
-  'GET /v1/metrics': '/v1/metrics',
+/** Seconds of load on each route: first all routes to warm up the JIT compiler, then each to measure it. */
+const [warmUpSeconds, loadSeconds] = [0.7, 1];
+/** Time limit for each program. */
+const timeoutSeconds = 400;
+
+const routes = {
+  '/v1/status/leader': '/v1/status/leader',
+  '/v1/job/:id': '/v1/job/task-0',
+  '/v1/job/:id/allocations': '/v1/job/task-0/allocations',
+  '/v1/nodes': '/v1/nodes',
+  '/v1/jobs': '/v1/jobs',
+  '/v1/allocations': '/v1/allocations',
+  '/v1/metrics': '/v1/metrics',
 } as const;
 
-/** By what was measured; `less`: the smaller figure is the better one. */
-type Figures = Map<string, { readonly value: number; readonly unit: string; readonly less: boolean }>;
-
-async function compare(peer: string): Promise<void> {
-  const ca = await TestCa.create();
-  const pair = async (role: 'server' | 'cli') => {
-    const { certificatePem: cert, keyPem: key } = await ca.issue({ role });
-    return { cert, key };
-  };
-  const tls = { ca: ca.issuer.certificatePem, server: await pair('server'), user: await pair('cli') };
-  const ours = await measure(serai, tls);
-  const theirs = await measure(peer, tls);
-  console.log('| what | Serai | peer | Serai is better by |\n|---|--:|--:|--:|');
-  for (const [name, { value, unit, less }] of ours) {
-    const other = theirs.get(name)?.value ?? Number.NaN;
-    if (!name.includes('per CPU second')) recordFigure({ what: name, value, unit, peer: other });
-    const factor = less ? other / value : value / other;
-    const shown = (figure: number): string =>
-      `${figure < 10 ? figure.toFixed(1) : Math.round(figure)} ${unit}`;
-    console.log(`| ${name} | ${shown(value)} | ${shown(other)} | ${factor.toFixed(2)} |`);
+/** The audit log as `serai up` sets it; Nomad's Community Edition has none. The rate limit is checked but never reached. */
+const seraiSecurity = `audit {
+  enabled = true
+  sink "file" {
+    rotate_bytes     = 52428800
+    rotate_max_files = 11
   }
 }
+limits {
+  rate_per_token = 10000000
+}
+`;
 
-async function measure(program: string, tls: Certificates): Promise<Figures> {
-  console.error(`measuring ${program}: a minute on a machine that does nothing else`);
-  const figures: Figures = new Map();
-  const less = (name: string, value: number, unit: string) => figures.set(name, { value, unit, less: true });
-  const agent = new Contender(program);
-  try {
-    less('Agent start, until its node is ready', await agent.ready(), 'ms');
-    await sleep(idleMs);
-    less('Memory, idle', agent.memoryMb, 'MB');
-    less('Job submission, until its task runs', await submitted(agent), 'ms');
-    const world = await simulate();
-    try {
-      await fill(agent);
-      await rates(agent, figures, '');
-      const perSecond = await placements(agent);
-      figures.set('Placements for jobs of 1,000 tasks', { value: perSecond, unit: '/s', less: false });
-    } finally {
-      await world();
-    }
-  } finally {
-    await agent.stop();
-  }
-  const busy = new Contender(program);
-  try {
-    await busy.ready();
-    less('Memory with 100 running tasks', await memoryWithTasks(busy), 'MB');
-  } finally {
-    await busy.stop();
-  }
-  const secured = new Contender(program, tls);
-  try {
-    await secured.ready();
-    const world = await simulate();
-    try {
-      await fill(secured);
-      await rates(secured, figures, ', mTLS');
-      const { wall } = await secured.rate('/v1/status/leader', seconds, true);
-      figures.set('New connections, mTLS', { value: wall, unit: '/s', less: false });
-    } finally {
-      await world();
-    }
-  } finally {
-    await secured.stop();
+const readPolicy = `namespace "default" { policy = "read" }
+node { policy = "read" }
+agent { policy = "read" }
+`;
+
+async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return performance.now() - startMs;
+}
+
+async function submit(agent: Contender, ID: string): Promise<void> {
+  const task = {
+    Name: 't',
+    Driver: 'raw_exec',
+    Config: { command: '/bin/sleep', args: ['3600'] },
+    Resources: { CPU: 1, MemoryMB: 10 },
+    LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 },
+  };
+  // Without a deployment, whose health reports would change the state during the measurements.
+  const group = { Name: 'g', Tasks: [task], EphemeralDisk: { SizeMB: 10 }, Update: { MaxParallel: 0 } };
+  await agent.ask('PUT', '/v1/jobs', { Job: { ID, Datacenters: ['dc1'], TaskGroups: [group] } });
+}
+
+function untilRunning(agent: Contender, path: string, count: number): Promise<void> {
+  return agent.until(`${count} running in ${path}`, async () => {
+    const allocs = await agent.ask<readonly { readonly ClientStatus: string }[]>('GET', path);
+    return allocs.filter(({ ClientStatus }) => ClientStatus === 'running').length === count;
+  });
+}
+
+async function runJob(agent: Contender, id: string): Promise<void> {
+  await submit(agent, id);
+  await untilRunning(agent, `/v1/job/${id}/allocations`, 1);
+}
+
+async function measureRequests(agent: Contender, topic: string): Promise<Figure[]> {
+  for (const path of Object.values(routes)) await agent.rate(path, warmUpSeconds);
+  const figures: Figure[] = [];
+  for (const [route, path] of Object.entries(routes)) {
+    const { wall, cpu } = await agent.rate(path, loadSeconds);
+    console.log(`${topic} ${route}: ${Math.round(wall)}/s, ${Math.round(cpu)} per CPU second`);
+    figures.push({ topic, what: `\`${route}\``, value: cpu, unit: '', ratioAtLeast: 1 });
   }
   return figures;
 }
 
-async function rates(agent: Contender, figures: Figures, suffix: string): Promise<void> {
-  for (const [name, path] of Object.entries(paths)) {
-    const { wall, cpu } = await agent.rate(path, seconds);
-    figures.set(name + suffix, { value: wall, unit: '/s', less: false });
-    figures.set(`${name + suffix}, per CPU second`, { value: cpu, unit: '/s', less: false });
-  }
-}
-
-/** One job at a time, each with a process. */
-async function submitted(agent: Contender): Promise<number> {
-  const times: number[] = [];
-  for (let i = 0; i < submissions; i++) {
-    const ID = `run-${i}`;
-    const task = { Name: 't', Driver: 'raw_exec', Config: { command: '/bin/sleep', args: ['600'] } };
-    const TaskGroups = [{ Name: 'g', Count: 1, Tasks: [{ ...task, Resources: { CPU: 20, MemoryMB: 16 } }] }];
-    const sinceMs = performance.now();
-    await agent.ask('PUT', '/v1/jobs', {
-      Job: { ID, Name: ID, Type: 'service', Datacenters: ['dc1'], TaskGroups },
-    });
-    await agent.until(`${ID} runs`, async () => {
-      const allocs = await agent.ask<readonly { readonly ClientStatus: string }[]>(
-        'GET',
-        `/v1/job/${ID}/allocations`,
-      );
-      return allocs.some(({ ClientStatus }) => ClientStatus === 'running');
-    });
-    times.push(performance.now() - sinceMs);
-    await agent.ask('DELETE', `/v1/job/${ID}?purge=true`);
-  }
-  return times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
-}
-
-/** Returns the memory of an agent and its helper processes while it runs 100 tasks, without that of the tasks. */
-async function memoryWithTasks(agent: Contender): Promise<number> {
-  const Count = 100;
-  const task = { Name: 't', Driver: 'raw_exec', Config: { command: '/bin/sleep', args: ['600'] } };
-  const Tasks = [
-    { ...task, Resources: { CPU: 1, MemoryMB: 10 }, LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 } },
-  ];
-  const TaskGroups = [{ Name: 'g', Count, Tasks, EphemeralDisk: { SizeMB: 10 } }];
-  await agent.ask('PUT', '/v1/jobs', { Job: { ID: 'many', Datacenters: ['dc1'], TaskGroups } });
-  const running = async (): Promise<number> => {
-    type Summary = { readonly Summary: Record<string, { readonly Running: number }> };
-    return (await agent.ask<Summary>('GET', '/v1/job/many/summary')).Summary['g']?.Running ?? 0;
+async function issueCertificates(): Promise<Certificates> {
+  const ca = await TestCa.create();
+  const pair = async (role: 'server' | 'cli'): Promise<Certificates['user']> => {
+    const { certificatePem: cert, keyPem: key } = await ca.issue({ role });
+    return { cert, key };
   };
-  await agent.until('all tasks run', async () => (await running()) === Count);
+  return { ca: ca.issuer.certificatePem, server: await pair('server'), user: await pair('cli') };
+}
+
+/** Restarts the agent with mutual TLS and ACLs, and switches to a token that can only read. */
+async function secure(agent: Contender, config: string): Promise<void> {
+  await agent.kill();
+  await agent.startSecured(await issueCertificates(), config);
+  // The agent has finished its recovery once it runs a job.
+  await runJob(agent, 'secured');
+  await agent.ask('PUT', '/v1/acl/policy/read', { Name: 'read', Rules: readPolicy });
+  const token = { Type: 'client', Policies: ['read'] };
+  agent.token = (await agent.ask<{ readonly SecretID: string }>('PUT', '/v1/acl/token', token)).SecretID;
+}
+
+async function measure(program: string): Promise<Figure[]> {
+  const agent = new Contender(program);
+  const startMs = await elapsedMs(() => agent.start());
   await sleep(idleMs);
-  const memoryMb = agent.memoryMb;
-  await agent.ask('DELETE', '/v1/job/many');
-  await agent.until('all tasks have stopped', async () => (await running()) === 0);
-  return memoryMb;
-}
-
-/** Clients that make the real calls and run nothing. Returns what ends them. */
-async function simulate(): Promise<() => Promise<void>> {
-  const tasks = new TaskSet(nullLogger);
-  const dependencies = { clock: systemClock, log: nullLogger };
-  const pool = new ConnectionPool(clientPool, {
-    ...dependencies,
-    metrics: nullMetrics,
-    dial: tcpDial(systemClock),
-    reverse: new Router(),
+  const idleMb = agent.memoryMb;
+  const submitMs: number[] = [];
+  for (let i = 0; i < submissions; i++) submitMs.push(await elapsedMs(() => runJob(agent, `task-${i}`)));
+  const burstMs = await elapsedMs(async () => {
+    for (let i = submissions; i < tasks; i++) await submit(agent, `task-${i}`);
+    await untilRunning(agent, '/v1/allocations', tasks);
   });
-  const servers = { servers: ['127.0.0.1:4647'], region: 'global' };
-  const rpc = new ServersCaller(servers, { ...dependencies, pool, random: systemRandom });
-  await rpc.start();
-  const clients = Array.from({ length: simulatedNodes }, (_, i) => {
-    const node = { ...simulatedNode(i), Datacenter: datacenter };
-    return new SimulatedClient(node, { rpc, clock: systemClock, tasks, onRunning: () => {} });
+  await sleep(idleMs);
+  const busyMb = agent.memoryMb;
+  const plain = await measureRequests(agent, 'plain');
+
+  const pids = taskPids();
+  const recoveryMs = await elapsedMs(async () => {
+    await agent.kill();
+    await agent.start();
+    await runJob(agent, 'recovered');
   });
-  for (const client of clients) await client.start();
-  return async () => {
-    for (const client of clients) client.stop();
-    await tasks.stop();
-    await rpc.stop();
-    await pool.stop();
-  };
+  assert.equal(taskPids().filter((pid) => pids.includes(pid)).length, tasks, 'tasks that survived');
+
+  await secure(agent, program === serai ? seraiSecurity : '');
+  const secured = await measureRequests(agent, 'secured');
+  await agent.kill();
+
+  const topic = 'headline';
+  const medianMs = submitMs.sort((a, b) => a - b)[submissions >> 1] ?? Number.NaN;
+  return [
+    { topic, what: `Memory with ${tasks} running tasks`, value: busyMb, unit: 'MB' },
+    { topic, what: 'Job submission, until its task runs', value: medianMs, unit: 'ms' },
+    { topic, what: '`kill -9` of the agent, until it runs a new job', value: recoveryMs / 1_000, unit: 's' },
+    { topic, what: 'Memory, idle', value: idleMb, unit: 'MB' },
+    { what: 'First start, until the node is ready', value: startMs / 1_000, unit: 's' },
+    { what: `${tasks - submissions} jobs in a row, until all run`, value: burstMs / 1_000, unit: 's' },
+    ...plain,
+    ...secured,
+  ];
 }
 
-function simulatedJob(ID: string, perJob: number): Job {
-  return { ...challengeJob(0, { nodes: 0, jobs: 0, perJob }), ID, Name: ID, Datacenters: [datacenter] };
+/** Runs this file again for one program. Its tasks and helper processes end with their namespace. */
+function measureIsolated(program: string): Figure[] {
+  console.log(`measuring ${program}`);
+  using directory = mkdtempDisposableSync('/tmp/serai-peer-');
+  const file = join(directory.path, 'figures.json');
+  const env = { SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: file };
+  assert.ok(runIsolated(import.meta.filename, { timeoutSeconds, env }), `measuring ${program} failed`);
+  return JSON.parse(readFileSync(file, 'utf8'));
 }
 
-/** Returns when its evaluation is done. */
-async function place(agent: Contender, job: Job): Promise<void> {
-  const { EvalID } = await agent.ask<{ readonly EvalID: string }>('PUT', '/v1/jobs', { Job: job });
-  let seen = { Status: 'pending', ModifyIndex: 1 };
-  while (seen.Status === 'pending')
-    seen = await agent.ask('GET', `/v1/evaluation/${EvalID}?index=${seen.ModifyIndex}&wait=10s`);
-  if (seen.Status !== 'complete') throw new Error(`the evaluation of ${job.ID} is ${seen.Status}`);
-}
-
-async function fill(agent: Contender): Promise<void> {
-  const jobs = Array.from({ length: listedJobs }, (_, i) => simulatedJob(`listed-${i}`, 1));
-  await Promise.all(jobs.map((job) => place(agent, job)));
-}
-
-async function placements(agent: Contender): Promise<number> {
-  const tasks = 1_000;
-  const sinceMs = performance.now();
-  const jobs = Array.from({ length: largeJobs }, (_, i) => simulatedJob(`large-${i}`, tasks));
-  await Promise.all(jobs.map((job) => place(agent, job)));
-  return (largeJobs * tasks) / ((performance.now() - sinceMs) / 1_000);
-}
-
-const peer = process.env['PEER_NOMAD'] ?? '';
-if (peer === '') console.log('PEER_NOMAD names no program: nothing to compare with');
-else if (process.env[insideVariable] === undefined) {
-  const own = [process.execPath, ...process.execArgv, import.meta.filename];
-  const alone = ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...own];
-  const env = { ...process.env, [insideVariable]: '1' };
-  process.exitCode = spawnSync('unshare', alone, { stdio: 'inherit', env }).status ?? 1;
-} else await compare(peer);
+const { PEER_NOMAD: nomad, SERAI_BENCH_PROGRAM: program, SERAI_BENCH_RESULT: result } = process.env;
+if (program && result) writeFileSync(result, JSON.stringify(await measure(program)));
+else if (nomad) {
+  const peerName = `Nomad ${programVersion(nomad, 'version')}`;
+  const [ours, theirs] = [measureIsolated(serai), measureIsolated(nomad)];
+  const figures = ours.map((figure, i) => ({ ...figure, peer: theirs[i]?.value, peerName }));
+  console.table(figures, ['topic', 'what', 'value', 'peer', 'unit']);
+  figures.forEach(recordFigure);
+} else console.log('PEER_NOMAD names no program: nothing to compare with');

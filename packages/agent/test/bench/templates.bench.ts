@@ -11,7 +11,7 @@ import { recordFigure } from './figures.ts';
 
 const templates = 100;
 const perTemplate = 10;
-const changes = 300;
+const changes = 100;
 
 const block = (i: number): string => {
   const reads = Array.from(
@@ -74,7 +74,7 @@ async function timeStart(
     );
     if (blocks > 0)
       recordFigure({
-        what: 'Start of a task with 100 templates over 1,000 variables',
+        what: `Start of a task with ${blocks} templates over ${(blocks * perTemplate).toLocaleString('en-US')} variables`,
         value: ms / 1_000,
         unit: 's',
         atMost: 2,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // From nothing to a secured cluster that runs a job: `serai up` on an empty data directory, `serai job run`, until the task runs.
-// Then `serai up` again after `serai down`. Medians of 5 runs. Wanted: below 5 s in all.
+// Then `serai up` again after `serai down`. Medians of 3 runs. Wanted: below 5 s in all.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { systemClock } from '#base';
 import { recordFigure } from './figures.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const runs = 5;
+const runs = 3;
 /** Milliseconds for a task to run. */
 const runningMs = 30_000;
 

@@ -138,7 +138,7 @@ async function measurePages(browser: TestBrowser): Promise<void> {
   });
   console.log(`first page, empty cache: ${cold}`);
   recordFigure({
-    what: 'First page with 10,000 jobs, empty cache',
+    what: `First page with ${jobCount.toLocaleString('en-US')} jobs, empty cache`,
     value: Number.parseFloat(cold),
     unit: 'ms',
     atMost: 1_000,
@@ -149,6 +149,7 @@ async function measurePages(browser: TestBrowser): Promise<void> {
   );
   await context.pages()[0]?.close();
   console.log(`its scripts, compressed: ${scriptBytes} bytes`);
+  recordFigure({ what: 'Its scripts, compressed', value: scriptBytes / 1_000, unit: 'KB', atMost: 150 });
   console.log(`first page, filled cache: ${await waited(() => firstMs(context))}`);
   const page = await first(context);
   const list = async (): Promise<void> => {
@@ -306,7 +307,6 @@ async function measurePicture(browser: TestBrowser, origin: string): Promise<voi
     await page.getByText(/Memory promised/).waitFor();
   });
   console.log(`picture of the nodes: ${opened}`);
-  recordFigure({ what: 'Map of 5,000 nodes', value: Number.parseFloat(opened), unit: 'ms' });
   const stop = await changing(origin);
   try {
     const { perSecond, longest } = await framesOf(page);

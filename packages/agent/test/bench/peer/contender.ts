@@ -1,149 +1,198 @@
 // SPDX-License-Identifier: MPL-2.0
-// One of the two programs as an agent that is server and client, with the same configuration, and what it is asked.
+// Serai or Nomad as one agent that is server and client, with its state on disk. It expects the process and network
+// namespaces of `runIsolated` to itself.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
-import { Agent as PlainAgent, request as plainRequest } from 'node:http';
-import { Agent, request } from 'node:https';
+import { once } from 'node:events';
+import { globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { request as plainRequest } from 'node:http';
+import { request as tlsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { sendHttpLoad } from './load.ts';
 
+/** The PEM certificates and keys for mutual TLS between a benchmark and an agent's HTTP API. */
 export interface Certificates {
   readonly ca: string;
   readonly server: { readonly cert: string; readonly key: string };
   readonly user: { readonly cert: string; readonly key: string };
 }
 
-/** Longest wait for anything of an agent, in milliseconds. */
+/** Longest wait for a condition, in milliseconds. */
 const waitTimeoutMs = 120_000;
-/** Both refuse more than 100 connections of one address. */
-const maxSockets = 50;
-/** Between two questions whether something holds, in milliseconds. */
-const pollMs = 20;
-/** Ticks per second of the times in /proc/<pid>/stat. */
-const ticks = 100;
+const port = 4646;
 
-const noCloudMetadata = `client {
+const sharedConfig = `bind_addr = "127.0.0.1"
+log_level = "error"
+disable_update_check = true
+advertise {
+  http = "127.0.0.1"
+  rpc  = "127.0.0.1"
+  serf = "127.0.0.1"
+}
+server {
+  enabled          = true
+  bootstrap_expect = 1
+}
+client {
+  network_interface = "lo"
+  enabled = true
+  servers = ["127.0.0.1:4647"]
   options = { "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean" }
 }
-`;
-
-export class Contender {
-  readonly #directory = mkdtempSync(join(tmpdir(), 'serai-peer-'));
-  readonly #process: ChildProcess;
-  readonly #tls: Certificates | undefined;
-  readonly #sockets: PlainAgent;
-  readonly #startedMs = performance.now();
-
-  constructor(program: string, tls?: Certificates) {
-    this.#tls = tls;
-    this.#sockets = tls
-      ? new Agent({ keepAlive: true, maxSockets, ca: tls.ca, ...tls.user })
-      : new PlainAgent({ keepAlive: true, maxSockets });
-    const file = join(this.#directory, 'agent.hcl');
-    writeFileSync(file, noCloudMetadata + (tls ? this.#secured(tls) : ''));
-    const flags = ['agent', '-dev', '-bind=127.0.0.1', '-log-level=error', `-config=${file}`];
-    this.#process = spawn(program, flags, { stdio: 'ignore' });
+consul {
+  server_auto_join = false
+  client_auto_join = false
+  auto_advertise   = false
+}
+plugin "raw_exec" {
+  config {
+    enabled = true
   }
-
-  #secured(tls: Certificates): string {
-    const write = (name: string, content: string): string => {
-      writeFileSync(join(this.#directory, name), content, { mode: 0o600 });
-      return join(this.#directory, name);
-    };
-    return `tls {
-  http = true
-  verify_https_client = true
-  ca_file   = "${write('ca.pem', tls.ca)}"
-  cert_file = "${write('cert.pem', tls.server.cert)}"
-  key_file  = "${write('key.pem', tls.server.key)}"
 }
 `;
+
+/** Returns a file of every process in this namespace, by process ID. */
+function readProcesses(file: string): Map<number, string> {
+  const contents = new Map<number, string>();
+  for (const path of globSync(`/proc/[0-9]*/${file}`)) {
+    try {
+      contents.set(Number(path.split('/')[2]), readFileSync(path, 'latin1'));
+    } catch {
+      // The process has ended.
+    }
+  }
+  return contents;
+}
+
+/** Returns the process IDs of the benchmark's tasks, which all run `sleep`. */
+export const taskPids = (): number[] =>
+  [...readProcesses('cmdline')]
+    .filter(([, command]) => command.startsWith('/bin/sleep\0'))
+    .map(([pid]) => pid);
+
+/** An agent of Serai or Nomad under a benchmark, and a client of its HTTP API. */
+export class Contender {
+  /** The ACL token that requests carry. */
+  token = '';
+  readonly #program: string;
+  readonly #directory = mkdtempSync(join(tmpdir(), 'peer-'));
+  readonly #foreignPids = new Set(readProcesses('comm').keys());
+  #process: ChildProcess | undefined;
+  #tls: { readonly secureContext: SecureContext } | undefined;
+
+  constructor(program: string) {
+    this.#program = program;
   }
 
-  /** Milliseconds from its start until a node is ready. */
-  async ready(): Promise<number> {
+  /** Starts the agent on the data that it left, and waits for a ready node. */
+  async start(): Promise<void> {
+    this.#spawn('');
     await this.until('a ready node', async () => {
       const nodes = await this.ask<readonly { readonly Status: string }[]>('GET', '/v1/nodes');
       return nodes.some(({ Status }) => Status === 'ready');
     });
-    return performance.now() - this.#startedMs;
   }
 
-  async until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const deadlineMs = performance.now() + waitTimeoutMs;
-    while (!(await holds().catch(() => false))) {
-      if (performance.now() > deadlineMs) throw new Error(`${what}: not after ${waitTimeoutMs / 1_000} s`);
-      await sleep(pollMs);
-    }
-  }
-
-  ask<T>(method: string, path: string, body?: object): Promise<T> {
-    const send = this.#tls ? request : plainRequest;
-    return new Promise((resolve, reject) => {
-      const sent = send(
-        { agent: this.#sockets, host: '127.0.0.1', port: 4646, method, path },
-        async (answer) => {
-          const content = await text(answer);
-          if (answer.statusCode === 200) resolve(JSON.parse(content) as T);
-          else reject(new Error(`${method} ${path}: ${answer.statusCode} ${content.slice(0, 200)}`));
-        },
-      );
-      sent.on('error', reject);
-      sent.end(body && JSON.stringify(body));
+  /** Starts the agent with ACLs, mutual TLS for HTTP and further configuration, and takes the bootstrap token. */
+  async startSecured({ ca, server, user }: Certificates, config: string): Promise<void> {
+    this.#tls = { secureContext: createSecureContext({ ca, ...user }) };
+    this.#spawn(`acl {
+  enabled = true
+}
+tls {
+  http                = true
+  verify_https_client = true
+  ca_file             = "${this.#write('ca.pem', ca)}"
+  cert_file           = "${this.#write('cert.pem', server.cert)}"
+  key_file            = "${this.#write('key.pem', server.key)}"
+}
+${config}`);
+    await this.until('the ACL bootstrap', async () => {
+      this.token = (await this.ask<{ readonly SecretID: string }>('POST', '/v1/acl/bootstrap')).SecretID;
+      return true;
     });
   }
 
-  /** Requests per second, and per second of its processor. `fresh`: a new connection for each. */
-  async rate(
-    path: string,
-    seconds: number,
-    fresh = false,
-  ): Promise<{ readonly wall: number; readonly cpu: number }> {
-    const load = spawn(process.execPath, [fileURLToPath(new URL('../tls/load.ts', import.meta.url))]);
-    load.stderr.pipe(process.stderr);
-    const { ca, user } = this.#tls ?? {};
-    const tls = user ? { ca, ...user } : undefined;
-    load.stdin.end(JSON.stringify({ port: 4646, path, connections: 8, seconds, fresh, tls }));
-    const before = { cpuS: this.#cpuSeconds(), ms: performance.now() };
-    const wall = Number(await text(load.stdout));
-    const part = (this.#cpuSeconds() - before.cpuS) / ((performance.now() - before.ms) / 1_000);
-    return { wall, cpu: wall / part };
+  #spawn(config: string): void {
+    const file = this.#write('agent.hcl', `data_dir = "${this.#directory}/data"\n${sharedConfig}${config}`);
+    this.#process = spawn(this.#program, ['agent', `-config=${file}`], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
   }
 
+  #write(name: string, content: string): string {
+    const path = join(this.#directory, name);
+    writeFileSync(path, content, { mode: 0o600 });
+    return path;
+  }
+
+  /** Polls until a condition holds. Longer waits poll less often, so the error stays at a few percent. */
+  async until(what: string, holds: () => Promise<boolean>): Promise<void> {
+    const startMs = performance.now();
+    for (let cause: unknown; ; ) {
+      try {
+        if (await holds()) return;
+      } catch (error) {
+        cause = error;
+      }
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs > waitTimeoutMs || this.#process?.exitCode !== null)
+        throw new Error(`gave up waiting for ${what}`, { cause });
+      await sleep(2 + waitedMs / 50);
+    }
+  }
+
+  async ask<T>(method: string, path: string, body?: object): Promise<T> {
+    const headers = { 'X-Nomad-Token': this.token };
+    const sent = (this.#tls ? tlsRequest : plainRequest)({
+      ...this.#tls,
+      host: '127.0.0.1',
+      port,
+      method,
+      path,
+      headers,
+    });
+    const [response] = await once(sent.end(body && JSON.stringify(body)), 'response');
+    const content = await text(response);
+    if (response.statusCode !== 200) throw new Error(`${method} ${path}: ${response.statusCode} ${content}`);
+    return JSON.parse(content || 'null') as T;
+  }
+
+  /** Measures GET requests per second, and per second of the agent's CPU time. */
+  async rate(path: string, seconds: number): Promise<{ readonly wall: number; readonly cpu: number }> {
+    const before = this.#cpuSeconds();
+    const requests = await sendHttpLoad({ port, path, seconds, token: this.token, tls: this.#tls });
+    return { wall: requests / seconds, cpu: requests / (this.#cpuSeconds() - before) };
+  }
+
+  /** The first field of schedstat is a thread's time on a CPU, in nanoseconds. */
   #cpuSeconds(): number {
-    const fields = readFileSync(`/proc/${this.#process.pid}/stat`, 'latin1').split(') ')[1]?.split(' ') ?? [];
-    return (Number(fields[11]) + Number(fields[12])) / ticks;
+    return globSync(`/proc/${this.#process?.pid}/task/*/schedstat`).reduce(
+      (sum, path) => sum + Number.parseInt(readFileSync(path, 'latin1'), 10) / 1e9,
+      0,
+    );
   }
 
   /**
-   * The agent's resident memory, plus the private memory of its helpers: the other processes in this network namespace,
-   * except for this one and the tasks. So the pages of a program file count once.
+   * The agent's resident memory plus the anonymous memory of its helper processes, so that the pages of a program file
+   * count once. The tasks don't count.
    */
   get memoryMb(): number {
-    const network = readlinkSync('/proc/self/ns/net');
+    const excluded = new Set([...this.#foreignPids, ...taskPids()]);
     let kilobytes = 0;
-    for (const directory of globSync('/proc/[0-9]*')) {
-      try {
-        if (directory === `/proc/${process.pid}` || readlinkSync(`${directory}/ns/net`) !== network) continue;
-        if (readFileSync(`${directory}/comm`, 'latin1') === 'sleep\n') continue;
-        const field = directory === `/proc/${this.#process.pid}` ? /^VmRSS:\s+(\d+)/m : /^RssAnon:\s+(\d+)/m;
-        kilobytes += Number(field.exec(readFileSync(`${directory}/status`, 'latin1'))?.[1] ?? 0);
-      } catch {
-        // The process has ended.
-      }
+    for (const [pid, status] of readProcesses('status')) {
+      const field = pid === this.#process?.pid ? /^VmRSS:\s+(\d+)/m : /^RssAnon:\s+(\d+)/m;
+      if (!excluded.has(pid)) kilobytes += Number(field.exec(status)?.[1] ?? 0);
     }
     return kilobytes / 1024;
   }
 
-  async stop(): Promise<void> {
-    this.#sockets.destroy();
-    const ended = new Promise((resolve) => this.#process.once('exit', resolve));
-    this.#process.kill('SIGINT');
-    await ended;
-    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 10 });
+  /** Kills the agent. Its tasks keep running. */
+  async kill(): Promise<void> {
+    if (this.#process?.kill('SIGKILL')) await once(this.#process, 'exit');
   }
 }

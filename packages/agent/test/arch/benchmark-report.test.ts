@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MPL-2.0
+// The tables that `npm run bench -- report` writes into the performance page and the README.
+
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { benchmarksOfPage, fillBenchmarkTables } from '../../../../scripts/bench/tables.ts';
+
+const block = (sources: string, content: string): string =>
+  `<!-- bench: ${sources} -->\n\n${content}\n\n<!-- end -->\n`;
+
+test('a table shows the figures of its topic, with ratios, missed targets and a warning about load', () => {
+  const figures = [
+    { topic: 't', what: 'Rate', value: 12_345, unit: '', peer: 100, peerName: 'Other 1.0', ratioAtLeast: 1 },
+    { topic: 't', what: 'Time', value: 2.04, unit: 's', atMost: 2 },
+    { what: 'Elsewhere', value: 1, unit: 's' },
+  ];
+  const expected = `| Measurement | Serai | Other 1.0 | Ratio | Target |
+|---|--:|--:|--:|--:|
+| Rate | 12,300 | 100 | 123 | ratio ≥ 1 |
+| Time | 2.04 s |  |  | ≤ 2 s, **missed** |
+
+<sub>Today. **Measured under load:** other programs were using the CPU.</sub>`;
+  const results = new Map([['a', { figures, isUnderLoad: true }]]);
+  assert.equal(fillBenchmarkTables(block('a:t', 'old'), results, 'Today.'), block('a:t', expected));
+});
+
+test('a table stays as it is until all of its benchmarks have a result', () => {
+  const results = new Map([['a', { figures: [{ what: 'Time', value: 1, unit: 's' }], isUnderLoad: false }]]);
+  const filled = '| Measurement | Serai |\n|---|--:|\n| Time | 1 s |\n\n<sub>Today.</sub>';
+  assert.equal(
+    fillBenchmarkTables(block('a b', 'old') + block('a', 'old'), results, 'Today.'),
+    block('a b', 'old') + block('a', filled),
+  );
+});
+
+test('the performance page and the README have tables, and their benchmarks exist', () => {
+  for (const page of ['docs/performance.md', 'README.md']) {
+    const names = benchmarksOfPage(readFileSync(join(import.meta.dirname, '../../../..', page), 'utf8'));
+    assert.notDeepEqual(names, [], page);
+    for (const name of names)
+      assert.ok(existsSync(join(import.meta.dirname, `../bench/${name}.bench.ts`)), name);
+  }
+});

@@ -8,18 +8,18 @@ import type { ErrorCode } from '#base';
 export interface AuditedCaller {
   /** The token's accessor ID, or '' for the anonymous identity. */
   readonly accessorId: string;
-  readonly name?: string;
-  readonly policies?: readonly string[];
-  readonly roles?: readonly string[];
+  readonly name?: string | undefined;
+  readonly policies?: readonly string[] | undefined;
+  readonly roles?: readonly string[] | undefined;
   /** Whether the token is a management token. */
-  readonly management?: boolean;
-  readonly global?: boolean;
+  readonly management?: boolean | undefined;
+  readonly global?: boolean | undefined;
   /** The name in the peer's verified certificate, such as `client.global.nomad`. */
-  readonly certificate?: string;
+  readonly certificate?: string | undefined;
   /** The node or server that the certificate was issued to. */
-  readonly holder?: string;
+  readonly holder?: string | undefined;
   readonly address: string;
-  readonly userAgent?: string;
+  readonly userAgent?: string | undefined;
 }
 
 /** The object that an audited call acts on. */

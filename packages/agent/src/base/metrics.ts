@@ -79,6 +79,8 @@ export const reservedAgentSeries = 4_000;
 /** Labels that mark a series as belonging to a workload. */
 const workLabels = ['alloc_id', 'job', 'service'] as const;
 
+const noLabels: Labels = {};
+
 function hasRoom(size: number, labels: Labels): boolean {
   const isWork = workLabels.some((label) => labels[label] !== undefined);
   return size < (isWork ? maxSeries - reservedAgentSeries : maxSeries);
@@ -110,7 +112,7 @@ export class MetricsRegistry implements Metrics {
     this.#current = new Interval(this.#startOf(options.nowMs()));
   }
 
-  incr(name: string, by = 1, labels: Labels = {}): void {
+  incr(name: string, by = 1, labels: Labels = noLabels): void {
     this.#roll();
     this.#current.add('counter', name, labels, by);
     this.#totals.add('counter', name, labels, by);
@@ -123,7 +125,7 @@ export class MetricsRegistry implements Metrics {
     else if (hasRoom(this.#gauges.size, labels)) this.#gauges.set(key, { name, labels, value });
   }
 
-  sample(name: string, value: number, labels: Labels = {}): void {
+  sample(name: string, value: number, labels: Labels = noLabels): void {
     this.#roll();
     this.#current.add('sample', name, labels, value);
     this.#current.spread(name, labels, value);
@@ -262,6 +264,7 @@ function quantilesOf(spreads: readonly Spread[]): Quantile[] {
 }
 
 function seriesKey(name: string, labels: Labels): string {
+  if (labels === noLabels) return name;
   let key = name;
   for (const label of Object.keys(labels).sort()) key += `;${label}=${labels[label]}`;
   return key;

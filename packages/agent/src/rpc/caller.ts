@@ -6,14 +6,14 @@ import type { ReplyOf, RequestOf, RpcMethod, StreamMethod } from '@serai/api';
 /** Cancellation, timeout and failover options of one RPC. */
 export interface CallOptions {
   /** Aborting gives up: the call rejects with code `canceled` and the handler's own signal aborts. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** By default, the call waits until it gets a reply or the connection closes. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Marks the call as safe to repeat, and fails over to another server if one has not responded within this many
    * milliseconds or is unresponsive. Reads fail over from an unresponsive server anyway.
    */
-  readonly failoverAfterMs?: number;
+  readonly failoverAfterMs?: number | undefined;
   /** Receives each permission that the call used, in policy terms. Only a server in this process reports them. */
   readonly onPermission?: (right: string) => void;
 }

@@ -54,7 +54,7 @@ export class NodeConnections {
     nodeId: string,
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<RpcStream> {
     return await this.#newest(nodeId).stream(method, args, options);
   }

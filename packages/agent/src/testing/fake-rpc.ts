@@ -52,7 +52,7 @@ export class FakeRpc implements RpcCaller {
   async stream(
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<RpcStream> {
     this.#record(method.name, args, options?.signal);
     const answer = this.#answers.get(method.name);

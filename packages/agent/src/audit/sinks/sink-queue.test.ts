@@ -44,6 +44,15 @@ test('lines of one turn are written together, and synced once for all who wait f
   assert.equal(sink.syncs, 1);
 });
 
+test('lines from separate callbacks of one event loop turn share a write', async () => {
+  const { sink, queue } = make();
+  // Like requests on two sockets: microtasks run between the callbacks.
+  const recordSoon = (line: string): Promise<void> =>
+    new Promise((resolve) => setImmediate(() => resolve(queue.record(line, false))));
+  await Promise.all([recordSoon('a'), recordSoon('b')]);
+  assert.deepEqual(sink.written, [['a', 'b']]);
+});
+
 test('a full disk refuses, keeps the lines, and writes them in order once there is room', async () => {
   const { sink, clock, metrics, queue } = make();
   sink.full = true;

@@ -13,6 +13,8 @@ export const maxPendingLength = 16 * 1024 * 1024;
 /** Milliseconds between attempts to write to an audit log destination that failed. */
 export const sinkRetryMs = 1_000;
 
+const endOfTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
 const notRecorded = 'so this call was refused';
 
 /**
@@ -121,6 +123,9 @@ export class SinkQueue {
 
   /** Reopens the sink between two batches. */
   async reopen(): Promise<void> {
+    // The lines that are waiting for this turn's write belong to the old file.
+    await endOfTurn();
+    if (this.#closed) return;
     this.#reopen = true;
     if (this.#retry) return;
     this.#working ??= this.#work();
@@ -138,8 +143,8 @@ export class SinkQueue {
   }
 
   async #work(): Promise<void> {
-    // Batch the entries that are added in the same tick.
-    await Promise.resolve();
+    // One write for all requests that arrive in this turn of the event loop.
+    await endOfTurn();
     while (this.#lines.length > 0 || this.#reopen) {
       const lines = this.#lines;
       const waiters = this.#waiters;

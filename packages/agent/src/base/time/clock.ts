@@ -28,6 +28,9 @@ export interface Clock {
 const maxDelayMs = 2_147_483_647;
 
 class SystemClock implements Clock {
+  /** The last result of `nowIso`, which the audit log asks for many times per millisecond. */
+  #formatted = { ms: Number.NaN, iso: '' };
+
   nowMs(): number {
     return Date.now();
   }
@@ -35,7 +38,9 @@ class SystemClock implements Clock {
     return Math.round((performance.timeOrigin + performance.now()) * 1000) * 1000;
   }
   nowIso(): string {
-    return new Date().toISOString();
+    const ms = Date.now();
+    if (ms !== this.#formatted.ms) this.#formatted = { ms, iso: new Date(ms).toISOString() };
+    return this.#formatted.iso;
   }
   monotonicMs(): number {
     return performance.now();

@@ -22,24 +22,23 @@ export class RequestAudit {
   readonly rights = new Set<string>();
   /** The caller, as far as it is known. */
   identity: Identity = { accessorId: '' };
-  readonly #request: Omit<AuditedRequest, 'identity'>;
+  readonly #request: AuditedRequest;
   readonly #deps: RequestAuditDependencies;
   #session: Partial<AuditedSubject & Omit<SessionSubject, 'allocId'>> = {};
   #record: AuditRecord | undefined;
   #ended = false;
   #isApplied = true;
 
-  constructor(request: Omit<AuditedRequest, 'identity'>, dependencies: RequestAuditDependencies) {
+  constructor(request: AuditedRequest, dependencies: RequestAuditDependencies) {
     this.#request = request;
     this.#deps = dependencies;
   }
 
   /** Starts the record, once. The request must wait for its `ready`. */
   begin(): AuditRecord {
-    this.#record ??= this.#deps.auditor.begin({
-      ...auditedCall({ ...this.#request, identity: this.identity }),
-      ...this.#session,
-    });
+    this.#record ??= this.#deps.auditor.begin(
+      Object.assign(auditedCall(this.#request, this.identity), this.#session),
+    );
     return this.#record;
   }
 

@@ -16,17 +16,13 @@ export interface AuditedRequest {
   readonly path: string;
   readonly params: Readonly<Record<string, string>>;
   readonly namespace: string;
-  readonly identity: Identity;
   readonly peer: PeerIdentity | undefined;
 }
 
 /** Describes an HTTP request for the audit log. */
-export function auditedCall(parts: AuditedRequest): AuditedCall {
-  const { request, route, path, params, namespace, identity, peer } = parts;
+export function auditedCall(parts: AuditedRequest, identity: Identity): AuditedCall {
+  const { request, route, path, params, namespace, peer } = parts;
   const { audit } = route.security;
-  const userAgent = request.headers['user-agent'];
-  const certificate = peer?.names[0];
-  const holder = peer?.certified?.holder;
   return {
     entry: 'http',
     weight: audit,
@@ -37,11 +33,16 @@ export function auditedCall(parts: AuditedRequest): AuditedCall {
     verb: request.method ?? '',
     endpoint: path,
     caller: {
-      ...identity,
+      accessorId: identity.accessorId,
+      name: identity.name,
+      policies: identity.policies,
+      roles: identity.roles,
+      management: identity.management,
+      global: identity.global,
       address: request.socket.remoteAddress ?? '',
-      ...(userAgent === undefined ? {} : { userAgent }),
-      ...(certificate === undefined ? {} : { certificate }),
-      ...(holder === undefined ? {} : { holder }),
+      userAgent: request.headers['user-agent'],
+      certificate: peer?.names[0],
+      holder: peer?.certified?.holder,
     },
   };
 }
@@ -60,6 +61,7 @@ export function requestSubject(
 ): AuditedSubject | undefined {
   if (route.name === 'mesh.delete-intention')
     return { object: `${search.get('source') ?? ''} → ${search.get('destination') ?? ''}`, namespace };
+  if (body === undefined) return undefined;
   const whole = fieldsOf(body);
   if (textOf(whole['DestinationName']) !== '') return intentionSubject(whole, namespace);
   const volume = fieldsOf(whole['Volume']);

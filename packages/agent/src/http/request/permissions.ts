@@ -21,8 +21,10 @@ export function recordingPermissions(services: Services, rights: Set<string>): S
   };
   const { rpc } = services;
   const noting: RpcCaller = {
-    call: (method, args, options) => rpc.call(method, args, { ...options, onPermission }),
-    stream: (method, args, options) => rpc.stream(method, args, { ...options, onPermission }),
+    // Not a spread: handlers pass their whole `Call` as the options.
+    call: (method, args, { signal, timeoutMs, failoverAfterMs } = {}) =>
+      rpc.call(method, args, { signal, timeoutMs, failoverAfterMs, onPermission }),
+    stream: (method, args, { signal } = {}) => rpc.stream(method, args, { signal, onPermission }),
   };
   return { ...services, rpc: noting };
 }

@@ -100,7 +100,7 @@ export class LocalCaller implements RpcCaller {
       remoteAddress: '',
       signal,
       bindNode: (nodeId) => this.#bind(nodeId),
-      ...(onPermission === undefined ? {} : { onPermission }),
+      onPermission,
     };
   }
 

@@ -115,7 +115,7 @@ export class ConnectionPool {
   async stream(
     address: string,
     request: { readonly method: StreamMethod; readonly args: Record<string, unknown> },
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<RpcStream> {
     return await this.#use(address, options, (connection) =>
       connection.stream(request.method, request.args, options),

@@ -140,7 +140,7 @@ export class ServersCaller implements RpcCaller {
   async stream(
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<RpcStream> {
     for (let untried = this.servers.addresses.length - 1; ; untried -= 1) {
       const server = this.#first();

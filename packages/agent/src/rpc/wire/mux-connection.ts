@@ -94,7 +94,7 @@ export class MuxConnection implements RpcCaller {
   async stream(
     method: StreamMethod,
     args: Record<string, unknown>,
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<RpcStream> {
     const stream = await this.#open();
     return await openStream(

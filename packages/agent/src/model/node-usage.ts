@@ -14,6 +14,9 @@ export interface NodeUsage {
   readonly allocs: number;
 }
 
+/** The fields of an allocation that determine which resources it holds on which node. */
+export type AllocUsage = Pick<Allocation, 'ID' | 'NodeID' | 'ClientStatus' | 'AllocatedResources'>;
+
 /** The usage of a node without allocations. */
 export const noNodeUsage: NodeUsage = { cpuShares: 0, memoryMb: 0, diskMb: 0, allocs: 0 };
 
@@ -21,7 +24,7 @@ export const noNodeUsage: NodeUsage = { cpuShares: 0, memoryMb: 0, diskMb: 0, al
  * Returns a node's usage with an allocation added (sign 1) or removed (sign -1). A client-terminal allocation uses
  * nothing.
  */
-export function addNodeUsage(use: NodeUsage, alloc: Allocation, sign: 1 | -1): NodeUsage {
+export function addNodeUsage(use: NodeUsage, alloc: AllocUsage, sign: 1 | -1): NodeUsage {
   if (isClientTerminal(alloc)) return use;
   const total = allocResourcesTotal(alloc);
   return {
@@ -33,7 +36,7 @@ export function addNodeUsage(use: NodeUsage, alloc: Allocation, sign: 1 | -1): N
 }
 
 /** Whether two versions of an allocation use the same resources on the same node. */
-export function usesSameResources(a: Allocation, b: Allocation): boolean {
+export function usesSameResources(a: AllocUsage, b: AllocUsage): boolean {
   return (
     a.NodeID === b.NodeID &&
     a.AllocatedResources === b.AllocatedResources &&

@@ -6,6 +6,12 @@ import { findTaskGroup, isTerminal } from './alloc.ts';
 import { allocResourcesTotal, type ComparableResources } from './resources.ts';
 import { maxDescriptionLength } from './validate/namespaces-and-pools.ts';
 
+/** The fields of an allocation that determine what it counts against a quota. */
+type CountedAlloc = Pick<
+  Allocation,
+  'DesiredStatus' | 'ClientStatus' | 'AllocatedResources' | 'Job' | 'TaskGroup'
+>;
+
 /** Resource usage counted against a quota: CPU in MHz, memory in MiB, and `count` in allocations. */
 export interface QuotaUsage {
   readonly cpu: number;
@@ -44,7 +50,7 @@ export function quotaUsageOf(total: ComparableResources): QuotaUsage {
  * Returns an allocation's quota usage. A terminal one uses nothing, and neither does one that is about to stop, which
  * frees capacity for its replacement.
  */
-export function allocQuotaUsage(alloc: Allocation): QuotaUsage {
+export function allocQuotaUsage(alloc: CountedAlloc): QuotaUsage {
   return isTerminal(alloc) && !mayLinger(alloc) ? noQuotaUsage : quotaUsageOf(allocResourcesTotal(alloc));
 }
 
@@ -52,7 +58,7 @@ export function allocQuotaUsage(alloc: Allocation): QuotaUsage {
 const maxUncountedDelayMs = 30_000;
 
 /** Whether a stopped allocation's job can keep its tasks running, with a shutdown delay or a poststop task. */
-function mayLinger(alloc: Allocation): boolean {
+function mayLinger(alloc: CountedAlloc): boolean {
   if (alloc.ClientStatus !== 'running' && alloc.ClientStatus !== 'pending') return false;
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   const tasks = group?.Tasks ?? [];

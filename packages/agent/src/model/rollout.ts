@@ -25,13 +25,15 @@ export function hasRollingTemplate(group: TaskGroup | undefined): boolean {
   );
 }
 
+type WithRestart = { readonly DesiredTransition: Pick<Allocation['DesiredTransition'], 'Restart'> };
+
 /** Whether the servers have told an allocation to restart now, as its turn in a rolling restart of its task group. */
-export function isAllocRestarting(alloc: Allocation): boolean {
+export function isAllocRestarting(alloc: WithRestart): boolean {
   return alloc.DesiredTransition.Restart?.Status === allocRestartStatus.restarting;
 }
 
 /** Whether an allocation waits for its turn in a rolling restart. */
-export function isAllocRestartQueued(alloc: Allocation): boolean {
+export function isAllocRestartQueued(alloc: WithRestart): boolean {
   return alloc.DesiredTransition.Restart?.Status === allocRestartStatus.queued;
 }
 

@@ -15,13 +15,13 @@ import type {
   TaskGroupHostVolumeClaim,
 } from '@serai/api';
 import type { Random } from '#base';
-import type { CsiClaimRow, CsiVolumeRow, NodeUsage, Plan, PlanResult, QuotaUsage } from '#model';
+import type { AllocUsage, CsiClaimRow, CsiVolumeRow, NodeUsage, Plan, PlanResult, QuotaUsage } from '#model';
 import type { Fleet } from './fleet/fleet.ts';
 import type { HeldPorts } from './fleet/port-use.ts';
 
 /**
  * The scheduler's read-only snapshot of the cluster state at one index. Rows are immutable: an unchanged row is the
- * same object.
+ * same object, unless it is an allocation.
  */
 export interface StateView extends HeldPorts {
   readonly index: number;
@@ -32,9 +32,13 @@ export interface StateView extends HeldPorts {
   alloc?(id: string): Allocation | undefined;
   /**
    * The total usage of a node's allocations. `version` stays the same object while none of them changes. Without this
-   * method, the scheduler sums them itself.
+   * method, the scheduler sums them itself. `each` lists them, which may be cheaper than `allocsByNode`.
    */
-  nodeAllocs?(nodeId: string): { readonly use: NodeUsage; readonly version: object };
+  nodeAllocs?(nodeId: string): {
+    readonly use: NodeUsage;
+    readonly version: object;
+    readonly each?: () => readonly AllocUsage[];
+  };
   allocsByJob(namespace: string, jobId: string): readonly Allocation[];
   job(namespace: string, id: string): Job | undefined;
   jobVersion(namespace: string, id: string, version: number): Job | undefined;

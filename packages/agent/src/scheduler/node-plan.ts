@@ -3,6 +3,7 @@
 
 import type { Allocation, Node } from '@serai/api';
 import {
+  type AllocUsage,
   addNodeUsage,
   allocResourcesTotal,
   devicesInUse,
@@ -13,7 +14,7 @@ import {
   usesOnlyQuantities,
 } from '#model';
 import type { StateView } from './contract.ts';
-import { isReadyNode } from './fleet/fleet.ts';
+import { allocUsageOn, isReadyNode } from './fleet/fleet.ts';
 import { forEachPort, hostAddresses, portsWithheldFrom, portUseOf } from './fleet/port-use.ts';
 
 /** Whether a scheduler plan's changes to one node fit on that node, and if not, why. */
@@ -38,7 +39,7 @@ export function evaluateNodePlan(state: NodeState, plan: NodeChanges, nodeId: st
   const planned = plan.nodeAllocation.get(nodeId) ?? [];
   if (planned.length === 0) return fits;
   if (addsAmountsOnly(state, plan, nodeId)) return sumFits(state, planned, nodeId);
-  const existing = state.allocsByNode(nodeId);
+  const existing = allocUsageOn(state, nodeId);
   const known = new Set(existing.map((alloc) => alloc.ID));
   const added = planned.filter((alloc) => !known.has(alloc.ID));
   if (added.length === 0) return fits;
@@ -101,7 +102,7 @@ function sumFits(state: NodeState, added: readonly Allocation[], nodeId: string)
  */
 export function allocsFit(
   node: Node,
-  present: readonly Allocation[],
+  present: readonly AllocUsage[],
   added: readonly Allocation[],
 ): NodePlanVerdict {
   const running = present.filter((alloc) => !isClientTerminal(alloc));
@@ -112,7 +113,7 @@ export function allocsFit(
 
 function amountsFit(
   node: Node,
-  running: readonly Allocation[],
+  running: readonly AllocUsage[],
   added: readonly Allocation[],
 ): NodePlanVerdict | undefined {
   const isFull = running.length + added.length > (node.NodeMaxAllocs || Number.POSITIVE_INFINITY);
@@ -138,7 +139,7 @@ function amountsFit(
 }
 
 function devicesFit(
-  running: readonly Allocation[],
+  running: readonly AllocUsage[],
   added: readonly Allocation[],
 ): NodePlanVerdict | undefined {
   const held = devicesInUse(running);
@@ -152,7 +153,7 @@ function devicesFit(
 
 function portsFit(
   node: Node,
-  running: readonly Allocation[],
+  running: readonly AllocUsage[],
   added: readonly Allocation[],
 ): NodePlanVerdict | undefined {
   const addresses = hostAddresses(node);

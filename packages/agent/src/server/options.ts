@@ -7,7 +7,7 @@ import type { Clock, Logger, Metrics, Random } from '#base';
 import type { Engine } from '#engine';
 import type { TlsStore } from '#pki';
 import type { AgentDiagnostics, YamuxLimits } from '#rpc';
-import type { TableSet } from '#state';
+import type { AllocLimits, TableSet } from '#state';
 import type { VaultClusterOptions, VaultClustersDependencies } from '#vault';
 import type { ReadGitSource } from './apply/context.ts';
 import type { ServerGossip } from './cluster/gossip-view.ts';
@@ -71,6 +71,8 @@ export interface ServerDependencies {
   readonly agentFacts?: (signal: AbortSignal) => Promise<AgentFacts>;
   /** Throws to reject the stored state at startup, or a snapshot before it is restored. */
   readonly checkState?: (tables: TableSet, origin: 'stored' | 'snapshot') => void;
+  /** For tests: lower limits make a small cluster pack its allocations. */
+  readonly allocLimits?: AllocLimits | undefined;
   /** Returns the agent's recent calls, newest first. */
   readonly recentCalls?: () => readonly LoggedCall[];
   /** The agent's logs and profiles. */

@@ -197,7 +197,7 @@ export class Server {
     const options = this.#options;
     const { engine, clock, random, metrics } = this.#deps;
     const log = this.#log;
-    const store = new StateStore({}, { clock });
+    const store = new StateStore({ allocLimits: this.#deps.allocLimits }, { clock });
     const events = options.events.enabled ? new EventBroker(options.events, { metrics }) : undefined;
     store.onCommit(({ index, operations, reset, snapshot }) =>
       reset ? events?.reset() : events?.publish(index, operations, snapshot),

@@ -4,6 +4,8 @@
 // RPC or which engine stores the rows. Snapshots are immutable, and all writes go through WriteLoop, one operation at a
 // time.
 
+export type { AllocLimits } from './allocs/alloc-slots.ts';
+export type { AllocOutline } from './allocs/packed-alloc.ts';
 export type { CommittedOperation } from './batch.ts';
 export * from './defaults.ts';
 export { StateFollower, type StateFollowerDependencies } from './follower.ts';

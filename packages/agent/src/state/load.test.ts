@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { AllocMetric, make } from '@serai/api';
 import { mockAlloc, mockJob, mockNode } from '#testing';
 import { loadTables } from './load.ts';
 import {
@@ -46,7 +46,7 @@ test('a stored allocation does not hold its job', () => {
   assert.deepEqual(decodeAlloc(value).Job, { CreateIndex: job.CreateIndex, Version: job.Version });
 });
 
-test('equal resources and ids are shared among loaded allocations', async () => {
+test('equal resources are shared among loaded allocations', async () => {
   const { tables } = await load(version, alloc('a'), alloc('b'));
   const [a, b] = [tables.allocs.rows.get('a'), tables.allocs.rows.get('b')];
   assert.ok(a && b);
@@ -85,21 +85,14 @@ test('names that are not ASCII survive', async () => {
   assert.deepEqual(tables.nodes.rows.get('n'), node);
 });
 
-test('equal scores are shared, and others with the same sum are not', async () => {
-  const all = [
-    { a: 1, b: 2 },
-    { a: 1, b: 2 },
-    { b: 2, a: 1 },
-    { a: 2, b: 1 },
-    { a: 2, b: 1, c: 0 },
-  ];
-  const rows = all.map((Scores, at) => {
-    const Metrics = make(AllocMetric, { ScoreMetaData: [{ NodeID: 'n1', Scores, NormScore: 1 }] });
-    const row = mockAlloc({ ID: `a${at}`, Job: job, Metrics });
-    return { key: storedKey('allocs', row.ID), value: encodeRow('allocs', row) };
-  });
-  const { tables } = await load(version, ...rows);
-  const scores = tables.allocs.values().map(({ Metrics }) => Metrics?.ScoreMetaData?.[0]?.Scores);
-  assert.equal(JSON.stringify(scores), JSON.stringify(all));
-  assert.equal(scores[0], scores[1]);
+test('a large table is loaded from every stored form, and rejects a newer form or a missing job', async () => {
+  const packed = (...rows: { key: string; value: Uint8Array }[]) =>
+    loadTables(Readable.from(rows), { allocLimits: { written: 0, decoded: 1 } });
+  const [a, b] = [alloc('a'), alloc('b')];
+  const asObject = { ...b.row, Job: { CreateIndex: job.CreateIndex, Version: job.Version } };
+  const { tables } = await packed(a, { key: b.key, value: encodeJson(asObject) }, version);
+  assert.deepEqual(tables.allocs.values(), [a.row, b.row]);
+  assert.equal(tables.allocs.get('b')?.Job, tables.jobVersions.rows.get(jobVersionKey(job))?.Job);
+  await assert.rejects(packed({ key: a.key, value: encodeJson([20, 'a']) }), /written by a newer version/);
+  await assert.rejects(packed(a), /refers to version 0 of job "web", which is not stored/);
 });

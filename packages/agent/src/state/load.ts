@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the tables from the stored rows that an engine provides at startup or after a restore.
 
+import { runCooperatively, type SlicedWork } from '#base';
+import { AllocBlock, allocsPerBlock, type EncodedAlloc } from './allocs/alloc-block.ts';
+import type { AllocLimits } from './allocs/alloc-slots.ts';
 import { deepFreeze } from './freeze.ts';
-import { Interner } from './intern.ts';
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
-import {
-  allocJobVersionKey,
-  decodeAlloc,
-  decodeRow,
-  linkAlloc,
-  parseJson,
-  parseStoredKey,
-  tableIndexesKey,
-} from './tables/codec.ts';
+import { encodeAlloc, isCompactAlloc } from './tables/alloc-codec.ts';
+import { decodeAlloc, decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
 import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
-/** Maximum number of distinct values interned while loading. Rows arrive in any order, so it covers all nodes and jobs. */
-const sharedValues = 200_000;
+/** Blocks of allocations that are indexed in one turn of the event loop, which takes 20 to 50 ms. */
+const blocksPerTurn = 128;
+
+/** Settings of the in-memory tables of the cluster state, for tests. */
+export interface TableOptions {
+  /** Freezes every row that is written or loaded, deeply. */
+  readonly freezeRows?: boolean;
+  readonly allocLimits?: AllocLimits | undefined;
+}
 
 /** The tables loaded from an engine, with the index of each table's last change. */
 interface LoadedTables {
@@ -28,48 +30,58 @@ interface LoadedTables {
 }
 
 /**
- * Builds the in-memory cluster state from the storage engine's rows, given in any order. An allocation is held back
- * until the job version that it refers to is loaded.
+ * Builds the in-memory cluster state from the storage engine's rows, given in any order. Allocations are added last,
+ * when their job versions are known, and stay packed if there are many.
  */
 export async function loadTables(
   rows: AsyncIterable<StoredRow>,
-  options: { freezeRows: boolean },
+  options: TableOptions,
 ): Promise<LoadedTables> {
-  const loader = new Loader(options.freezeRows);
+  const loader = new Loader(options);
   for await (const row of rows) loader.add(row);
-  return loader.finish();
+  return runCooperatively(loader.finish());
 }
 
 class Loader {
-  readonly #tables: MutableTableSet = { ...emptyTables() };
+  readonly #tables: MutableTableSet;
   readonly #edit: Edit = newEdit();
-  readonly #interner = new Interner(sharedValues);
-  readonly #waiting: TableRows['allocs'][] = [];
+  readonly #blocks: AllocBlock[] = [];
+  /** The allocations for the next block. */
+  readonly #allocs: EncodedAlloc[] = [];
   readonly #freezeRows: boolean;
   #tableIndexes: TableIndexes = {};
 
-  constructor(freezeRows: boolean) {
-    this.#freezeRows = freezeRows;
+  constructor(options: TableOptions) {
+    this.#tables = { ...emptyTables(options.allocLimits) };
+    this.#freezeRows = options.freezeRows ?? false;
   }
 
   add({ key: stored, value }: StoredRow): void {
     if (stored === tableIndexesKey) this.#tableIndexes = onlyTables(parseJson('meta', value));
     const parsed = parseStoredKey(stored);
     if (!parsed) return;
-    if (parsed.table === 'allocs') this.#addAlloc(decodeAlloc(value));
+    if (parsed.table === 'allocs') this.#addAlloc(value);
     else this.#put(parsed.table, parsed.key, decodeRow(parsed.table, value, this.#version));
   }
 
-  finish(): LoadedTables {
-    for (const alloc of this.#waiting) this.#put('allocs', alloc.ID, linkAlloc(alloc, this.#version));
-    return { tables: this.#tables, tableIndexes: this.#tableIndexes };
+  *finish(): SlicedWork<LoadedTables> {
+    const tables = this.#tables;
+    const count = this.#blocks.length * allocsPerBlock + this.#allocs.length;
+    if (this.#allocs.length > 0) this.#blocks.push(new AllocBlock(this.#allocs));
+    for (const [at, block] of this.#blocks.entries()) {
+      if (count > tables.allocs.limits.written)
+        tables.allocs = tables.allocs.withBlock(block, this.#version, this.#edit);
+      else for (const row of block.link(this.#version)) this.#put('allocs', row.ID, row.decode());
+      if ((at + 1) % blocksPerTurn === 0) yield;
+    }
+    return { tables, tableIndexes: this.#tableIndexes };
   }
 
-  #addAlloc(parsed: TableRows['allocs']): void {
-    const alloc = this.#interner.alloc(parsed);
-    const needs = allocJobVersionKey(alloc);
-    if (needs !== undefined && !this.#version(needs)) this.#waiting.push(alloc);
-    else this.#put('allocs', alloc.ID, linkAlloc(alloc, this.#version));
+  #addAlloc(value: Uint8Array): void {
+    // Decoding converts an older form, and rejects a newer one.
+    const bytes = isCompactAlloc(value) ? value : encodeAlloc(decodeAlloc(value));
+    this.#allocs.push({ bytes, job: null });
+    if (this.#allocs.length === allocsPerBlock) this.#blocks.push(new AllocBlock(this.#allocs.splice(0)));
   }
 
   readonly #version = (key: string): JobVersion | undefined => this.#tables.jobVersions.rows.get(key);

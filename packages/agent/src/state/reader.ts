@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Read access to the tables, shared by snapshots and write transactions. Arrays are in ID order. Index results keep
-// their identity while their rows are unchanged, so callers may cache by identity, except for allocations.
+// their identity while their rows are unchanged, so callers may cache by identity, except for allocations: two reads of
+// a packed allocation return equal objects, but not always the same one.
 
 import type {
   Allocation,
@@ -29,6 +30,8 @@ import {
   type QuotaUsage,
 } from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
+import type { AllocView } from './allocs/alloc-view.ts';
+import type { AllocOutline } from './allocs/packed-alloc.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
 import type { IndexName } from './tables/definitions.ts';
 import {
@@ -229,12 +232,18 @@ export abstract class StateReader {
   alloc(id: string): Allocation | undefined {
     return this.tables.allocs.get(id);
   }
-  /** Iterates over all allocations in no particular order, which is fastest. */
-  allocs(): Iterable<Allocation> {
-    return this.tables.allocs.each();
+  /** The allocations table with only the fields that can be read without decoding rows, for scans. */
+  get allocOutlines(): AllocView<AllocOutline> {
+    return this.tables.allocs.outlines;
   }
-  allocsByPrefix(prefix: string, from = ''): Iterable<Allocation> {
-    return this.list('allocs', { prefix, from });
+  *allocOutlinesByPrefix(prefix: string): Generator<AllocOutline> {
+    for (const [id, outline] of this.allocOutlines.entries(prefix)) {
+      if (!id.startsWith(prefix)) return;
+      yield outline;
+    }
+  }
+  allocOutlinesByJob(namespace: string, jobId: string): Generator<AllocOutline> {
+    return this.allocOutlines.eachInIndex('job', jobKey(namespace, jobId));
   }
   allocsByNode(nodeId: string): readonly Allocation[] {
     return this.byIndex('allocs', 'node', nodeId);

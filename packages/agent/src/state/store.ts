@@ -5,8 +5,7 @@
 import { AppError, type Clock } from '#base';
 import type { CommittedOperation } from './batch.ts';
 import { deepFreeze } from './freeze.ts';
-import { Interner } from './intern.ts';
-import { loadTables } from './load.ts';
+import { loadTables, type TableOptions } from './load.ts';
 import { NodeChanges } from './node-changes.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
 import type { StoredBatch, StoredRows } from './state-engine.ts';
@@ -16,9 +15,6 @@ import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './t
 import { newEdit } from './tree/tree.ts';
 import type { RowChange, RowChanges } from './tx.ts';
 import { WatchHub, WatchSet } from './watch.ts';
-
-/** Maximum number of distinct values that a follower interns, enough for the active nodes and jobs. */
-const sharedValues = 4096;
 
 /**
  * An immutable, in-memory view of the cluster state at one commit index. Taking one is free, so don't hold it longer
@@ -69,12 +65,6 @@ interface BlockingQuery<T> {
   readonly run: (snapshot: StateSnapshot, watch: WatchSet) => { index: number; value: T };
 }
 
-/** Settings of the in-memory state store. */
-interface StateStoreOptions {
-  /** Freezes every row, deeply. For tests. */
-  readonly freezeRows?: boolean;
-}
-
 /**
  * A callback that runs after each commit to the cluster state, in commit order, with the rows that changed. After a
  * snapshot restore it gets `reset` instead of rows.
@@ -99,15 +89,18 @@ export class StateStore {
   readonly #indexWaiters = new Set<{ index: number; wake: () => void }>();
   readonly #listeners = new Set<CommitListener>();
   readonly #nodeChanges = new NodeChanges();
-  readonly #interner = new Interner(sharedValues);
-  #current = new StateSnapshot(0, { tables: emptyTables(), tableIndexes: {} }, this.#nodeChanges);
+  readonly #options: TableOptions;
+  #current: StateSnapshot;
   /** Counts restores. A blocking query that started before a restore returns immediately. */
   #generation = 0;
   #restoredIndex = 0;
 
-  constructor(options: StateStoreOptions, dependencies: { clock: Clock }) {
+  constructor(options: TableOptions, dependencies: { clock: Clock }) {
     this.freezeRows = options.freezeRows ?? false;
+    this.#options = options;
     this.#clock = dependencies.clock;
+    const tables = emptyTables(options.allocLimits);
+    this.#current = new StateSnapshot(0, { tables, tableIndexes: {} }, this.#nodeChanges);
   }
 
   snapshot(): StateSnapshot {
@@ -137,7 +130,7 @@ export class StateStore {
 
   /** Replaces all tables and wakes every blocking query. */
   async load(rows: StoredRows): Promise<void> {
-    const content = await loadTables(rows.rows, { freezeRows: this.freezeRows });
+    const content = await loadTables(rows.rows, this.#options);
     const first = this.#current.index === 0 && this.#generation === 0;
     this.#nodeChanges.reset(rows.index);
     this.#current = new StateSnapshot(rows.index, content, this.#nodeChanges);
@@ -254,7 +247,6 @@ export class StateStore {
 
   #decode<N extends TableName>(table: N, value: Uint8Array, tables: TableSet): TableRows[N] {
     const row = decodeRow(table, value, (key) => tables.jobVersions.rows.get(key));
-    if (table === 'allocs') this.#interner.alloc(row as TableRows['allocs']);
     return this.freezeRows ? deepFreeze(row) : row;
   }
 

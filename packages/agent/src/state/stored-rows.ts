@@ -18,7 +18,7 @@ export async function* storedRows(tables: TableSet, indexes: TableIndexes): Asyn
   const jobText = cachingJobSerializer();
   let written = 0;
   for (const name of tableNames) {
-    for (const row of tables[name].rows.values()) {
+    for (const [, row] of tables[name].rows.entries()) {
       yield storedRow(name, row as TableRows[typeof name], jobText);
       written += 1;
       if (written % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));

@@ -76,6 +76,8 @@ export function memoryServer(
       random: systemRandom,
       log: nullLogger,
       metrics: nullMetrics,
+      // Reveals code that expects two reads of an allocation to return the same object.
+      allocLimits: { written: 2, decoded: 1 },
       ...overrides.dependencies,
     },
   );

@@ -166,6 +166,8 @@ export class ServerProcess {
       random,
       log,
       metrics: nullMetrics,
+      // Every other start packs nearly all allocations, as a large cluster does.
+      allocLimits: number % 2 === 1 ? { written: 4, decoded: 2 } : undefined,
     });
     return { server, engine };
   }

@@ -61,18 +61,17 @@ interface Opened extends ViewFiles {
 
 async function* rowsOf(view: Opened, discard: () => Promise<void>): AsyncGenerator<Row> {
   try {
-    const newest = await newestIndexes(view.opened);
+    const { newest, obsolete } = await surveyLogs(view.opened);
     if (view.file && view.checkpoint !== undefined) {
-      for await (const row of checkpointRows(view.file, view.checkpoint)) {
+      for await (const row of await checkpointRows(view.file, view.checkpoint)) {
         if (!newest.has(row.key)) yield row;
       }
     }
+    newest.clear();
+    let number = 0;
     for (const log of view.opened) {
-      for await (const { index, changes } of batchesOf(log)) {
-        for (const change of newestChanges(changes)) {
-          const { key, value } = change;
-          if (value !== null && newest.get(key) === index) yield { key, value };
-        }
+      for await (const changes of batchesOf(log)) {
+        for (const change of changes) if (!obsolete[number++] && change.value !== null) yield change as Row;
       }
     }
   } finally {
@@ -80,31 +79,34 @@ async function* rowsOf(view: Opened, discard: () => Promise<void>): AsyncGenerat
   }
 }
 
-/** Returns the index of the last change of each key in the logs. */
-async function newestIndexes(logs: readonly OpenLog[]): Promise<Map<string, number>> {
+/** Numbers the changes in the logs. Returns each key's last change, and for each change whether a later one replaces it. */
+async function surveyLogs(
+  logs: readonly OpenLog[],
+): Promise<{ newest: Map<string, number>; obsolete: boolean[] }> {
   const newest = new Map<string, number>();
+  const obsolete: boolean[] = [];
   for (const log of logs) {
-    for await (const { index, changes } of batchesOf(log)) {
-      for (const { key } of changes) newest.set(key, index);
+    for await (const changes of batchesOf(log)) {
+      for (const { key } of changes) {
+        const earlier = newest.get(key);
+        if (earlier !== undefined) obsolete[earlier] = true;
+        newest.set(key, obsolete.length);
+        obsolete.push(false);
+      }
     }
   }
-  return newest;
+  return { newest, obsolete };
 }
 
-/** A key may be written twice in a batch: the last one counts. */
-function newestChanges(changes: readonly Change[]): Iterable<Change> {
-  return new Map(changes.map((change) => [change.key, change])).values();
-}
-
-async function* checkpointRows(file: DiskFile, path: string): AsyncGenerator<Row> {
+async function checkpointRows(file: DiskFile, path: string): Promise<AsyncIterable<Row>> {
   const to = await file.size();
   const { rows } = await decodeRowStream(chunksOf(file, { from: 0, to }), (why) =>
     corruptFileError(path, why),
   );
-  yield* rows;
+  return rows;
 }
 
-async function* batchesOf(log: OpenLog): AsyncGenerator<{ index: number; changes: Change[] }> {
+async function* batchesOf(log: OpenLog): AsyncGenerator<Change[]> {
   const reader = new FrameReader(chunksOf(log.file, { from: 0, to: log.end }));
   for (;;) {
     const frame = await reader.next();
@@ -112,7 +114,7 @@ async function* batchesOf(log: OpenLog): AsyncGenerator<{ index: number; changes
     if (typeof frame === 'string' || frame.kind !== frameKind.batch) {
       throw corruptFileError(log.path, `a checksum does not match at byte ${reader.offset}`);
     }
-    yield decodeBatch(frame.payload);
+    yield decodeBatch(frame.payload).changes;
   }
 }
 

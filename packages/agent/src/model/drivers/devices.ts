@@ -24,7 +24,9 @@ export function deviceKey(kind: DeviceKind, id: string): string {
 }
 
 /** Returns the keys of the devices held by allocations that are not client-terminal. */
-export function devicesInUse(allocs: Iterable<Allocation>): Set<string> {
+export function devicesInUse(
+  allocs: Iterable<Pick<Allocation, 'ClientStatus' | 'AllocatedResources'>>,
+): Set<string> {
   const held = new Set<string>();
   for (const alloc of allocs) {
     if (isClientTerminal(alloc)) continue;

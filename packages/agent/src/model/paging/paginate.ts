@@ -23,6 +23,8 @@ export interface PageOptions<T> {
   readonly filter?: string;
   /** Schema of the items. With it, an unknown field in the filter is an error. */
   readonly schema?: Schema;
+  /** Returns the object that the filter is evaluated on, if the items have only some of its fields. */
+  readonly filterInput?: (item: T) => object;
   /** An additional filter, for permissions and the endpoint's own parameters. */
   readonly include?: (item: T) => boolean;
   readonly reverse?: boolean;
@@ -49,9 +51,9 @@ export function paginate<T extends object>(items: Iterable<T>, options: PageOpti
   const page: T[] = [];
   const direction = options.reverse ? -1 : 1;
   for (const item of options.reverse ? reversed(items) : items) {
-    if (nextToken !== '' && direction * tokenizer.compare(tokenizer.of(item), nextToken) < 0) continue;
     if (include && !include(item)) continue;
-    if (matches && !applyFilter(matches, item)) continue;
+    if (nextToken !== '' && direction * tokenizer.compare(tokenizer.of(item), nextToken) < 0) continue;
+    if (matches && !applyFilter(matches, options.filterInput?.(item) ?? item)) continue;
     if (perPage > 0 && page.length === perPage) return { items: page, nextToken: tokenizer.of(item) };
     page.push(item);
   }

@@ -10,7 +10,10 @@ export type SortOrders<T> = Readonly<Record<string, (item: T) => string | number
 
 /** The parameters of a list request that chooses its sort order. */
 export interface SortedPageOptions<T>
-  extends Pick<PageOptions<T>, 'perPage' | 'nextToken' | 'filter' | 'schema' | 'include' | 'reverse'> {
+  extends Pick<
+    PageOptions<T>,
+    'perPage' | 'nextToken' | 'filter' | 'schema' | 'filterInput' | 'include' | 'reverse'
+  > {
   /** name of an order */
   readonly sort: string;
   readonly orders: SortOrders<T>;
@@ -46,7 +49,8 @@ export function sortedPage<T extends object>(
   const page = new Lowest<T>(perPage > 0 ? perPage + 1 : Infinity, (a, b) => direction * compare(a, b));
   let total = 0;
   for (const item of items) {
-    if ((include && !include(item)) || (matches && !applyFilter(matches, item))) continue;
+    if (include && !include(item)) continue;
+    if (matches && !applyFilter(matches, options.filterInput?.(item) ?? item)) continue;
     total += 1;
     const value = order(item);
     const entry = { value: typeof value === 'string' ? value.toLowerCase() : value, key: keyOf(item), item };

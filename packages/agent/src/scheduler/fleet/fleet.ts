@@ -5,6 +5,7 @@
 import type { Allocation, Node } from '@serai/api';
 import { hash32, must } from '#base';
 import {
+  type AllocUsage,
   addNodeUsage,
   allocResourcesTotal,
   isClientTerminal,
@@ -25,7 +26,7 @@ const minCapacity = 64;
 
 /** The state from which rows lazily load their allocations. */
 interface Source {
-  state: Pick<StateView, 'allocsByNode'> | undefined;
+  state: Pick<StateView, 'allocsByNode' | 'nodeAllocs'> | undefined;
 }
 
 /**
@@ -50,6 +51,11 @@ export class FleetRow {
   get active(): readonly Allocation[] {
     this.#active ??= activeOf(must(this.#source.state, 'state of a fleet').allocsByNode(this.node.ID));
     return this.#active;
+  }
+
+  /** Like `active`, for callers that only need their resources. It neither decodes nor retains packed allocations. */
+  get activeUsage(): readonly AllocUsage[] {
+    return this.#active ?? activeOf(allocUsageOn(must(this.#source.state, 'state of a fleet'), this.node.ID));
   }
 
   /** False when its allocations are the ones it has. */
@@ -268,18 +274,26 @@ export function addressesOf(row: FleetRow): HostAddresses {
 
 /** Returns the host ports in use on a node, memoized on its entry in the scheduler's node cache. */
 export function portsOf(row: FleetRow): PortUse {
-  row.ports ??= portUseOf(row.node, addressesOf(row), row.active);
+  row.ports ??= portUseOf(row.node, addressesOf(row), row.activeUsage);
   return row.ports;
 }
 
 /** Returns the CPU cores reserved by a node's active allocations. */
 export function coresOf(row: FleetRow): readonly number[] {
-  row.cores ??= row.active.flatMap((alloc) => allocResourcesTotal(alloc).cores);
+  row.cores ??= row.activeUsage.flatMap((alloc) => allocResourcesTotal(alloc).cores);
   return row.cores;
 }
 
+/** Returns the resources and status of all allocations of a node, including terminal ones. */
+export function allocUsageOn(
+  state: Pick<StateView, 'allocsByNode' | 'nodeAllocs'>,
+  nodeId: string,
+): readonly AllocUsage[] {
+  return state.nodeAllocs?.(nodeId).each?.() ?? state.allocsByNode(nodeId);
+}
+
 /** An allocation holds its resources until it is client-terminal, whatever its desired status. */
-function activeOf(allocs: readonly Allocation[]): readonly Allocation[] {
+function activeOf<A extends AllocUsage>(allocs: readonly A[]): readonly A[] {
   return allocs.some(isClientTerminal) ? allocs.filter((alloc) => !isClientTerminal(alloc)) : allocs;
 }
 

@@ -108,7 +108,11 @@ export class PortUse {
 }
 
 /** Returns the host ports in use on a node: those that it reserves and those of the allocations. */
-export function portUseOf(node: Node, addresses: HostAddresses, allocs: Iterable<Allocation>): PortUse {
+export function portUseOf(
+  node: Node,
+  addresses: HostAddresses,
+  allocs: Iterable<Pick<Allocation, 'AllocatedResources'>>,
+): PortUse {
   const resources = node.NodeResources;
   const use = new PortUse(
     resources?.MinDynamicPort || defaultMinDynamicPort,

@@ -2,7 +2,7 @@
 // The fleet as it will be when the plan under construction is committed: a working copy of what is used.
 
 import type { Allocation } from '@serai/api';
-import { allocResourcesTotal, isClientTerminal } from '#model';
+import { type AllocUsage, allocResourcesTotal, isClientTerminal } from '#model';
 import { addressesOf, coresOf, type Fleet, portsOf } from '../fleet/fleet.ts';
 import { forEachPort, type HostAddresses, type PortUse, portUseOf } from '../fleet/port-use.ts';
 
@@ -110,7 +110,7 @@ export class Proposal {
     const addresses = addressesOf(node);
     if (!changes && !this.#withholdsAny(addresses)) return portsOf(node);
     let use: PortUse;
-    if (changes?.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.active, changes));
+    if (changes?.stopped?.size) use = portUseOf(node.node, addresses, allocsWith(node.activeUsage, changes));
     else {
       use = portsOf(node).over();
       for (const alloc of changes?.placed ?? [])
@@ -128,7 +128,7 @@ export class Proposal {
     if (!node) return [];
     const changes = this.#changes.get(row);
     const held = changes
-      ? allocsWith(node.active, changes).flatMap((alloc) => allocResourcesTotal(alloc).cores)
+      ? allocsWith(node.activeUsage, changes).flatMap((alloc) => allocResourcesTotal(alloc).cores)
       : coresOf(node);
     const taken = new Set([...held, ...(node.node.ReservedResources?.Cpu.ReservedCpuCores ?? [])]);
     return (node.node.NodeResources?.Cpu.ReservableCpuCores ?? []).filter((core) => !taken.has(core));
@@ -160,7 +160,7 @@ export class Proposal {
   }
 }
 
-function allocsWith(active: readonly Allocation[], changes: RowChanges): Allocation[] {
+function allocsWith<A extends AllocUsage>(active: readonly A[], changes: RowChanges): (A | Allocation)[] {
   const { stopped, placed = [] } = changes;
   const replaced = new Set(placed.map(({ ID }) => ID));
   return [...active.filter(({ ID }) => !stopped?.has(ID) && !replaced.has(ID)), ...placed];

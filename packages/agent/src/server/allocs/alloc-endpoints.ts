@@ -13,7 +13,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { createIndexToken, idToken, paginate, sortedPage } from '#model';
-import { type StateSnapshot, updateAllocDesiredTransition } from '#state';
+import { type AllocOutline, type StateSnapshot, updateAllocDesiredTransition } from '#state';
 import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
 import { checkIdPrefix, listKey, query, ReplyCache, totalOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
@@ -27,10 +27,13 @@ import type { AllocContext } from './context.ts';
 function listAllocs(
   snapshot: StateSnapshot,
   args: Args<typeof Alloc_List>,
-  include: (alloc: Allocation) => boolean,
+  include: (alloc: AllocOutline) => boolean,
 ): { Allocations: readonly AllocListStub[]; NextToken: string; Total?: number } {
   const allocs =
-    args.Prefix === '' ? snapshot.allocsByCreation() : snapshot.allocsByPrefix(checkIdPrefix(args.Prefix));
+    args.Prefix === ''
+      ? snapshot.allocOutlines.alongIndex('created', { from: undefined, reverse: false })
+      : snapshot.allocOutlinesByPrefix(checkIdPrefix(args.Prefix));
+  const whole = ({ ID }: AllocOutline): Allocation => snapshot.alloc(ID) as Allocation;
   const options = {
     perPage: args.PerPage,
     nextToken: args.NextToken,
@@ -38,18 +41,19 @@ function listAllocs(
     schema: Allocation,
     reverse: args.Reverse,
     include,
+    filterInput: whole,
   };
   const tokenizer = args.Prefix === '' ? createIndexToken : idToken;
   const page =
     args.Sort === ''
-      ? paginate<Allocation>(allocs, { ...options, tokenizer })
-      : sortedPage<Allocation>(allocs, { ...options, sort: args.Sort, orders: allocOrders, keyOf: idOf });
+      ? paginate<AllocOutline>(allocs, { ...options, tokenizer })
+      : sortedPage<AllocOutline>(allocs, { ...options, sort: args.Sort, orders: allocOrders, keyOf: idOf });
   const fields = {
     resources: args.Fields?.Resources ?? false,
     taskStates: args.Fields?.TaskStates ?? true,
   };
   return {
-    Allocations: page.items.map((alloc) => allocListStub(alloc, fields)),
+    Allocations: page.items.map((alloc) => allocListStub(whole(alloc), fields)),
     NextToken: page.nextToken,
     ...totalOf(page),
   };

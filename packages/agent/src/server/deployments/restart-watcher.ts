@@ -36,7 +36,7 @@ export class RestartWatcher {
 
   restore(snapshot: StateSnapshot): void {
     this.stop();
-    for (const alloc of snapshot.allocsByCreation()) this.#note(alloc);
+    for (const alloc of snapshot.byIndex('allocs', 'restarting', 'yes')) this.#note(alloc);
     this.#kick();
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Maps state operations to event types. Another server's writes have no operation name, so the row change decides.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, Deployment, Job } from '@serai/api';
 import type { RowChange } from '#state';
 import { aclEventNames } from './acl-events.ts';
@@ -100,7 +101,8 @@ function typeOfJob(before: Job | undefined, after: Job): string {
 
 function typeOfAllocation(before: Allocation | undefined, after: Allocation): string {
   if (before === undefined) return 'PlanResult';
-  if (before.DesiredTransition !== after.DesiredTransition) return 'AllocationUpdateDesiredStatus';
+  if (!isDeepStrictEqual(before.DesiredTransition, after.DesiredTransition))
+    return 'AllocationUpdateDesiredStatus';
   return before.DesiredStatus === after.DesiredStatus ? 'AllocationUpdated' : 'PlanResult';
 }
 

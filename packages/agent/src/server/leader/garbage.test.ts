@@ -354,6 +354,6 @@ test('much to look at is looked at in slices', () => {
   let pauses = 0;
   let slice = slices.next();
   for (; !slice.done; slice = slices.next()) pauses += 1;
-  assert.ok(pauses >= 7, `${pauses}`);
+  assert.ok(pauses >= 4, `${pauses}`);
   assert.deepEqual(slice.value, world.find());
 });

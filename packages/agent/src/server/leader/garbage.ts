@@ -11,7 +11,13 @@ import {
   isTerminal,
   isTerminalEval,
 } from '#model';
-import { ingressNodeAttribute, isTerminalDeployment, jobKey, type StateReader } from '#state';
+import {
+  type AllocOutline,
+  ingressNodeAttribute,
+  isTerminalDeployment,
+  jobKey,
+  type StateReader,
+} from '#state';
 import { unconfirmedStoppedAllocs } from '../nodes/node-status.ts';
 import type { IndexAtTime } from './time-table.ts';
 
@@ -111,7 +117,7 @@ function* deadJobs(state: StateReader, cutoff: number, found: Found): SlicedWork
     // Jobs with tagged versions are kept.
     if (state.jobVersionRows(job.Namespace, job.ID).some(({ Tag }) => Tag !== null)) continue;
     const evals = state.evalsByJob(job.Namespace, job.ID);
-    const allocs = state.allocsByJob(job.Namespace, job.ID);
+    const allocs = state.allocOutlines.inIndex('job', jobKey(job.Namespace, job.ID));
     if (found.look(evals.length + allocs.length)) yield;
     const over =
       evals.every((e) => isTerminalEval(e) && e.ModifyIndex <= cutoff) &&
@@ -158,7 +164,7 @@ function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): Sl
     if (found.ofJobs.has(evaluation.ID)) continue;
     const cutoff = cutoffFor(evaluation.Type, cutoffs);
     if (!isTerminalEval(evaluation) || evaluation.ModifyIndex > cutoff) continue;
-    const allocs = state.allocsByEval(evaluation.ID);
+    const allocs = state.allocOutlines.inIndex('eval', evaluation.ID);
     if (found.look(allocs.length)) yield;
     if (!allocs.every((alloc) => isAllocCollectable(state, alloc, cutoff))) continue;
     found.take(1 + allocs.length);
@@ -172,7 +178,7 @@ function* collectEvals(state: StateReader, cutoffs: GcCutoffs, found: Found): Sl
 
 /** Finds allocations whose evaluation is gone, because an operator deleted it or a round was interrupted. */
 function* collectOrphans(state: StateReader, cutoffs: GcCutoffs, found: Found): SlicedWork<void> {
-  for (const alloc of state.allocs()) {
+  for (const alloc of state.allocOutlines.each()) {
     if (found.isFull) return;
     if (found.look()) yield;
     if (found.gone.has(alloc.ID) || state.evaluation(alloc.EvalID)) continue;
@@ -188,7 +194,7 @@ function cutoffFor(type: string, cutoffs: GcCutoffs): number {
 }
 
 /** Whether an allocation is terminal, old enough, and no longer relevant to the scheduler. */
-function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: number): boolean {
+function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: number): boolean {
   if (!isClientTerminal(alloc) || alloc.ModifyIndex > cutoff) return false;
   const job = state.job(alloc.Namespace, alloc.JobID);
   if (!job || job.Stop || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
@@ -197,7 +203,7 @@ function isAllocCollectable(state: StateReader, alloc: Allocation, cutoff: numbe
 }
 
 /** Whether a failed allocation may still be rescheduled. Collecting it would reset its replacement's backoff. */
-function mayBeRescheduled(alloc: Allocation, job: Job): boolean {
+function mayBeRescheduled(alloc: AllocOutline, job: Job): boolean {
   if (alloc.ClientStatus !== 'failed' || alloc.NextAllocation !== '') return false;
   const policy = findTaskGroup(job, alloc.TaskGroup)?.ReschedulePolicy;
   return policy ? policy.Unlimited || policy.Attempts > 0 : false;
@@ -211,7 +217,7 @@ function* oldDeployments(state: StateReader, cutoff: number, found: Found): Slic
     if (found.look()) yield;
     if (deployment.ModifyIndex > cutoff || !isTerminalDeployment(deployment)) continue;
     if (decides(state, deployment)) continue;
-    const allocs = state.allocsByDeployment(deployment.ID);
+    const allocs = state.allocOutlines.eachInIndex('deployment', deployment.ID);
     const used = allocs.some((alloc) => !isTerminal(alloc) && !found.gone.has(alloc.ID));
     if (!used) ids.push(deployment.ID);
   }
@@ -240,12 +246,9 @@ function* goneNodes(state: StateReader, cutoffs: GcCutoffs, found: Found): Slice
 
 function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
   const found: Allocation[] = [];
-  const checked = new Set<string>();
-  for (const alloc of state.allocs()) {
+  for (const alloc of state.allocOutlines.onePerValue('node')) {
     if (found.length >= maxCollected) break;
     if (looked.look()) yield;
-    if (checked.has(alloc.NodeID)) continue;
-    checked.add(alloc.NodeID);
     const status = state.node(alloc.NodeID)?.Status;
     if (status === undefined || status === 'down')
       found.push(...unconfirmedStoppedAllocs(state, alloc.NodeID));
@@ -258,9 +261,9 @@ function* strays(state: StateReader, looked: Found): SlicedWork<Allocation[]> {
  * to state index after a restart.
  */
 export function* indexTimesOf(state: StateReader): Generator<IndexAtTime> {
-  // Keep one time per index, since there may be a million rows.
+  // The allocations of one commit were created at nearly the same time, so one of them is enough.
   const times = new Map<number, number>();
-  for (const rows of [state.evalsByCreation(), state.allocs()])
+  for (const rows of [state.evalsByCreation(), state.allocOutlines.onePerValue('created')])
     for (const { CreateIndex, CreateTime } of rows)
       if (CreateTime > (times.get(CreateIndex) ?? -1)) times.set(CreateIndex, CreateTime);
   for (const [index, timeNs] of times) yield { index, timeMs: timeNs / 1e6 };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The sort orders of list endpoints.
 
-import type { Allocation, Evaluation, Job, Node } from '@serai/api';
+import type { Evaluation, Job, Node } from '@serai/api';
 import { nodeAvailableResources, type SortOrders } from '#model';
-import { jobKey, type StateReader } from '#state';
+import { type AllocOutline, jobKey, type StateReader } from '#state';
 
 /** Returns a job's unique key (its namespace and ID), which breaks ties when the job list is sorted. */
 export const jobKeyOf = ({ Namespace, ID }: Pick<Job, 'Namespace' | 'ID'>): string => jobKey(Namespace, ID);
@@ -41,7 +41,7 @@ export const nodeOrders = (state: StateReader): SortOrders<Node> => ({
 const part = (used: number, all: number): number => (all > 0 ? used / all : 0);
 
 /** The sort keys of the allocation list, by `sort` parameter. */
-export const allocOrders: SortOrders<Allocation> = {
+export const allocOrders: SortOrders<AllocOutline> = {
   name: ({ Name }) => Name,
   job: ({ JobID }) => JobID,
   group: ({ TaskGroup }) => TaskGroup,

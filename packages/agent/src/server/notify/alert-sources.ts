@@ -49,6 +49,11 @@ export class AlertSources {
     this.#misplaced = new MisplacedAllocFinder();
   }
 
+  /** Examines changed jobs without blocking the event loop. Call it before `current`. */
+  catchUp(): Promise<void> {
+    return this.#issues.catchUp();
+  }
+
   /** Returns the current alerts by key. */
   current(state: StateSnapshot): ReadonlyMap<string, Alert> {
     const nowMs = this.#context.clock.nowMs();

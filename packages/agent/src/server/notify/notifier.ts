@@ -47,17 +47,29 @@ export class NotificationService {
 
   /** Call it about once a second. Its background work ends with `tasks`. */
   tick(tasks: TaskSet): void {
-    const { store, clock, writes, random } = this.#context;
-    const state = store.snapshot();
-    const targets = [...state.list('notifyTargets')];
-    this.#progress = new Map(targets.map((target) => [target.Name, this.#progressOf(target)]));
+    const targets = this.#trackTargets();
     if (targets.length === 0) return;
     this.#sources ??= new AlertSources(this.#context);
     const sources = this.#sources;
     if (targets.some(({ Namespaces }) => !Namespaces?.length))
       this.#step(tasks, 'refresh', (signal) => sources.refresh(signal));
-    const alerts = sources.current(state);
-    for (const target of targets) {
+    this.#step(tasks, 'examine', async (signal) => {
+      await sources.catchUp();
+      if (!signal.aborted) this.#queueChanges(tasks, sources);
+    });
+  }
+
+  /** Returns the current targets, and keeps the progress of only those. */
+  #trackTargets(): NotifyTargetRow[] {
+    const targets = [...this.#context.store.snapshot().list('notifyTargets')];
+    this.#progress = new Map(targets.map((target) => [target.Name, this.#progressOf(target)]));
+    return targets;
+  }
+
+  #queueChanges(tasks: TaskSet, sources: AlertSources): void {
+    const { store, clock, writes, random } = this.#context;
+    const alerts = sources.current(store.snapshot());
+    for (const target of this.#trackTargets()) {
       this.#step(tasks, `queue ${target.Name}`, async () => {
         const due = this.#progressOf(target).tracker.next(alerts, target, clock.monotonicMs());
         if (!due) return;

@@ -2,11 +2,14 @@
 // An incremental per-job cache, so that an overview costs only what changed, even with ten thousand jobs.
 
 import type { Job } from '@serai/api';
-import type { Clock } from '#base';
+import { type Clock, runCooperatively, type SlicedWork } from '#base';
 import { jobKey, type RowChange, type StateSnapshot, type StateStore, type TableName } from '#state';
 
 /** Idle time after which a per-job overview cache stops following commits, in milliseconds. */
 const idleMs = 10 * 60_000;
+
+/** Allocations that are read in one turn of the event loop, which takes about 20 ms if they are packed. */
+const allocsPerSlice = 2_000;
 
 const watched: ReadonlySet<TableName> = new Set([
   'jobs',
@@ -46,11 +49,16 @@ export class PerJobCache<T> {
   /** Returns the values of all jobs as of the newest snapshot. */
   all(): Iterable<T> {
     const state = this.#store.snapshot();
-    this.#lastReadMs = this.#clock.monotonicMs();
-    if (this.#unsubscribe) for (const key of this.#dirty) this.#refresh(state, key);
-    else this.#begin(state);
+    this.#follow();
+    for (const key of this.#dirty) this.#refresh(state, key);
     this.#dirty.clear();
     return this.#values.values();
+  }
+
+  /** Recomputes outdated values while letting the event loop run, so that `all` does not block on a large cluster. */
+  catchUp(): Promise<void> {
+    this.#follow();
+    return runCooperatively(this.#refreshInSlices());
   }
 
   stop(): void {
@@ -60,9 +68,23 @@ export class PerJobCache<T> {
     this.#dirty.clear();
   }
 
-  #begin(state: StateSnapshot): void {
-    this.#values.clear();
-    for (const { Namespace, ID } of state.jobs()) this.#refresh(state, jobKey(Namespace, ID));
+  *#refreshInSlices(): SlicedWork<void> {
+    let allocs = 0;
+    for (const key of [...this.#dirty]) {
+      if (!this.#dirty.delete(key)) continue;
+      const state = this.#store.snapshot();
+      this.#refresh(state, key);
+      allocs += state.countByIndex('allocs', 'job', key);
+      if (allocs < allocsPerSlice) continue;
+      allocs = 0;
+      yield;
+    }
+  }
+
+  #follow(): void {
+    this.#lastReadMs = this.#clock.monotonicMs();
+    if (this.#unsubscribe) return;
+    for (const { Namespace, ID } of this.#store.snapshot().jobs()) this.#dirty.add(jobKey(Namespace, ID));
     this.#unsubscribe = this.#store.onCommit(({ changes, reset }) => {
       if (reset || this.#clock.monotonicMs() - this.#lastReadMs > idleMs) this.stop();
       else for (const change of changes) this.#mark(change);

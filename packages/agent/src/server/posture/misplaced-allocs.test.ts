@@ -21,14 +21,9 @@ test('repeated searches follow new allocations and changed pools without reading
   assert.ok(alloc && node);
   assert.equal(count(), 0);
   const { state } = cluster;
-  const reads = (['allocs', 'allocsByNode', 'eachByIndex'] as const).map(
-    (name) => t.mock.method(state, name).mock,
-  );
+  const reads = t.mock.getter(state, 'allocOutlines').mock;
   finder.find(state);
-  assert.deepEqual(
-    reads.map((mock) => mock.callCount()),
-    [0, 0, 0],
-  );
+  assert.equal(reads.callCount(), 0);
 
   await writes.write('move node', (tx) => tx.put('nodes', { ...node, NodePool: 'other' }));
   assert.deepEqual([count(), count()], [others.length + 1, others.length + 1]);

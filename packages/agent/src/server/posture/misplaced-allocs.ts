@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the allocations that run outside their job's node pool, for the security audit.
 
-import type { Allocation } from '@serai/api';
 import type { ClusterFacts } from '#posture';
-import { jobKey, type StateReader } from '#state';
+import { type AllocOutline, jobKey, type StateReader } from '#state';
 
 type MisplacedAlloc = NonNullable<ClusterFacts['misplacedAllocs']>[number];
 
@@ -43,13 +42,14 @@ export class MisplacedAllocFinder {
     state: StateReader,
     nodePools: ReadonlyMap<string, string>,
     jobPools: ReadonlyMap<string, string>,
-  ): Iterable<Allocation> {
+  ): Iterable<AllocOutline> {
     const last = this.#last;
-    if (!last) return yield* state.allocs();
+    if (!last) return yield* state.allocOutlines.each();
     yield* last.found.flatMap(({ id }) => state.alloc(id) ?? []);
     yield* state.allocsByCreation({ from: { createIndex: last.index + 1, id: '' } });
-    for (const [id, pool] of nodePools) if (last.nodePools.get(id) !== pool) yield* state.allocsByNode(id);
+    for (const [id, pool] of nodePools)
+      if (last.nodePools.get(id) !== pool) yield* state.allocOutlines.eachInIndex('node', id);
     for (const [key, pool] of jobPools)
-      if (last.jobPools.get(key) !== pool) yield* state.eachByIndex('allocs', 'job', key);
+      if (last.jobPools.get(key) !== pool) yield* state.allocOutlines.eachInIndex('job', key);
   }
 }

@@ -105,7 +105,7 @@ function searchNames(state: StateReader, context: SearchContext, { query, found 
   const text = query.text.toLowerCase();
   let rows = 0;
   let objects = 0;
-  for (const { name, scope, namespace } of namesOf(state, context)) {
+  for (const { name, scope, namespace } of namesOf(state, context, query.visible)) {
     if (!query.visible(context, namespace === undefined ? { id: name } : { id: name, namespace })) continue;
     rows += 1;
     const at = rows > maxFuzzyRows ? -1 : name.toLowerCase().indexOf(text);
@@ -125,11 +125,19 @@ interface Named {
   readonly namespace?: string;
 }
 
-function* namesOf(state: StateReader, context: SearchContext): Generator<Named> {
+function* namesOf(
+  state: StateReader,
+  context: SearchContext,
+  visible: FuzzyQuery['visible'],
+): Generator<Named> {
   switch (context) {
     case 'allocs':
-      for (const alloc of state.allocsByPrefix(''))
-        yield { name: alloc.Name, scope: [alloc.Namespace, alloc.ID], namespace: alloc.Namespace };
+      for (const alloc of state.allocOutlinesByPrefix('')) {
+        const { ID: id, Namespace: namespace } = alloc;
+        // Reading the name of a packed allocation is the expensive part.
+        if (visible(context, { id, namespace }))
+          yield { name: alloc.Name, scope: [namespace, id], namespace };
+      }
       return;
     case 'nodes':
       for (const node of state.nodes()) yield { name: node.Name, scope: [node.ID] };

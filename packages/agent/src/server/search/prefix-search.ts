@@ -50,7 +50,8 @@ function* candidates(
   const { prefix } = wanted;
   switch (context) {
     case 'allocs':
-      for (const { ID: id, Namespace: namespace } of state.allocsByPrefix(prefix)) yield { id, namespace };
+      for (const { ID: id, Namespace: namespace } of state.allocOutlinesByPrefix(prefix))
+        yield { id, namespace };
       return;
     case 'evals':
       for (const { ID: id, Namespace: namespace } of state.evalsByPrefix(prefix)) yield { id, namespace };

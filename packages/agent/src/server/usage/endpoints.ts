@@ -2,7 +2,6 @@
 // Usage.*: usage histories and rankings. Servers store none of it; each request goes to the nodes concerned.
 
 import {
-  type Allocation,
   type Job,
   make,
   type RequestOf,
@@ -14,7 +13,7 @@ import {
   type UsageRow,
 } from '@serai/api';
 import { AppError } from '#base';
-import type { StateReader } from '#state';
+import type { AllocOutline, StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { AskNodesContext } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -77,7 +76,7 @@ export function usageEndpoints(context: AskNodesContext): readonly Endpoint[] {
   ];
 }
 
-const isRunning = ({ ClientStatus }: Allocation): boolean => ClientStatus === 'running';
+const isRunning = ({ ClientStatus }: AllocOutline): boolean => ClientStatus === 'running';
 
 function jobSources(state: StateReader, args: HistoryRequest): HistorySources {
   const job = state.job(namespaceOf(args), args.ID);
@@ -100,11 +99,15 @@ function workloadSources(
   guard: AccessGuard,
 ): RankingSources {
   const isVisible = guard.listFilter();
-  const candidates = ViaNodeID === '' ? state.allocs() : state.allocsByNode(ViaNodeID);
+  const candidates =
+    ViaNodeID === '' ? state.allocOutlines.each() : state.allocOutlines.inIndex('node', ViaNodeID);
   // A task that waits for its restart is pending, and its restarts are of interest.
-  const isListed = (alloc: Allocation): boolean =>
-    (isRunning(alloc) || alloc.ClientStatus === 'pending') && isVisible(alloc);
-  const byNode = Map.groupBy(Iterator.from(candidates).filter(isListed), ({ NodeID }) => NodeID);
+  const isListed = (alloc: AllocOutline): boolean =>
+    isVisible(alloc) && (isRunning(alloc) || alloc.ClientStatus === 'pending');
+  const listed = Iterator.from(candidates)
+    .filter(isListed)
+    .map(({ ID, NodeID }) => ({ ID, NodeID }));
+  const byNode = Map.groupBy(listed, ({ NodeID }) => NodeID);
   return {
     queries: new Map(
       [...byNode].map(([id, allocs]) => [

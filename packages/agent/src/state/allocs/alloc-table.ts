@@ -1,28 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // The allocations table, designed for a million rows. Each allocation gets a slot number, its row is stored once, and
 // the indexes hold slots. An update therefore copies one short path, and an insert costs a few pushes.
+// See docs/adr/0019-packed-allocations.md.
 
 import type { Allocation } from '@serai/api';
-import { must } from '#base';
 import { addNodeUsage, type NodeUsage, noNodeUsage, usesSameResources } from '#model';
-import {
-  type IndexDefinition,
-  type IndexRange,
-  noRows,
-  type RowsByKey,
-  type RowUpdate,
-  type Table,
-} from '../tree/table.ts';
+import type { FindJobVersion } from '../tables/codec.ts';
+import { type IndexDefinition, noRows, type RowsByKey, type RowUpdate, type Table } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
-import { IndexBucket, type RowAt } from './bucket.ts';
-import { type IdIndex, inIdOrder, markIdDeleted, noIds, slotOf, withId } from './id-index.ts';
-import { SparseArray } from './sparse-array.ts';
+import { type AllocBlock, allocsPerBlock } from './alloc-block.ts';
+import { type AllocLimits, AllocSlots, defaultAllocLimits } from './alloc-slots.ts';
+import { type AllocContents, AllocView } from './alloc-view.ts';
+import { IndexBucket } from './bucket.ts';
+import { markIdDeleted, noIds, withId } from './id-index.ts';
+import type { AllocOutline } from './packed-alloc.ts';
 
-type Definition = IndexDefinition<Allocation>;
+type Definition = IndexDefinition<AllocOutline>;
 
 /** Shared by all versions of a table. */
 interface Family {
-  readonly definitions: readonly Definition[];
   lastSlot: number;
 }
 
@@ -35,20 +31,17 @@ export interface NodeAllocSummary {
   readonly use: NodeUsage;
   /** Identical as long as none of them changes. It holds no rows. */
   readonly version: object;
+  /** Lists their outlines in ID order. */
+  readonly each: () => readonly AllocOutline[];
 }
 
-const emptyNode: NodeAllocSummary = { use: noNodeUsage, version: {} };
+const emptyNode: NodeAllocSummary = { use: noNodeUsage, version: {}, each: () => noRows };
 
 /**
  * The immutable allocations table of the cluster state. Each row has a slot (row number), and the table's indexes hold
- * those numbers instead of rows.
+ * those numbers instead of rows. A large table keeps most rows as bytes and decodes them when they are read.
  */
-export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
-  #size: number;
-  #slots: SparseArray<Allocation>;
-  #ids: IdIndex;
-  /** in the order of the definitions */
-  readonly #indexes: Tree<IndexBucket>[];
+export class AllocTable extends AllocView<Allocation> implements Table<Allocation> {
   readonly #family: Family;
   /** The edit that may change this object in place. */
   readonly #edit: Edit | undefined;
@@ -56,96 +49,90 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #lastId: string | undefined;
   #slotOfLast = 0;
 
-  /** Creates an empty table or the next version of another. One index must be `node`. */
-  constructor(definitions: readonly Definition[], next?: { of: AllocTable; edit: Edit | undefined }) {
-    this.#size = next ? next.of.#size : 0;
-    this.#slots = next ? next.of.#slots : new SparseArray();
-    this.#ids = next ? next.of.#ids : noIds;
-    this.#indexes = next ? next.of.#indexes.slice() : definitions.map(() => Tree.empty());
-    this.#family = next ? next.of.#family : { definitions, lastSlot: 0 };
-    this.#edit = next?.edit;
+  private constructor(contents: AllocContents, family: Family, edit: Edit | undefined) {
+    super(contents, (slot) => contents.slots.get(slot) as Allocation);
+    this.#family = family;
+    this.#edit = edit;
+  }
+
+  /** One index must be `node`. */
+  static empty(definitions: readonly Definition[], limits: AllocLimits = defaultAllocLimits): AllocTable {
+    const indexes = definitions.map(() => Tree.empty<IndexBucket>());
+    const contents = { definitions, slots: new AllocSlots(limits), indexes, ids: noIds, size: 0 };
+    return new AllocTable(contents, { lastSlot: 0 }, undefined);
   }
 
   get rows(): RowsByKey<Allocation> {
     return this;
   }
 
-  get size(): number {
-    return this.#size;
+  get limits(): AllocLimits {
+    return this.contents.slots.limits;
   }
 
-  get(id: string): Allocation | undefined {
-    const slot = this.#slotOf(id);
-    return slot === 0 ? undefined : this.#slots.get(slot);
-  }
-
-  values(): readonly Allocation[] {
-    return [...inIdOrder(this.#ids, this.#slots, '')];
-  }
-
-  *entries(from = ''): Generator<[string, Allocation]> {
-    for (const row of inIdOrder(this.#ids, this.#slots, from)) yield [row.ID, row];
-  }
-
-  /** Iterates over all rows in no particular order, which is fastest. */
-  each(): Iterable<Allocation> {
-    return this.#slots.values();
+  /** The same table with outlines as rows, which are much cheaper to read from packed rows. */
+  get outlines(): AllocView<AllocOutline> {
+    const { slots } = this.contents;
+    return new AllocView(this.contents, (slot) => slots.outline(slot) as AllocOutline);
   }
 
   onNode(nodeId: string): NodeAllocSummary {
-    const bucket = this.#bucket('node', nodeId);
-    return bucket ? { use: bucket.use, version: bucket } : emptyNode;
+    const bucket = this.bucket('node', nodeId);
+    if (!bucket) return emptyNode;
+    return { use: bucket.use, version: bucket, each: () => this.outlines.inIndex('node', nodeId) };
   }
 
-  inIndex(index: string, value: string): readonly Allocation[] {
-    const slots = this.#bucket(index, value)?.inOrder(this.#rowAt(this.#placeOf(index), value));
-    return slots?.map((slot) => this.#slots.get(slot) as Allocation) ?? noRows;
-  }
-
-  eachInIndex(index: string, value: string): Iterable<Allocation> {
-    return this.#bucket(index, value)?.each(this.#rowAt(this.#placeOf(index), value)) ?? noRows;
-  }
-
-  countInIndex(index: string, value: string): number {
-    return this.#bucket(index, value)?.size ?? 0;
-  }
-
-  *alongIndex(index: string, { from, reverse }: IndexRange): Generator<Allocation> {
-    const values = must(this.#indexes[this.#placeOf(index)], `index "${index}"`);
-    for (const [value] of reverse ? values.reversed(from?.value) : values.entries(from?.value)) {
-      const rows = reverse ? this.inIndex(index, value).toReversed() : this.inIndex(index, value);
-      yield* value === from?.value
-        ? rows.filter(({ ID }) => (reverse ? ID <= from.key : ID >= from.key))
-        : rows;
-    }
-  }
-
-  changed(move: RowUpdate<Allocation>): AllocTable {
-    const { edit } = move;
-    const next =
-      edit && this.#edit === edit ? this : new AllocTable(this.#family.definitions, { of: this, edit });
-    next.#change(move);
+  changed({ key: id, before, row, edit }: RowUpdate<Allocation>): AllocTable {
+    const next = this.#owned(edit);
+    if (!before && !row) return next;
+    const slot = before ? this.slotOf(id) : ++this.#family.lastSlot;
+    next.contents.slots.set(slot, row, edit);
+    next.#index(slot, { key: id, before, row, edit });
+    next.contents.slots.packOldest(edit);
     return next;
   }
 
-  #slotOf(id: string): number {
-    if (id !== this.#lastId) this.#slotOfLast = slotOf(this.#ids, this.#slots, id);
+  /** Adds a block of rows from storage without decoding them. None of their IDs may be in the table. */
+  withBlock(block: AllocBlock, find: FindJobVersion, edit: Edit): AllocTable {
+    const next = this.#owned(edit);
+    const firstSlot = (Math.floor(this.#family.lastSlot / allocsPerBlock) + 1) * allocsPerBlock;
+    this.#family.lastSlot = firstSlot + allocsPerBlock - 1;
+    next.contents.slots.setBlock(firstSlot, block, edit);
+    block.link(find).forEach((row, position) => {
+      next.#index(firstSlot + position, { key: row.ID, before: undefined, row, edit });
+    });
+    return next;
+  }
+
+  protected override slotOf(id: string): number {
+    if (id !== this.#lastId) this.#slotOfLast = super.slotOf(id);
     this.#lastId = id;
     return this.#slotOfLast;
   }
 
-  #change(move: RowUpdate<Allocation>): void {
+  #owned(edit: Edit | undefined): AllocTable {
+    if (edit && this.#edit === edit) return this;
+    const { definitions, slots, indexes, ids, size } = this.contents;
+    const copy = {
+      definitions,
+      slots: new AllocSlots(slots.limits, slots),
+      indexes: indexes.slice(),
+      ids,
+      size,
+    };
+    return new AllocTable(copy, this.#family, edit);
+  }
+
+  /** Updates the indexes after a slot was written. */
+  #index(slot: number, move: RowUpdate<AllocOutline>): void {
     const { key: id, before, row, edit } = move;
-    if (!before && !row) return;
-    const slot = before ? this.#slotOf(id) : ++this.#family.lastSlot;
-    if (!before) this.#ids = withId(this.#ids, this.#slots, id, slot);
-    if (!row) markIdDeleted(this.#ids, id);
-    this.#slots = this.#slots.set(slot, row, edit);
+    const { contents } = this;
+    if (!before) contents.ids = withId(contents.ids, contents.slots, id, slot);
+    if (!row) markIdDeleted(contents.ids, id);
     this.#lastId = undefined;
-    this.#size += (row ? 1 : 0) - (before ? 1 : 0);
-    const { definitions } = this.#family;
-    for (let place = 0; place < definitions.length; place++) {
-      const { name, valueIn } = definitions[place] as Definition;
+    contents.size += (row ? 1 : 0) - (before ? 1 : 0);
+    for (let place = 0; place < contents.definitions.length; place++) {
+      const { name, valueIn } = contents.definitions[place] as Definition;
       const from = before && valueIn(before);
       const to = row && valueIn(row);
       if (name === 'node') this.#moveOnNodes(place, slot, { from, to, move });
@@ -160,7 +147,7 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   #moveOnNodes(
     place: number,
     slot: number,
-    { from, to, move }: { from: string | undefined; to: string | undefined; move: RowUpdate<Allocation> },
+    { from, to, move }: { from: string | undefined; to: string | undefined; move: RowUpdate<AllocOutline> },
   ): void {
     const { before, row, edit } = move;
     const isSame = before && row && usesSameResources(before, row);
@@ -176,32 +163,17 @@ export class AllocTable implements Table<Allocation>, RowsByKey<Allocation> {
   }
 
   #leave(place: number, value: string, edit: Edit | undefined): void {
+    const { indexes } = this.contents;
     const bucket = this.#own(place, value, edit);
-    if (bucket.size > 1) bucket.leave(this.#rowAt(place, value));
-    else this.#indexes[place] = (this.#indexes[place] as Tree<IndexBucket>).delete(value, edit);
+    if (bucket.size > 1) bucket.leave(this.bucketRows(place, value));
+    else indexes[place] = (indexes[place] as Tree<IndexBucket>).delete(value, edit);
   }
 
   #own(place: number, value: string, edit: Edit | undefined): IndexBucket {
-    const index = this.#indexes[place] as Tree<IndexBucket>;
+    const index = this.contents.indexes[place] as Tree<IndexBucket>;
     const known = index.get(value);
     const own = known?.own(edit) ?? new IndexBucket(edit);
-    if (own !== known) this.#indexes[place] = index.set(value, own, edit);
+    if (own !== known) this.contents.indexes[place] = index.set(value, own, edit);
     return own;
-  }
-
-  #placeOf(index: string): number {
-    return this.#family.definitions.findIndex(({ name }) => name === index);
-  }
-
-  #bucket(index: string, value: string): IndexBucket | undefined {
-    return this.#indexes[this.#placeOf(index)]?.get(value);
-  }
-
-  #rowAt(place: number, value: string): RowAt<Allocation> {
-    const { valueIn } = this.#family.definitions[place] as Definition;
-    return (slot) => {
-      const row = this.#slots.get(slot);
-      return row && valueIn(row) === value ? row : undefined;
-    };
   }
 }

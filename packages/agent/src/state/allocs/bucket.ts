@@ -4,13 +4,14 @@
 
 import { type NodeUsage, noNodeUsage } from '#model';
 import type { Edit } from '../tree/tree.ts';
-import { byId } from './id-index.ts';
+import { type SlotsWithIds, sortedById } from './id-index.ts';
 
-/**
- * A lookup for a secondary index of the allocations table: returns the row in a slot (row number) if it still has the
- * indexed value.
- */
-export type RowAt<R> = (slot: number) => R | undefined;
+/** What an index bucket of the allocations table needs to know about the rows in its slots (row numbers). */
+export interface BucketRows {
+  readonly slots: SlotsWithIds;
+  /** Whether the slot holds a row that still has the bucket's value. */
+  readonly belongs: (slot: number) => boolean;
+}
 
 /** A bucket is compacted when its stale entries outnumber the live ones by more than this. */
 const spareEntries = 8;
@@ -58,42 +59,36 @@ export class IndexBucket {
   }
 
   /** Records that a row was deleted or got another index value. */
-  leave(rowAt: RowAt<{ readonly ID: string }>): void {
+  leave(rows: BucketRows): void {
     this.size -= 1;
     this.#isTidy = false;
-    if (this.#length > 2 * this.size + spareEntries) this.#tidy(rowAt);
+    if (this.#length > 2 * this.size + spareEntries) this.#tidy(rows);
   }
 
   /** Their slots, in the order of their ids. */
-  inOrder(rowAt: RowAt<{ readonly ID: string }>): readonly number[] {
-    if (!this.#isTidy) this.#tidy(rowAt);
+  inOrder(rows: BucketRows): readonly number[] {
+    if (!this.#isTidy) this.#tidy(rows);
     return this.#slots.slice(0, this.#length);
   }
 
-  /** Iterates roughly newest first, so that running allocations come early. */
-  *each<R extends { readonly ID: string }>(rowAt: RowAt<R>): Generator<R> {
-    // An entry that was removed and added again is listed twice.
+  /** Iterates over their slots roughly newest first, so that running allocations come early. */
+  *each({ belongs }: BucketRows): Generator<number> {
+    // Only a list with stale entries needs checks. An entry that was removed and added again is listed twice.
     const seen = this.#length > this.size ? new Set<number>() : undefined;
     const slots = this.#slots;
     for (let at = this.#length - 1; at >= 0; at--) {
       const slot = slots[at] as number;
-      const row = seen?.has(slot) ? undefined : rowAt(slot);
+      if (seen && (seen.has(slot) || !belongs(slot))) continue;
       seen?.add(slot);
-      if (row) yield row;
+      yield slot;
     }
   }
 
   /** Sorts and compacts the list. This is not observable, so shared buckets may be changed too. */
-  #tidy(rowAt: RowAt<{ readonly ID: string }>): void {
-    const found: { readonly ID: string; readonly slot: number }[] = [];
-    for (const slot of this.#slots.slice(0, this.#length)) {
-      const row = rowAt(slot);
-      if (row) found.push({ ID: row.ID, slot });
-    }
-    this.#slots = found
-      .sort(byId)
-      .map(({ slot }) => slot)
-      .filter((slot, at, all) => at === 0 || slot !== all[at - 1]);
+  #tidy(rows: BucketRows): void {
+    const listed = this.#slots.slice(0, this.#length);
+    const live = this.#length > this.size ? [...new Set(listed)].filter(rows.belongs) : listed;
+    this.#slots = sortedById(live, rows.slots);
     this.#length = this.#slots.length;
     this.#isTidy = true;
   }

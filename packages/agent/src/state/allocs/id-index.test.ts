@@ -4,6 +4,12 @@ import { test } from 'node:test';
 import { hash32 } from '#base';
 import { markIdDeleted, noIds, slotOf, withId } from './id-index.ts';
 
+class Slots extends Map<number, string> {
+  idAt(slot: number): string | undefined {
+    return this.get(slot);
+  }
+}
+
 test('ids with the same hash are told apart', () => {
   const seen = new Map<number, string>();
   let second = '';
@@ -12,20 +18,20 @@ test('ids with the same hash are told apart', () => {
     second = `ab${hash32(String(i)).toString(36)}${i}`;
   }
   const first = seen.get(hash32(second)) ?? assert.fail();
-  const rows = new Map([[1, { ID: first }]]);
+  const rows = new Slots([[1, first]]);
   const one = withId(noIds, rows, first, 1);
   assert.equal(slotOf(one, rows, second), 0);
   const both = withId(one, rows, second, 2);
-  rows.set(2, { ID: second });
+  rows.set(2, second);
   assert.deepEqual([slotOf(both, rows, first), slotOf(both, rows, second)], [1, 2]);
 });
 
 test('ids that come and go leave nothing behind', () => {
-  const rows = new Map<number, { ID: string }>();
+  const rows = new Slots();
   let index = noIds;
   for (let slot = 1; slot <= 5_000; slot++) {
     index = withId(index, rows, `ab${slot}`, slot);
-    rows.set(slot, { ID: `ab${slot}` });
+    rows.set(slot, `ab${slot}`);
     rows.delete(slot - 10);
     markIdDeleted(index, `ab${slot - 10}`);
   }

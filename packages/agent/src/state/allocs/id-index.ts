@@ -16,9 +16,10 @@ const maxLoad = 0.75;
 /** Capacity of the smallest hash table. */
 const minPlaces = 4;
 
-/** The rows of one version of the allocations table, looked up by slot (row number). */
+/** The IDs in one version of the allocations table, by slot (row number). */
 export interface SlotsWithIds {
-  get(slot: number): { readonly ID: string } | undefined;
+  has(slot: number): boolean;
+  idAt(slot: number): string | undefined;
 }
 
 /** Pairs of hash and slot. Slots begin at 1. */
@@ -54,7 +55,7 @@ class Shard {
     const places: number[] = [];
     for (let at = 0; at < this.pairs.length; at += 2) {
       const slot = this.pairs[at + 1] as number;
-      if (slot !== 0 && (!rows || rows.get(slot))) places.push(at);
+      if (slot !== 0 && (!rows || rows.has(slot))) places.push(at);
     }
     return places;
   }
@@ -89,7 +90,7 @@ export function slotOf(index: IdIndex, rows: SlotsWithIds, id: string): number {
   const hash = hash32(id);
   for (let at = hash & mask; ; at = (at + 1) & mask) {
     const slot = pairs[2 * at + 1] as number;
-    if (slot === 0 || (pairs[2 * at] === hash && rows.get(slot)?.ID === id)) return slot;
+    if (slot === 0 || (pairs[2 * at] === hash && rows.idAt(slot) === id)) return slot;
   }
 }
 
@@ -114,19 +115,19 @@ export function markIdDeleted(index: IdIndex, id: string): void {
   if (shard) shard.hasGaps = true;
 }
 
-/** Iterates in ID order over the rows of the allocations table whose ID is at least `from`. */
-export function* inIdOrder<R extends { readonly ID: string }>(
-  index: IdIndex,
-  rows: { get(slot: number): R | undefined },
-  from: string,
-): Generator<R> {
+/** Iterates in ID order over the slots (row numbers) of the allocations whose ID is at least `from`. */
+export function* inIdOrder(index: IdIndex, rows: SlotsWithIds, from: string): Generator<number> {
   for (const shard of index.slice(placeOf(from))) {
-    const found = shard?.placesIn(rows).map((at) => rows.get(shard.pairs[at + 1] as number) as R) ?? [];
-    yield* found.filter(({ ID }) => ID >= from).sort(byId);
+    const slots = shard?.placesIn(rows).map((at) => shard.pairs[at + 1] as number) ?? [];
+    yield* sortedById(slots, rows, from);
   }
 }
 
-/** Compares two objects by ID, for sorting. */
-export function byId(a: { readonly ID: string }, b: { readonly ID: string }): number {
-  return a.ID < b.ID ? -1 : a.ID > b.ID ? 1 : 0;
+/** Sorts occupied slots (row numbers) of the allocations table by ID, leaving out those with an ID before `from`. */
+export function sortedById(slots: readonly number[], rows: SlotsWithIds, from = ''): number[] {
+  return slots
+    .map((slot) => ({ id: rows.idAt(slot) as string, slot }))
+    .filter(({ id }) => id >= from)
+    .sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0))
+    .map(({ slot }) => slot);
 }

@@ -40,7 +40,7 @@ export function recountQuota(tx: Tx, name: string): void {
   const namespaces = namespacesOf(tx, name);
   let use = noQuotaUsage;
   if (namespaces.size > 0) {
-    for (const alloc of tx.allocs())
+    for (const alloc of tx.allocOutlines.each())
       if (namespaces.has(alloc.Namespace)) use = addQuotaUsage(use, allocQuotaUsage(alloc));
   }
   putUse(tx, name, use);

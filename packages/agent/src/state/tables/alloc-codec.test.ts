@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { Allocation, make, type Schema, zeroTime } from '@serai/api';
 import fc from 'fast-check';
 import { mockAlloc } from '#testing';
+import { AllocBlock } from '../allocs/alloc-block.ts';
+import { PackedAlloc } from '../allocs/packed-alloc.ts';
 import { allocFormatVersion, encodeAlloc, unpackAlloc } from './alloc-codec.ts';
 import { decodeAlloc, encodeRow } from './codec.ts';
 import { restoreZeroFields, stripZeroFields } from './packing.ts';
@@ -13,7 +15,7 @@ function anyOf(schema: Schema, depth = 0): fc.Arbitrary<unknown> {
   const inside = (): fc.Arbitrary<unknown> => (schema.of ? anyOf(schema.of(), depth + 1) : fc.constant(null));
   switch (schema.kind) {
     case 'string':
-      return fc.constantFrom('', 'a', 'ö "x"', '0');
+      return fc.constantFrom('', 'a', 'ö "x"', '0', '],{\\', '\ud800\n', '"Restart":');
     case 'bool':
       return fc.boolean();
     case 'int':
@@ -157,5 +159,24 @@ test('the places of the stored form stay as they are', () => {
     String(encodeAlloc(alloc)),
     '[2,"id","default",0,"web.cache[0]",0,0,"web","cache",0,0,"running",0,0,0,0,0,0,0,[7,3],1,3,2,10,30,0,0,0,0,0,0,0,0,' +
       '{"Healthy":true,"Timestamp":"0001-01-01T00:00:00Z","Canary":false,"ModifyIndex":3},0,0,0,0]',
+  );
+});
+
+test('every field of a packed allocation reads as in the allocation, whichever is read first', () => {
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(PackedAlloc.prototype))
+    .filter(([name, { get }]) => get && name !== 'DesiredTransition')
+    .map(([name]) => name as keyof PackedAlloc & keyof Allocation);
+  fc.assert(
+    fc.property(anyOf(Allocation), fc.boolean(), (value, hasJob) => {
+      const alloc = { ...(value as Allocation), Job: hasJob ? job : null };
+      const encoded = { bytes: encodeAlloc(alloc), job: alloc.Job };
+      const block = new AllocBlock([encoded, undefined, encoded, encoded]);
+      const row = block.row(2);
+      for (const name of fields)
+        assert.deepEqual([block.row(2)[name], row[name]], [alloc[name], alloc[name]], name);
+      assert.deepEqual(row.DesiredTransition.Restart, alloc.DesiredTransition.Restart);
+      assert.deepEqual(row.decode(), alloc);
+    }),
+    { numRuns: 200 },
   );
 });

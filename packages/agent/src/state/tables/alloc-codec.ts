@@ -21,27 +21,46 @@ import { restoreZeroFields, stripZeroFields } from './packing.ts';
  */
 export const allocFormatVersion = 2;
 
-/** The string fields, in stored order. Only append to this list, since stored rows depend on the positions. */
-const texts = [
-  'ID',
-  'Namespace',
-  'EvalID',
-  'Name',
-  'NodeID',
-  'NodeName',
-  'JobID',
-  'TaskGroup',
-  'DesiredStatus',
-  'DesiredDescription',
-  'ClientStatus',
-  'ClientDescription',
-  'PreviousAllocation',
-  'NextAllocation',
-  'DeploymentID',
-  'FollowupEvalID',
-  'PreemptedByAllocation',
-  'SigningKeyID',
-] as const satisfies readonly (keyof Allocation)[];
+/** The positions of a stored allocation's fields. Only append to this list, since stored rows depend on it. */
+export const allocPosition = {
+  ID: 1,
+  Namespace: 2,
+  EvalID: 3,
+  Name: 4,
+  NodeID: 5,
+  NodeName: 6,
+  JobID: 7,
+  TaskGroup: 8,
+  DesiredStatus: 9,
+  DesiredDescription: 10,
+  ClientStatus: 11,
+  ClientDescription: 12,
+  PreviousAllocation: 13,
+  NextAllocation: 14,
+  DeploymentID: 15,
+  FollowupEvalID: 16,
+  PreemptedByAllocation: 17,
+  SigningKeyID: 18,
+  Job: 19,
+  CreateIndex: 20,
+  ModifyIndex: 21,
+  AllocModifyIndex: 22,
+  CreateTime: 23,
+  ModifyTime: 24,
+  AllocatedResources: 25,
+  Metrics: 26,
+  DesiredTransition: 27,
+  TaskStates: 28,
+  Resources: 29,
+  SharedResources: 30,
+  TaskResources: 31,
+  AllocStates: 32,
+  DeploymentStatus: 33,
+  RescheduleTracker: 34,
+  NetworkStatus: 35,
+  PreemptedAllocations: 36,
+  SignedIdentities: 37,
+} as const satisfies Record<keyof Allocation, number>;
 
 type Packed = readonly unknown[];
 
@@ -52,8 +71,19 @@ const out = new JsonByteWriter();
 const sharedResources = new ObjectMemo((resources: AllocatedResources) =>
   JSON.stringify(stripZeroFields(AllocatedResources, resources)),
 );
+const parsedResources = new ObjectMemo(
+  (json: string) => restoreZeroFields(AllocatedResources, JSON.parse(json)) as AllocatedResources,
+);
 /** The previous row's score names, reused while they stay the same. */
 let lastNames: readonly string[] = [];
+
+const compactStart = Buffer.from(`[${allocFormatVersion},`);
+
+/** Whether a stored allocation has the form that `encodeAlloc` writes. */
+export function isCompactAlloc(stored: Uint8Array): boolean {
+  for (let at = 0; at < compactStart.length; at++) if (stored[at] !== compactStart[at]) return false;
+  return true;
+}
 
 /** Encodes an allocation as compact JSON. Its job is stored as a reference: (create index, version). */
 export function encodeAlloc(alloc: Allocation): Buffer {
@@ -93,7 +123,7 @@ function writeValue(value: unknown): void {
   else out.value(value);
 }
 
-/** Unrolled in the order of `texts`, since this runs for every allocation write. */
+/** Unrolled in the order of `allocPosition`, since this runs for every allocation write. */
 function writeTexts(alloc: Allocation): void {
   writeText(alloc.ID);
   writeText(alloc.Namespace);
@@ -163,72 +193,65 @@ export function unpackAlloc(parsed: unknown): Allocation {
       `a stored allocation has format ${JSON.stringify(list[0])}, but this version reads up to ${allocFormatVersion}: it was written by a newer version`,
     );
   }
-  let at = 1;
-  const text: Record<string, string> = {};
-  for (const field of texts) text[field] = (list[at++] || '') as string;
-  const next = <T>(zero: T): T => {
-    const value = list[at++];
-    return value === none || value === undefined ? zero : (value as T);
-  };
-  return rowOf(text as Record<(typeof texts)[number], string>, next);
+  const row = rowOf(list);
+  const identities = list[allocPosition.SignedIdentities] as [Record<string, string> | null] | 0 | undefined;
+  if (!identities) return row;
+  // Responses show the fields in this order.
+  const { SigningKeyID, CreateIndex, ModifyIndex, AllocModifyIndex, CreateTime, ModifyTime, ...first } = row;
+  const last = { SigningKeyID, CreateIndex, ModifyIndex, AllocModifyIndex, CreateTime, ModifyTime };
+  return { ...first, SignedIdentities: identities[0], ...last };
 }
 
-function rowOf(text: Record<(typeof texts)[number], string>, next: <T>(zero: T) => T): Allocation {
-  const job = next<readonly [number, number] | null>(null);
-  const numbers = {
-    CreateIndex: next(0),
-    ModifyIndex: next(0),
-    AllocModifyIndex: next(0),
-    CreateTime: next(0),
-    ModifyTime: next(0),
-  };
-  const resources = next<unknown>(null);
-  const metrics = next<Packed | null>(null);
-  const transition = next(unset);
-  const states = next<unknown>(null);
-  const old = {
-    Resources: next<Allocation['Resources']>(null),
-    SharedResources: next<Allocation['SharedResources']>(null),
-    TaskResources: next<Allocation['TaskResources']>(null),
-  };
-  const AllocStates = numbered(next<Allocation['AllocStates']>(null));
-  const DeploymentStatus = next<Allocation['DeploymentStatus']>(null);
-  const RescheduleTracker = next<Allocation['RescheduleTracker']>(null);
-  const NetworkStatus = next<Allocation['NetworkStatus']>(null);
-  const PreemptedAllocations = next<Allocation['PreemptedAllocations']>(null);
-  const identities = next<readonly [Readonly<Record<string, string>> | null] | null>(null);
+/** Decodes the stored JSON of an allocation's resources. Equal resources share one object, as in a plan. */
+export function decodeAllocResources(json: string): AllocatedResources | null {
+  return json === '0' ? null : parsedResources.of(json);
+}
+
+/** Builds the object with the same layout as `allocRow`. */
+function rowOf(list: Packed): Allocation {
+  const at = allocPosition;
+  const text = (position: number): string => (list[position] || '') as string;
+  const number = (position: number): number => (list[position] || 0) as number;
+  const object = <T>(position: number): T | null => (list[position] || null) as T | null;
+  const job = object<readonly [number, number]>(at.Job);
+  const metrics = object<Packed>(at.Metrics);
   return {
-    ID: text.ID,
-    Namespace: text.Namespace,
-    EvalID: text.EvalID,
-    Name: text.Name,
-    NodeID: text.NodeID,
-    NodeName: text.NodeName,
-    JobID: text.JobID,
+    ID: text(at.ID),
+    Namespace: text(at.Namespace),
+    EvalID: text(at.EvalID),
+    Name: text(at.Name),
+    NodeID: text(at.NodeID),
+    NodeName: text(at.NodeName),
+    JobID: text(at.JobID),
     Job: (job && { CreateIndex: job[0], Version: job[1] }) as Allocation['Job'],
-    TaskGroup: text.TaskGroup,
-    ...old,
-    AllocatedResources: restoreZeroFields(AllocatedResources, resources) as Allocation['AllocatedResources'],
+    TaskGroup: text(at.TaskGroup),
+    Resources: object(at.Resources),
+    SharedResources: object(at.SharedResources),
+    TaskResources: object(at.TaskResources),
+    AllocatedResources: decodeAllocResources(JSON.stringify(list[at.AllocatedResources] ?? none)),
     Metrics: metrics && unpackMetrics(metrics),
-    DesiredStatus: text.DesiredStatus,
-    DesiredDescription: text.DesiredDescription,
-    DesiredTransition: transition,
-    ClientStatus: text.ClientStatus,
-    ClientDescription: text.ClientDescription,
-    TaskStates: restoreZeroFields(taskStates, states) as Allocation['TaskStates'],
-    AllocStates,
-    PreviousAllocation: text.PreviousAllocation,
-    NextAllocation: text.NextAllocation,
-    DeploymentID: text.DeploymentID,
-    DeploymentStatus,
-    RescheduleTracker,
-    NetworkStatus,
-    FollowupEvalID: text.FollowupEvalID,
-    PreemptedAllocations,
-    PreemptedByAllocation: text.PreemptedByAllocation,
-    ...(identities && { SignedIdentities: identities[0] }),
-    SigningKeyID: text.SigningKeyID,
-    ...numbers,
+    DesiredStatus: text(at.DesiredStatus),
+    DesiredDescription: text(at.DesiredDescription),
+    DesiredTransition: object<Allocation['DesiredTransition']>(at.DesiredTransition) ?? unset,
+    ClientStatus: text(at.ClientStatus),
+    ClientDescription: text(at.ClientDescription),
+    TaskStates: restoreZeroFields(taskStates, object(at.TaskStates)) as Allocation['TaskStates'],
+    AllocStates: numbered(object(at.AllocStates)),
+    PreviousAllocation: text(at.PreviousAllocation),
+    NextAllocation: text(at.NextAllocation),
+    DeploymentID: text(at.DeploymentID),
+    DeploymentStatus: object(at.DeploymentStatus),
+    RescheduleTracker: object(at.RescheduleTracker),
+    NetworkStatus: object(at.NetworkStatus),
+    FollowupEvalID: text(at.FollowupEvalID),
+    PreemptedAllocations: object(at.PreemptedAllocations),
+    PreemptedByAllocation: text(at.PreemptedByAllocation),
+    SigningKeyID: text(at.SigningKeyID),
+    CreateIndex: number(at.CreateIndex),
+    ModifyIndex: number(at.ModifyIndex),
+    AllocModifyIndex: number(at.AllocModifyIndex),
+    CreateTime: number(at.CreateTime),
+    ModifyTime: number(at.ModifyTime),
   };
 }
 
@@ -339,8 +362,8 @@ function unpackMetrics(list: Packed): AllocMetric {
   };
 }
 
-function unpackScore([node, norm, ...values]: Packed, names: readonly string[]): NodeScoreMeta {
+function unpackScore(score: Packed, names: readonly string[]): NodeScoreMeta {
   const Scores: Record<string, number> = {};
-  for (const [at, name] of names.entries()) Scores[name] = values[at] as number;
-  return { NodeID: node as string, Scores, NormScore: norm as number };
+  for (let at = 0; at < names.length; at++) Scores[names[at] as string] = score[2 + at] as number;
+  return { NodeID: score[0] as string, Scores, NormScore: score[1] as number };
 }

@@ -66,8 +66,8 @@ export function cachingJobSerializer(): (job: Job) => string {
   };
 }
 
-/** Finds the version row an allocation refers to. */
-type FindJobVersion = (key: string) => JobVersion | undefined;
+/** Finds the job version that a stored allocation refers to, by its primary key. */
+export type FindJobVersion = (key: string) => JobVersion | undefined;
 
 /**
  * Deserializes a row of a cluster state table from the storage engine. `find` looks up the job version that an
@@ -89,7 +89,7 @@ export function decodeRow<N extends TableName>(
 
 /**
  * Deserializes an allocation from the storage engine. Its `Job` is only a reference to a job version, which the caller
- * must still resolve (`linkAlloc`).
+ * must still resolve (`referencedJob`).
  */
 export function decodeAlloc(value: Uint8Array): Allocation {
   return unpackAlloc(parseJson('allocs', value));
@@ -106,24 +106,25 @@ export function parseJson(what: string, value: Uint8Array): unknown {
   }
 }
 
-/** Returns the primary key, in the job version table, of the job that a stored allocation refers to. */
-export function allocJobVersionKey(alloc: Allocation): string | undefined {
-  if (!alloc.Job) return undefined;
-  const { CreateIndex, Version } = alloc.Job;
-  return jobVersionKey({ Namespace: alloc.Namespace, ID: alloc.JobID, CreateIndex, Version });
+/** Replaces a decoded allocation's job reference with the stored job version. */
+function linkAlloc(alloc: Allocation, find: FindJobVersion): Allocation {
+  // The row was just parsed and is not shared yet, so mutating it saves a copy.
+  return alloc.Job ? Object.assign(alloc, { Job: referencedJob(alloc, alloc.Job, find) }) : alloc;
 }
 
-/** Replaces a decoded allocation's job reference with the stored job version. */
-export function linkAlloc(alloc: Allocation, find: FindJobVersion): Allocation {
-  const key = allocJobVersionKey(alloc);
-  if (key === undefined) return alloc;
-  const found = find(key);
-  if (!found) {
-    throw new AppError(
-      'internal',
-      `allocation "${alloc.ID}" refers to version ${alloc.Job?.Version} of job "${alloc.JobID}", which is not stored: restore a snapshot`,
-    );
-  }
-  // The row was just parsed and is not shared yet, so mutating it saves a copy.
-  return Object.assign(alloc, { Job: found.Job });
+/**
+ * Returns the job version that a stored allocation refers to.
+ * @throws AppError `internal` if it is not stored
+ */
+export function referencedJob(
+  alloc: Pick<Allocation, 'ID' | 'Namespace' | 'JobID'>,
+  { CreateIndex, Version }: Pick<Job, 'CreateIndex' | 'Version'>,
+  find: FindJobVersion,
+): Job {
+  const found = find(jobVersionKey({ Namespace: alloc.Namespace, ID: alloc.JobID, CreateIndex, Version }));
+  if (found) return found.Job;
+  throw new AppError(
+    'internal',
+    `allocation "${alloc.ID}" refers to version ${Version} of job "${alloc.JobID}", which is not stored: restore a snapshot`,
+  );
 }

@@ -22,7 +22,15 @@ import {
   type TaskGroupHostVolumeClaim,
   zeroTime,
 } from '@serai/api';
-import { type CsiClaimRow, type CsiVolumeRow, hasCsiPlugin, runsCsiPlugins } from '#model';
+import {
+  type CsiClaimRow,
+  type CsiVolumeRow,
+  hasCsiPlugin,
+  isAllocRestarting,
+  isAllocRestartQueued,
+  runsCsiPlugins,
+} from '#model';
+import type { AllocOutline } from '../allocs/packed-alloc.ts';
 import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey } from './apply-rows.ts';
@@ -165,11 +173,14 @@ const tableDefinitions = {
   allocs: {
     key: (alloc: Allocation) => alloc.ID,
     indexes: {
-      node: (alloc: Allocation) => text(alloc.NodeID),
+      node: (alloc: AllocOutline) => text(alloc.NodeID),
       job: ofJob,
-      eval: (alloc: Allocation) => text(alloc.EvalID),
-      deployment: (alloc: Allocation) => text(alloc.DeploymentID),
+      eval: (alloc: AllocOutline) => text(alloc.EvalID),
+      deployment: (alloc: AllocOutline) => text(alloc.DeploymentID),
       created,
+      /** value `yes` for those that are queued for a rolling restart or restarting */
+      restarting: (alloc: AllocOutline) =>
+        isAllocRestartQueued(alloc) || isAllocRestarting(alloc) ? 'yes' : undefined,
     },
   },
   services: {
@@ -407,3 +418,8 @@ const indexLists: { readonly [table: string]: readonly IndexEntry<never>[] } = O
 export function indexesOf<N extends TableName>(table: N): readonly IndexEntry<TableRows[N]>[] {
   return indexLists[table] as unknown as readonly IndexEntry<TableRows[N]>[];
 }
+
+/** The secondary indexes of the allocations table, which are computed without decoding packed rows. */
+export const allocIndexes: readonly IndexDefinition<AllocOutline>[] = Object.entries(
+  tableDefinitions.allocs.indexes,
+).map(([name, valueIn]) => ({ name, valueIn }));

@@ -4,8 +4,8 @@
 /** Capacity of the cache, enough for several hundred groups being placed or reported at once. */
 const rememberedObjects = 1024;
 
-/** Memoizes a function of immutable objects. The cache is cleared when it is full. */
-export class ObjectMemo<T extends object, Made> {
+/** Memoizes a function of immutable objects or strings. The cache is cleared when it is full. */
+export class ObjectMemo<T extends object | string, Made> {
   readonly #known = new Map<T, Made>();
   readonly #make: (of: T) => Made;
 

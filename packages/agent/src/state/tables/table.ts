@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The set of all tables at one index.
 
+import type { AllocLimits } from '../allocs/alloc-slots.ts';
 import { AllocTable } from '../allocs/alloc-table.ts';
 import type { RowUpdate, Table } from '../tree/table.ts';
 import { TreeTable } from '../tree/tree-table.ts';
-import { indexesOf } from './definitions.ts';
+import { allocIndexes, indexesOf } from './definitions.ts';
 import { type TableName, type TableRows, tableNames } from './rows.ts';
 
 type Tables = { readonly [N in TableName]: Table<TableRows[N]> };
@@ -17,9 +18,9 @@ export type TableSet = Tables & { readonly allocs: AllocTable };
 export type MutableTableSet = { -readonly [N in keyof TableSet]: TableSet[N] };
 
 /** Creates all tables of the cluster state, without any rows. */
-export function emptyTables(): TableSet {
+export function emptyTables(allocLimits?: AllocLimits): TableSet {
   const empty = (name: TableName): unknown =>
-    name === 'allocs' ? new AllocTable(indexesOf(name)) : new TreeTable(indexesOf(name));
+    name === 'allocs' ? AllocTable.empty(allocIndexes, allocLimits) : new TreeTable(indexesOf(name));
   return Object.fromEntries(tableNames.map((name) => [name, empty(name)])) as TableSet;
 }
 

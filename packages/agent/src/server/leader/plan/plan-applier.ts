@@ -104,7 +104,7 @@ function isStale(state: StateReader, plan: Plan): boolean {
   // The evaluation was deleted, or predates a restore.
   if (!evaluation || isTerminalEval(evaluation)) return true;
   return state
-    .allocsByJob(evaluation.Namespace, evaluation.JobID)
+    .allocOutlinesByJob(evaluation.Namespace, evaluation.JobID)
     .some((alloc) => alloc.AllocModifyIndex > plan.snapshotIndex);
 }
 

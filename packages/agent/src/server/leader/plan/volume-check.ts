@@ -22,7 +22,7 @@ export function volumesAreFree(
   const planned = changes.nodeAllocation.get(nodeId) ?? [];
   const added = planned.filter(({ ID }) => !state.alloc(ID));
   const node = state.node(nodeId);
-  if (added.length === 0 || !node) return true;
+  if (!node || !added.some((alloc) => findTaskGroup(alloc.Job ?? job, alloc.TaskGroup)?.Volumes)) return true;
   const gone = new Set(
     [...(changes.nodeUpdate.get(nodeId) ?? []), ...(changes.nodePreemptions.get(nodeId) ?? [])].map(
       ({ ID }) => ID,

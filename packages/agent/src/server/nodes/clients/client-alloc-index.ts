@@ -4,7 +4,7 @@
 
 import type { Allocation } from '@serai/api';
 import { clientStatus, findTaskGroup, isServerTerminal } from '#model';
-import type { StateStore } from '#state';
+import type { AllocOutline, StateStore } from '#state';
 
 /**
  * A server's in-memory list of each node's allocations, which clients poll with blocking queries, and the index at
@@ -50,8 +50,7 @@ export class ClientAllocIndex {
     let changed = this.#changed.get(nodeId);
     if (changed === undefined) {
       changed = 0;
-      for (const alloc of this.#store.snapshot().allocsByNode(nodeId))
-        changed = Math.max(changed, alloc.AllocModifyIndex);
+      for (const index of this.listOf(nodeId).values()) changed = Math.max(changed, index);
       this.#changed.set(nodeId, changed);
     }
     return Math.max(this.#since, changed, this.#removed.get(nodeId) ?? 0);
@@ -66,7 +65,7 @@ export class ClientAllocIndex {
     if (!list) {
       list = new Map();
       const heirs = new Set<string>();
-      for (const alloc of this.#store.snapshot().allocsByNode(nodeId)) {
+      for (const alloc of this.#store.snapshot().allocOutlines.inIndex('node', nodeId)) {
         list.set(alloc.ID, alloc.AllocModifyIndex);
         if (takesDisk(alloc)) heirs.add(alloc.ID);
       }
@@ -115,7 +114,7 @@ export class ClientAllocIndex {
   }
 }
 
-function takesDisk(alloc: Allocation): boolean {
+function takesDisk(alloc: AllocOutline): boolean {
   if (alloc.PreviousAllocation === '' || alloc.ClientStatus !== clientStatus.pending) return false;
   const disk = findTaskGroup(alloc.Job, alloc.TaskGroup)?.EphemeralDisk;
   return !isServerTerminal(alloc) && disk?.Sticky === true && disk.Migrate;

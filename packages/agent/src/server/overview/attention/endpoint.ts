@@ -33,8 +33,9 @@ const tables = [
 export function attentionEndpoint(context: OverviewContext): Endpoint {
   const sources = new IssueSources(context, nodeIssues);
   const { categories: parts, ofHosts: hostIssues } = sources;
-  return endpoint(Overview_Attention, (args, rpc) =>
-    query(context, { args, rpc }, (state, watch) => {
+  return endpoint(Overview_Attention, async (args, rpc) => {
+    await sources.catchUp();
+    return query(context, { args, rpc }, (state, watch) => {
       watch.table(...tables);
       return {
         index: state.tableIndex(...tables),
@@ -66,8 +67,8 @@ export function attentionEndpoint(context: OverviewContext): Endpoint {
           return { Attention };
         },
       };
-    }),
-  );
+    });
+  });
 }
 
 function visibleJobs(

@@ -44,6 +44,11 @@ export class IssueSources {
     );
   }
 
+  /** Examines changed jobs without blocking the event loop. Call it before reading their issues. */
+  catchUp(): Promise<void> {
+    return this.#jobs.catchUp();
+  }
+
   ofJobs(): readonly Issue[] {
     return [...this.#jobs.all()].flat();
   }

@@ -25,8 +25,9 @@ const tables = [
 export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] {
   const board = new PerJobCache<JobHealth>(jobHealth, context);
   return [
-    endpoint(Job_Overview, (args, rpc) =>
-      query(context, { args, rpc }, (state, watch) => {
+    endpoint(Job_Overview, async (args, rpc) => {
+      await board.catchUp();
+      return query(context, { args, rpc }, (state, watch) => {
         watch.table(...tables);
         const isVisible = rpc.guard.listFilter();
         const isWanted = ({ overview }: JobHealth): boolean =>
@@ -39,8 +40,8 @@ export function jobOverviewEndpoints(context: CoreContext): readonly Endpoint[] 
             return pageOfJobs(jobs, args);
           },
         };
-      }),
-    ),
+      });
+    }),
     endpoint(Job_LaunchTimes, (args, rpc) =>
       query(context, { args, rpc }, (state, watch) => {
         watch.table('jobs');

@@ -11,7 +11,7 @@ import { moveChild } from './job-summary.ts';
 /** Computes a job's current status from its allocations and evaluations. */
 export function computeJobStatus(tx: Tx, job: Job, options: { collected?: boolean } = {}): Job['Status'] {
   const key = jobKey(job.Namespace, job.ID);
-  return deriveJobStatus(job, tx.eachByIndex('allocs', 'job', key), tx.eachByIndex('evals', 'job', key), {
+  return deriveJobStatus(job, tx.allocOutlines.eachInIndex('job', key), tx.eachByIndex('evals', 'job', key), {
     evalsDeleted: options.collected ?? false,
   });
 }

@@ -33,7 +33,7 @@ export function pruneVersions(tx: Tx, namespace: string, jobId: string, tracked 
   const candidates = rows.filter((row) => !kept.has(row));
   if (candidates.length === 0) return;
   const used = new Set<string>();
-  for (const { Job: job } of tx.allocsByJob(namespace, jobId)) if (job) used.add(jobVersionKey(job));
+  for (const { Job: job } of tx.allocOutlinesByJob(namespace, jobId)) if (job) used.add(jobVersionKey(job));
   for (const row of candidates) {
     const key = jobVersionKey(row.Job);
     if (!used.has(key)) tx.delete('jobVersions', key);

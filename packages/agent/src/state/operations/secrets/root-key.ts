@@ -103,7 +103,7 @@ export function rewrapRootKey(tx: Tx, id: string, wrapped: Readonly<Record<strin
  * was created before the key was retired.
  */
 export function mayHaveSignedFor(state: StateReader, key: Pick<RootKeyRow, 'RetiredTime'>): boolean {
-  for (const alloc of state.allocs()) {
+  for (const alloc of state.allocOutlines.each()) {
     if (alloc.CreateTime <= key.RetiredTime && !isClientTerminal(alloc)) return true;
   }
   return false;

@@ -159,17 +159,18 @@ async function measurePages(browser: TestBrowser): Promise<void> {
   };
   console.log(`list of jobs: ${await waited(list)}`);
   await page.goto('/ui/jobs?sort=name');
-  await page.getByText(nameOf(0), { exact: true }).waitFor();
+  const row = (name: string): Promise<void> => page.locator('.row-link', { hasText: name }).waitFor();
+  await row(nameOf(0));
   const names = [nameOf(jobCount - 1), nameOf(0)];
   const sorted = await waited(async (round) => {
     await page.getByRole('button', { name: 'Name', exact: true }).click();
-    await page.getByText(names[round % 2] ?? '', { exact: true }).waitFor();
+    await row(names[round % 2] ?? '');
   });
   console.log(`another order: ${sorted}`);
   const filtered = await waited(async (round) => {
     const name = nameOf((round * 97 + 77) % jobCount);
     await page.getByLabel('Filter by name').fill(name.slice(1));
-    await page.getByText(name, { exact: true }).waitFor();
+    await row(name);
   });
   console.log(`filter by name: ${filtered}`);
   recordFigure({

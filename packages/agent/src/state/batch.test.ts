@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { mockAlloc, mockEval, mockJob } from '#testing';
 import { OpenBatch } from './batch.ts';
+import { emptyTables, type TableSet } from './table-set.ts';
 import { indexesOf } from './tables/definitions.ts';
-import { emptyTables, type TableSet } from './tables/table.ts';
 import type { Tx } from './tx.ts';
 
 const job = mockJob({ ID: 'web' });

@@ -5,9 +5,9 @@
 import { AppError } from '#base';
 import type { TableIndexes } from './reader.ts';
 import type { StoredChange } from './state-engine.ts';
+import type { TableSet } from './table-set.ts';
 import { cachingJobSerializer, encodeJson, encodeRow, tableIndexesKey } from './tables/codec.ts';
 import type { TableName } from './tables/rows.ts';
-import type { TableSet } from './tables/table.ts';
 import { newEdit } from './tree/tree.ts';
 import { DeferOperation, type RowChange, Tx } from './tx.ts';
 

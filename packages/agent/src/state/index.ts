@@ -5,7 +5,6 @@
 // time.
 
 export type { AllocLimits } from './allocs/alloc-slots.ts';
-export type { AllocOutline } from './allocs/packed-alloc.ts';
 export type { CommittedOperation } from './batch.ts';
 export * from './defaults.ts';
 export { StateFollower, type StateFollowerDependencies } from './follower.ts';
@@ -18,7 +17,6 @@ export * from './operations/acl/policy.ts';
 export * from './operations/acl/replication.ts';
 export * from './operations/acl/role.ts';
 export { secretHash } from './operations/acl/secret-hash.ts';
-
 export * from './operations/acl/token.ts';
 export * from './operations/alloc/alloc.ts';
 export * from './operations/apply.ts';
@@ -87,7 +85,9 @@ export * from './snapshot/snapshot.ts';
 export type * from './state-engine.ts';
 export * from './store.ts';
 export { storedRows } from './stored-rows.ts';
+export type { TableSet } from './table-set.ts';
 export type * from './tables/acl-rows.ts';
+export type { AllocOutline } from './tables/alloc-outline.ts';
 export * from './tables/apply-rows.ts';
 export type * from './tables/consul-acl-rows.ts';
 export type * from './tables/consul-rows.ts';
@@ -99,7 +99,6 @@ export type { NotifyMessageRow, NotifyTargetRow } from './tables/notify-rows.ts'
 export type * from './tables/pki-rows.ts';
 export * from './tables/rows.ts';
 export type * from './tables/secret-rows.ts';
-export type { TableSet } from './tables/table.ts';
 export { type RowChange, type RowChanges, Tx } from './tx.ts';
 export { WatchSet } from './watch.ts';
 export * from './write-loop.ts';

@@ -7,10 +7,10 @@ import type { AllocLimits } from './allocs/alloc-slots.ts';
 import { deepFreeze } from './freeze.ts';
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
+import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './table-set.ts';
 import { encodeAlloc, isCompactAlloc } from './tables/alloc-codec.ts';
 import { decodeAlloc, decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
 import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
-import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
 /** Blocks of allocations that are indexed in one turn of the event loop, which takes 20 to 50 ms. */

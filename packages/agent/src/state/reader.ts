@@ -31,8 +31,9 @@ import {
 } from '#model';
 import type { NodeAllocSummary } from './allocs/alloc-table.ts';
 import type { AllocView } from './allocs/alloc-view.ts';
-import type { AllocOutline } from './allocs/packed-alloc.ts';
 import { defaultAutopilotConfig, defaultSchedulerConfig } from './defaults.ts';
+import { type TableSet, tableOf } from './table-set.ts';
+import type { AllocOutline } from './tables/alloc-outline.ts';
 import type { IndexName } from './tables/definitions.ts';
 import {
   csiVolumeKey,
@@ -48,7 +49,6 @@ import {
   submissionsPrefix,
 } from './tables/keys.ts';
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableName, TableRows } from './tables/rows.ts';
-import { type TableSet, tableOf } from './tables/table.ts';
 
 /** The inclusive start and the direction of a scan over objects of the cluster state, ordered by their create index. */
 export interface CreationRange {

@@ -3,10 +3,10 @@
 
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
+import type { TableSet } from './table-set.ts';
 import { cachingJobSerializer, encodeJson, encodeRow, storedKey, tableIndexesKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import { type TableName, type TableRows, tableNames } from './tables/rows.ts';
-import type { TableSet } from './tables/table.ts';
 import type { Tx } from './tx.ts';
 
 /** Rows that are written out in one turn of the event loop. */

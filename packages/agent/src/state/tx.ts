@@ -4,10 +4,10 @@
 
 import { deepFreeze } from './freeze.ts';
 import { StateReader, type TableIndexes } from './reader.ts';
+import { changeRow, type MutableTableSet, type TableSet } from './table-set.ts';
 import { storedKey } from './tables/codec.ts';
 import { definitionOf } from './tables/definitions.ts';
 import type { TableName, TableRows } from './tables/rows.ts';
-import { changeRow, type MutableTableSet, type TableSet } from './tables/table.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
 /** A change to one row of a state table, with its value before and after. */

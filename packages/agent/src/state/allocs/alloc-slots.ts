@@ -5,9 +5,9 @@
 
 import type { Allocation } from '@serai/api';
 import { encodeAlloc } from '../tables/alloc-codec.ts';
+import type { AllocOutline } from '../tables/alloc-outline.ts';
 import type { Edit } from '../tree/tree.ts';
 import { AllocBlock, allocsPerBlock, type EncodedAlloc } from './alloc-block.ts';
-import type { AllocOutline } from './packed-alloc.ts';
 import { SparseArray } from './sparse-array.ts';
 
 /** How many allocations a server's state keeps as JavaScript objects instead of packed bytes. */

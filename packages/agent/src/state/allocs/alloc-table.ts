@@ -5,6 +5,7 @@
 
 import type { Allocation } from '@serai/api';
 import { addNodeUsage, type NodeUsage, noNodeUsage, usesSameResources } from '#model';
+import type { AllocOutline } from '../tables/alloc-outline.ts';
 import type { FindJobVersion } from '../tables/codec.ts';
 import { type IndexDefinition, noRows, type RowsByKey, type RowUpdate, type Table } from '../tree/table.ts';
 import { type Edit, Tree } from '../tree/tree.ts';
@@ -13,7 +14,6 @@ import { type AllocLimits, AllocSlots, defaultAllocLimits } from './alloc-slots.
 import { type AllocContents, AllocView } from './alloc-view.ts';
 import { IndexBucket } from './bucket.ts';
 import { markIdDeleted, noIds, withId } from './id-index.ts';
-import type { AllocOutline } from './packed-alloc.ts';
 
 type Definition = IndexDefinition<AllocOutline>;
 

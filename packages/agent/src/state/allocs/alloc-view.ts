@@ -3,12 +3,12 @@
 // their outlines.
 
 import { must } from '#base';
+import type { AllocOutline } from '../tables/alloc-outline.ts';
 import { type IndexDefinition, type IndexRange, noRows, type RowsByKey } from '../tree/table.ts';
 import type { Tree } from '../tree/tree.ts';
 import type { AllocSlots } from './alloc-slots.ts';
 import type { BucketRows, IndexBucket } from './bucket.ts';
 import { type IdIndex, inIdOrder, slotOf } from './id-index.ts';
-import type { AllocOutline } from './packed-alloc.ts';
 
 /** The rows and indexes of one version of the allocations table. */
 export interface AllocContents {

@@ -4,35 +4,8 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { allocPosition as at, decodeAllocResources } from '../tables/alloc-codec.ts';
+import type { AllocOutline } from '../tables/alloc-outline.ts';
 import { decodeAlloc, type FindJobVersion, referencedJob } from '../tables/codec.ts';
-
-/**
- * The fields of an allocation that the state can read without decoding a packed row. They may be getters, so don't copy
- * an outline by spreading it.
- */
-export type AllocOutline = Pick<
-  Allocation,
-  | 'ID'
-  | 'Namespace'
-  | 'EvalID'
-  | 'Name'
-  | 'NodeID'
-  | 'NodeName'
-  | 'JobID'
-  | 'Job'
-  | 'TaskGroup'
-  | 'AllocatedResources'
-  | 'DesiredStatus'
-  | 'ClientStatus'
-  | 'PreviousAllocation'
-  | 'NextAllocation'
-  | 'DeploymentID'
-  | 'CreateIndex'
-  | 'ModifyIndex'
-  | 'AllocModifyIndex'
-  | 'CreateTime'
-  | 'ModifyTime'
-> & { readonly DesiredTransition: Pick<Allocation['DesiredTransition'], 'Restart'> };
 
 /** The stored form of a row as text, and its fields before the resources. */
 interface Head {

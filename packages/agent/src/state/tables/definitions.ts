@@ -30,9 +30,9 @@ import {
   isAllocRestartQueued,
   runsCsiPlugins,
 } from '#model';
-import type { AllocOutline } from '../allocs/packed-alloc.ts';
 import type { IndexDefinition } from '../tree/table.ts';
 import type { AclTokenRow, OneTimeTokenRow, SessionRow } from './acl-rows.ts';
+import type { AllocOutline } from './alloc-outline.ts';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey } from './apply-rows.ts';
 import type { CatalogGrantRow, CatalogTokenRow } from './consul-acl-rows.ts';
 import type {

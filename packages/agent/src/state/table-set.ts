@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // The set of all tables at one index.
 
-import type { AllocLimits } from '../allocs/alloc-slots.ts';
-import { AllocTable } from '../allocs/alloc-table.ts';
-import type { RowUpdate, Table } from '../tree/table.ts';
-import { TreeTable } from '../tree/tree-table.ts';
-import { allocIndexes, indexesOf } from './definitions.ts';
-import { type TableName, type TableRows, tableNames } from './rows.ts';
+import type { AllocLimits } from './allocs/alloc-slots.ts';
+import { AllocTable } from './allocs/alloc-table.ts';
+import { allocIndexes, indexesOf } from './tables/definitions.ts';
+import { type TableName, type TableRows, tableNames } from './tables/rows.ts';
+import type { RowUpdate, Table } from './tree/table.ts';
+import { TreeTable } from './tree/tree-table.ts';
 
 type Tables = { readonly [N in TableName]: Table<TableRows[N]> };
 

@@ -240,7 +240,7 @@ test('a lost machine comes back from a snapshot and its sealing key, though all 
   appendFileSync(join(user.data, sealing), readFileSync(join(lost.data, sealing)));
   const restored = await user.ok(restore);
   assert.equal(restored.stdout, 'Snapshot Restored\n');
-  assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/);
+  assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/s);
   await user.ok(`down -data-dir=${user.data}`);
 
   // What it says is what helps.

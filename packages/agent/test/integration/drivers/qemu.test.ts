@@ -116,9 +116,10 @@ test('a machine runs as nobody; its power button is pressed, and then it is swit
   const { handle } = await driver.start(task);
   const pid = /^pid=(\d+)$/m.exec(readFileSync(join(task.paths.stateDir, 'pid'), 'utf8'))?.[1];
   assert.equal(statSync(`/proc/${pid}`).uid, 65_534);
-  await eventually('QEMU listens', () => statSync(socket, { throwIfNoEntry: false }));
+  // The socket's file exists before QEMU listens on it.
+  await booted({ sandbox });
   const events = eventsOf(socket);
-  await eventually('QEMU speaks', () => events.text().includes('"return"'));
+  await eventually('the monitor responds', () => events.text().includes('"return"'));
   const next = opener(qemuDriver)(sandbox);
   assert.equal(await next.recover(task, handle), true);
   await next.stop(task.id, { signal: '', timeoutMs: 500 });

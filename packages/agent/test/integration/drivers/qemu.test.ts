@@ -60,10 +60,10 @@ function machine(
 }
 
 /** Waits until the firmware, which writes to the console, has found nothing to boot. */
-async function booted({ sandbox }: { readonly sandbox: TaskSandbox }): Promise<void> {
+async function booted({ sandbox }: { readonly sandbox: TaskSandbox }, taskName = 'vm'): Promise<void> {
   await eventually('the firmware runs', () => {
-    assert.doesNotMatch(sandbox.output('stderr', 'vm').toString(), /qemu-system-x86_64: (?!warning)/);
-    return sandbox.output('stdout', 'vm').includes('SeaBIOS');
+    assert.doesNotMatch(sandbox.output('stderr', taskName).toString(), /qemu-system-x86_64: (?!warning)/);
+    return sandbox.output('stdout', taskName).includes('SeaBIOS');
   });
 }
 
@@ -117,7 +117,7 @@ test('a machine runs as nobody; its power button is pressed, and then it is swit
   const pid = /^pid=(\d+)$/m.exec(readFileSync(join(task.paths.stateDir, 'pid'), 'utf8'))?.[1];
   assert.equal(statSync(`/proc/${pid}`).uid, 65_534);
   // The socket's file exists before QEMU listens on it.
-  await booted({ sandbox });
+  await booted({ sandbox }, taskName);
   const events = eventsOf(socket);
   await eventually('the monitor responds', () => events.text().includes('"return"'));
   const next = opener(qemuDriver)(sandbox);

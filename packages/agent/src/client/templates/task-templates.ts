@@ -16,6 +16,7 @@ import { planChange } from './change-plan.ts';
 import { firstRenderScripts, runChangeScripts } from './change-scripts.ts';
 import { DependencyWatcher } from './dependency-watcher.ts';
 import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
+import { sourceReader } from './files/source-reader.ts';
 import { type FileTarget, TaskFiles } from './files/task-files.ts';
 import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 import { NotifiedDigests } from './notified-digests.ts';
@@ -122,14 +123,12 @@ export class TaskTemplates {
     // Only paths are interpolated: `${…}` in the text was handled when the job file was parsed.
     const { replace } = taskEnv(setup.env, context);
     try {
+      const readSource = sourceReader(context, files, replace);
       const all: TaskFile[] = [];
       for (const [i, raw] of (context.task.Templates ?? []).entries()) {
-        const of = { ...raw, SourcePath: replace(raw.SourcePath), DestPath: replace(raw.DestPath) };
+        const of = { ...raw, DestPath: replace(raw.DestPath) };
         const name = raw.DestPath === '' ? `template ${i + 1}` : raw.DestPath;
-        const source =
-          of.EmbeddedTmpl === ''
-            ? await files.read(of.SourcePath, context.signal)
-            : bytesOfText(of.EmbeddedTmpl);
+        const source = await readSource(raw);
         forTemplate(name, () => budget.hold(source, source.length));
         all.push({ of, name, source, target: targetOf(of, { context, setup, files }) });
       }

@@ -107,5 +107,10 @@ export function dependencySource({ kind }: Dependency): SourceName {
  * watch.
  */
 export function dependencyKey(dependency: Dependency): string {
-  return JSON.stringify(Object.entries(dependency).sort(([a], [b]) => (a < b ? -1 : 1)));
+  const fields = 'data' in dependency ? { ...dependency, data: sortedEntries(dependency.data) } : dependency;
+  return JSON.stringify(sortedEntries(fields));
+}
+
+function sortedEntries(record: object): [string, unknown][] {
+  return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
 }

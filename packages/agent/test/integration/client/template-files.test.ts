@@ -254,3 +254,37 @@ test('a template can read the file of another template, and the attributes of th
   await started;
   assert.equal(await made.read('local/b'), 'global linux!');
 });
+
+test('a source that is overwritten by its output is still the template after an agent restart', async (t) => {
+  const { vault, told, path, prestart, recover, read, until } = await scene(t, {
+    templates: [
+      { SourcePath: './local/a', DestPath: 'local/a' },
+      { SourcePath: 'local/a', DestPath: 'local/b' },
+    ],
+  });
+  await writeFile(path('local/a'), `${password} {{ "{{ 1 }}" }}`);
+  vault.set('db', 'one');
+  await prestart();
+  vault.set('db', 'two');
+  recover();
+  await until(() => told.length > 0);
+  assert.deepEqual([await read('local/a'), await read('local/b')], ['two {{ 1 }}', 'two {{ 1 }}']);
+});
+
+test('Vault requests that differ only in the order of their arguments share one response', async (t) => {
+  const issue = (DestPath: string, args: string) => ({
+    DestPath,
+    EmbeddedTmpl: `{{ with secret "pki/issue/web" ${args} }}{{ .Data.value }}{{ end }}`,
+  });
+  const { vault, prestart } = await scene(t, {
+    templates: [
+      issue('secrets/cert', '"common_name=a" "ttl=1h"'),
+      issue('secrets/key', '"ttl=1h" "common_name=a"'),
+      issue('secrets/other', '"common_name=b" "ttl=1h"'),
+    ],
+  });
+  const watch = t.mock.method(vault, 'watch');
+  vault.set('pki/issue/web', 'issued');
+  await prestart();
+  assert.equal(watch.mock.callCount(), 2);
+});

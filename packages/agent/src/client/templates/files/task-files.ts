@@ -64,7 +64,7 @@ export class TaskFiles implements TemplateSource {
 
   /** Resolves a destination. An absolute path outside the task's directories is taken as relative to the task directory. */
   destination(path: string): string {
-    const inside = this.#inside(path) ?? (path.startsWith('/') ? this.#inside(`.${path}`) : undefined);
+    const inside = this.inside(path) ?? (path.startsWith('/') ? this.inside(`.${path}`) : undefined);
     if (inside !== undefined) return inside;
     throw new AppError(
       'invalid',
@@ -75,7 +75,7 @@ export class TaskFiles implements TemplateSource {
   /** Reads a regular file. FIFOs and devices are rejected without being opened. */
   async read(path: string, signal: AbortSignal): Promise<Buffer> {
     return await this.#inTurn(signal, async () => {
-      const inside = this.#inside(path);
+      const inside = this.inside(path);
       if (inside === undefined) this.#checkOutside(path);
       const resolved = inside === undefined ? await resolveHostPath(path) : this.#resolve(inside);
       return await resolved.dir.readFile(resolved.path, { maxBytes: maxTemplateFileBytes });
@@ -169,7 +169,8 @@ export class TaskFiles implements TemplateSource {
     }
   }
 
-  #inside(path: string): string | undefined {
+  /** Returns a path relative to the allocation directory, or undefined if it is outside the task's directories. */
+  inside(path: string): string | undefined {
     const { allocDir, task, paths, driver } = this.#context;
     return insidePath({
       path,
@@ -189,7 +190,7 @@ export class TaskFiles implements TemplateSource {
 
   /** Returns a string that changes whenever the file does. */
   async #mark(path: string): Promise<string> {
-    const inside = this.#inside(path);
+    const inside = this.inside(path);
     if (inside === undefined) {
       this.#checkOutside(path);
       const { size, mtimeMs, ino } = await stat(path);

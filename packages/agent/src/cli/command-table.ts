@@ -696,6 +696,16 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/node/eligibility.ts')).command,
   ),
   entry(
+    'node identity get',
+    "Show the claims of a node's identity",
+    async () => (await import('./commands/node/identity/get.ts')).command,
+  ),
+  entry(
+    'node identity renew',
+    "Renew a node's identity",
+    async () => (await import('./commands/node/identity/renew.ts')).command,
+  ),
+  entry(
     'node intro create',
     'Create a client introduction token',
     async () => (await import('./commands/node/intro/create.ts')).command,

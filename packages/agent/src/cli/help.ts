@@ -76,6 +76,7 @@ const groupSynopsis: Readonly<Record<string, string>> = {
   namespace: 'Interact with namespaces',
   'node meta': 'Read and change the metadata of nodes',
   node: 'Interact with nodes',
+  'node identity': 'Inspect and renew node identities',
   'node intro': 'Create client introduction tokens',
   'node pool': 'Interact with node pools',
   operator: 'Operate the cluster',

@@ -29,6 +29,7 @@ import { TaskLogs } from './logs/task-logs.ts';
 import { NodeMesh } from './mesh/node-mesh.ts';
 import { buildNetworks, type ClientNetworks } from './networks/build-networks.ts';
 import { DynamicMeta } from './node/dynamic-meta.ts';
+import { NodeIdentityToken } from './node/identity-token.ts';
 import { introductionOf } from './node/introduction.ts';
 import { buildNode } from './node/node-builder.ts';
 import { NodeEvents } from './node/node-events.ts';
@@ -217,14 +218,13 @@ export class Client {
   }
 
   #build(identity: NodeIdentity): Parts {
-    const { rpc, clock, random, metrics, untilCatalogRestored } = this.#deps;
+    const { rpc, clock, random, untilCatalogRestored } = this.#deps;
     const options = this.#options;
     const fingerprints = this.#buildFingerprints();
+    const identityToken = new NodeIdentityToken(options.stateDir);
     const registration = new Registration(options, {
-      rpc,
-      clock,
-      random,
-      metrics,
+      ...this.#deps,
+      identityToken,
       log: this.#log,
       node: () => this.node,
       hasAllocs: () => allocs.size > 0,
@@ -272,6 +272,7 @@ export class Client {
     const measured = { host: this.#host, allocs, node: () => this.node, status: () => registration.status };
     return {
       identity,
+      identityToken,
       meta: new DynamicMeta({ path: join(options.stateDir, 'node-meta.json'), fixed: options.meta }),
       fingerprints,
       volumes,

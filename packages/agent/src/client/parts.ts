@@ -7,6 +7,7 @@ import type { FingerprintManager } from './fingerprint/fingerprint-manager.ts';
 import type { AllocCollector } from './gc/collector.ts';
 import type { TaskLogs } from './logs/task-logs.ts';
 import type { DynamicMeta } from './node/dynamic-meta.ts';
+import type { NodeIdentityToken } from './node/identity-token.ts';
 import type { NodeEvents } from './node/node-events.ts';
 import type { NodeIdentity } from './node/node-identity.ts';
 import type { Registration } from './node/registration.ts';
@@ -24,6 +25,7 @@ import type { CsiVolumes } from './volumes/open-csi.ts';
  */
 export interface ClientParts {
   readonly identity: NodeIdentity;
+  readonly identityToken: NodeIdentityToken;
   readonly meta: DynamicMeta;
   readonly fingerprints: FingerprintManager;
   readonly volumes: HostVolumes;

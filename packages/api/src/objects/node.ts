@@ -239,7 +239,7 @@ export const NodePool = struct('NodePool', {
   Name: str,
   Description: str,
   Meta: map(str),
-  /** Stored for Nomad's tools. Serai's nodes have certificates instead of node identities. */
+  /** Lifetime of the identities of the pool's nodes. Absent or 0 for the default. */
   NodeIdentityTTL: opt(duration),
   SchedulerConfiguration: ptr(NodePoolSchedulerConfiguration),
   Hash: bytes,

@@ -19,6 +19,7 @@ import {
   FileSystem_Stream,
 } from '../rpc/file-system.ts';
 import { GenericResponse } from '../rpc/method.ts';
+import { NodeIdentity_Get, NodeIdentity_Renew } from '../rpc/node-identity.ts';
 import { NodeMeta_Apply, NodeMeta_Read, NodeMetaResponse } from '../rpc/node-meta.ts';
 import { bool, list, map, ptr, str, struct } from '../schema.ts';
 import { flag, flagOn, signedWhole, text, textOr } from './query.ts';
@@ -106,6 +107,28 @@ export const clientRoutes = {
     query: { node_id: text },
     request: body(NodeMetaBody),
     response: json(NodeMetaResponse),
+    blocking: false,
+    paginated: false,
+    security: lifecycle,
+  }),
+  identity: route({
+    ...plain,
+    name: 'client.identity',
+    by: NodeIdentity_Get,
+    methods: read,
+    path: '/v1/client/identity',
+    query: { node_id: text },
+    response: json(NodeIdentity_Get.reply),
+    security: readFs,
+  }),
+  renewIdentity: route({
+    name: 'client.renew-identity',
+    by: NodeIdentity_Renew,
+    methods: write,
+    path: '/v1/client/identity/renew',
+    query: { node_id: text },
+    request: optionalBody(struct('', { NodeID: str })),
+    response: json(NodeIdentity_Renew.reply),
     blocking: false,
     paginated: false,
     security: lifecycle,

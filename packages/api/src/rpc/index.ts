@@ -30,6 +30,7 @@ export * from './mesh.ts';
 export * from './method.ts';
 export * from './namespace.ts';
 export * from './node.ts';
+export * from './node-identity.ts';
 export * from './node-meta.ts';
 export * from './notify.ts';
 export * from './operator.ts';

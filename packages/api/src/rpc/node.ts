@@ -53,7 +53,7 @@ export const NodeUpdateResponse = struct('NodeUpdateResponse', {
   NumNodes: int,
   Servers: list(NodeServerInfo),
   SchedulingEligibility: str,
-  /** The credential that a client of Nomad 1.11 presents from now on. */
+  /** The node's new identity. A client of Nomad 1.11 presents it as its credential from now on. */
   SignedIdentity: opt(str),
   ...queryMeta,
 });
@@ -95,6 +95,9 @@ export const ACL_CreateClientIntroductionToken = method(
     reply: struct('ACLCreateClientIntroductionTokenResponse', { JWT: str, ...writeMeta }),
   },
 );
+/** The signing key and lifetime (Unix seconds) of the identity that a node holds. Empty values request a new one. */
+export const HeldNodeIdentity = struct('HeldNodeIdentity', { KeyID: str, IssuedAt: int, ExpiresAt: int });
+export interface HeldNodeIdentity extends Static<typeof HeldNodeIdentity> {}
 /**
  * RPC with which a client node sends its heartbeat and status. The server sets UpdatedAt (Unix seconds). Instance
  * identifies the current run of the agent (see `instanceAttribute`).
@@ -106,6 +109,7 @@ export const Node_UpdateStatus = method('Node.UpdateStatus', bindsNode(clientOnl
     NodeEvent: ptr(NodeEvent),
     UpdatedAt: int,
     Instance: str,
+    HeldIdentity: opt(HeldNodeIdentity),
     ...writeRequest,
   }),
   reply: NodeUpdateResponse,

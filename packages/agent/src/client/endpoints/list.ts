@@ -19,6 +19,7 @@ import { registerCsi } from './csi.ts';
 import { ExecEndpoint } from './exec.ts';
 import { FileSystemEndpoint } from './file-system.ts';
 import { registerHostVolumes } from './host-volumes.ts';
+import { type NodeIdentityParts, registerNodeIdentity } from './node-identity.ts';
 import { registerNodeMeta } from './node-meta.ts';
 import { rpcTimer } from './timed.ts';
 
@@ -33,7 +34,7 @@ export interface ServedClient {
   /** Identifies this run of the agent. */
   readonly instance: string;
   /** Available once the client has started. */
-  readonly parts: () => {
+  readonly parts: () => NodeIdentityParts & {
     readonly allocs: Allocs;
     readonly collector: AllocCollector;
     readonly volumes: HostVolumes;
@@ -66,6 +67,7 @@ export function registerClient(router: Router, client: ServedClient): void {
   router.handle(ClientLogs_Search, (args) => parts().logs.search(args));
   registerHostVolumes(router, { ...own, volumes: () => parts().volumes });
   registerCsi(router, { ...own, csi: () => parts().csi });
+  registerNodeIdentity(router, { ...own, parts });
   registerNodeMeta(router, {
     ...own,
     instance: client.instance,

@@ -7,6 +7,7 @@ import type { Node, NodeUpdateResponse } from '@serai/api';
 import { instanceAttribute, make, Node_Register, Node_UpdateStatus } from '@serai/api';
 import { AppError, type Clock, type Logger, type Metrics, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
+import type { NodeIdentityToken } from './identity-token.ts';
 import {
   devRetryMs,
   firstHeartbeatMs,
@@ -50,6 +51,8 @@ export interface RegistrationDependencies {
   readonly hasAllocs?: () => boolean;
   /** Returns the introduction token for a node that the servers don't know, or ''. */
   readonly introduction?: () => Promise<string>;
+  /** The node's signed identity, which heartbeats renew. */
+  readonly identityToken?: NodeIdentityToken;
   /** Receives the server addresses from each response. */
   readonly onServers: (addresses: readonly string[]) => void;
   /** Called after the servers had lost contact with this node, so that its allocations are reported again. */
@@ -256,7 +259,7 @@ export class Registration {
   }
 
   async #heartbeat(signal: AbortSignal): Promise<number> {
-    const { rpc, clock, random, log, node, metrics } = this.#deps;
+    const { rpc, clock, random, log, node, metrics, identityToken } = this.#deps;
     const { ID, SecretID, Attributes } = node();
     const beganMs = clock.monotonicMs();
     try {
@@ -266,6 +269,7 @@ export class Registration {
           NodeID: ID,
           Status: 'ready',
           Instance: Attributes?.[instanceAttribute] ?? '',
+          ...(identityToken && { HeldIdentity: identityToken.held }),
           Region: this.#options.region,
           AuthToken: SecretID,
         }),
@@ -303,6 +307,8 @@ export class Registration {
     this.#expiresMs = this.#deps.clock.monotonicMs() + this.#ttlMs;
     this.#nodes = Math.max(1, reply.NumNodes);
     if (reply.SchedulingEligibility !== '') this.#eligibility = reply.SchedulingEligibility;
+    const { SignedIdentity: token } = reply;
+    if (token) this.#work.run('node identity', async () => this.#deps.identityToken?.accept(token));
     const servers = (reply.Servers ?? []).map((server) => server.RPCAdvertiseAddr).filter((a) => a !== '');
     if (servers.length > 0) this.#deps.onServers(servers);
   }

@@ -8,6 +8,8 @@ import {
   ClientAllocations_Signal,
   ClientAllocations_Stats,
   ClientStats_Stats,
+  NodeIdentity_Get,
+  NodeIdentity_Renew,
   NodeMeta_Apply,
   NodeMeta_Read,
   type routes,
@@ -40,6 +42,16 @@ export const clientHandlers: HandlersOf<typeof routes.client> = {
     if (Object.keys(Meta ?? {}).length === 0) throw new AppError('invalid', 'missing required Meta object');
     const args = { ...call.read(), NodeID, Meta };
     return json(await call.services.rpc.call(NodeMeta_Apply, args, call));
+  },
+
+  identity: async (call) => {
+    const NodeID = nodeId(call.query.node_id, call.services.agent);
+    return json(await call.services.rpc.call(NodeIdentity_Get, { ...call.read(), NodeID }, call));
+  },
+
+  renewIdentity: async (call) => {
+    const NodeID = nodeId(call.body?.NodeID || call.query.node_id, call.services.agent);
+    return json(await call.services.rpc.call(NodeIdentity_Renew, { ...call.read(), NodeID }, call));
   },
 
   gc: async (call) => {

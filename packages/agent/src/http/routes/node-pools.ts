@@ -11,22 +11,26 @@ import {
   type routes,
 } from '@serai/api';
 import { AppError } from '#base';
+import { nodeIdentityTtlNs } from '#model';
 import type { RpcCaller } from '#rpc';
 import type { Call, HandlersOf } from '../request/call.ts';
 import { empty, type Outcome } from '../response/outcome.ts';
 import { found, listed } from './found.ts';
 
+/** Stored pools omit the default identity TTL, which Nomad's API reports. */
+const withDefaults = (pool: NodePool): NodePool => ({ ...pool, NodeIdentityTTL: nodeIdentityTtlNs(pool) });
+
 /** HTTP handlers for node pools. */
 export const nodePoolHandlers: HandlersOf<typeof routes.nodePools> = {
   list: async (call) => {
     const reply = await call.services.rpc.call(NodePool_List, call.read(), call);
-    return listed(reply.NodePools, reply);
+    return listed(reply.NodePools?.map(withDefaults) ?? null, reply);
   },
 
   get: async (call) => {
     const args = { ...call.read(), Name: call.params.name };
     const reply = await call.services.rpc.call(NodePool_GetNodePool, args, call);
-    return found(reply.NodePool, reply, 'node pool not found');
+    return found(reply.NodePool && withDefaults(reply.NodePool), reply, 'node pool not found');
   },
 
   nodes: async (call) => {

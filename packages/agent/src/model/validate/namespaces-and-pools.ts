@@ -77,6 +77,7 @@ export function validateNodePool(pool: NodePool): readonly string[] {
   );
   checkDescription(errors, pool.Description);
   checkMeta(errors, pool.Meta);
+  errors.addIf(nodeIdentityTtlNs(pool) < 0, 'node_identity_ttl must not be negative');
   const algorithm = pool.SchedulerConfiguration?.SchedulerAlgorithm ?? '';
   errors.addIf(
     !['', 'binpack', 'spread'].includes(algorithm),
@@ -84,6 +85,10 @@ export function validateNodePool(pool: NodePool): readonly string[] {
   );
   return errors.messages;
 }
+
+/** Returns the lifetime of a pool's node identities in nanoseconds: its `node_identity_ttl`, or 24 hours. */
+export const nodeIdentityTtlNs = (pool: NodePool | undefined): number =>
+  pool?.NodeIdentityTTL || 24 * 3_600e9;
 
 /** Returns an error message for each thing in the job that its namespace forbids. */
 export function checkJobInNamespace(job: Job, namespace: Namespace): readonly string[] {

@@ -50,6 +50,14 @@ export function looksLikeToken(text: string): boolean {
   return text.length <= maxTokenLength && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(text);
 }
 
+/** Returns a JWT's key ID and claims without verifying it, or undefined if it is malformed. */
+export function readUnverifiedJwt(
+  token: string,
+): { readonly keyId: string; readonly claims: Claims } | undefined {
+  const [header, claims] = looksLikeToken(token) ? token.split('.', 2).map(parsed) : [];
+  return header && claims && { keyId: String(header['kid']), claims };
+}
+
 /** Verifies a workload identity token. */
 export function verifyToken(token: string, rules: JwtVerifyOptions): TokenVerification {
   const claims = verifyJwt(token, rules);

@@ -20,7 +20,11 @@ const tokenOf = (request: unknown): string => (request as { readonly AuthToken?:
 export function nodeOfIdentity({ store, clock, options }: Context, request: unknown): string | undefined {
   const state = store.snapshot();
   const claims = verifyJwt(tokenOf(request), {
-    key: (id) => findPublicKey(state, id),
+    // Nomad signs with RS256. The node identities that this cluster signs, with EdDSA, are not credentials.
+    key: (id) => {
+      const key = findPublicKey(state, id);
+      return key?.algorithm === 'RS256' ? key : undefined;
+    },
     nowMs: clock.nowMs(),
     audience: defaultAudience,
   });

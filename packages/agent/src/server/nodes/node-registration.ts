@@ -13,6 +13,7 @@ import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agen
 import { claimMigratedNode, rejectForeignNode } from './clients/foreign-node.ts';
 import type { NodeContext } from './context.ts';
 import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './node-evaluations.ts';
+import { renewedNodeIdentity } from './node-identity.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
 import { changeNodeStatus } from './node-status.ts';
@@ -128,8 +129,10 @@ async function updateStatus(
       : await changeStatus(context, nodeId, wanted);
   const stored = context.store.snapshot().node(nodeId);
   const ttlMs = stored === undefined || stored.Status === 'down' ? 0 : context.heartbeats.reset(nodeId);
+  const SignedIdentity = renewedNodeIdentity(context, args);
   return {
     ...nodeResponse(context, { ...changed, ttlMs }),
+    ...(SignedIdentity && { SignedIdentity }),
     SchedulingEligibility: stored?.SchedulingEligibility ?? '',
   };
 }

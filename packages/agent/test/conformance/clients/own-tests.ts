@@ -37,7 +37,6 @@ export interface GoSuite {
 }
 
 const gossipKey = 'servers that were given no gossip key do not find together';
-const noNodeIdentity = 'nodes authenticate with certificates, and have no identity token';
 
 export const nomadSuite: GoSuite = {
   // Two weeks after Nomad 1.11.3.
@@ -49,8 +48,6 @@ export const nomadSuite: GoSuite = {
     TestAgent_Join: gossipKey,
     TestAgent_ForceLeave: gossipKey,
     TestAgent_ForceLeavePrune: gossipKey,
-    TestNodeIdentity_Get: noNodeIdentity,
-    TestNodeIdentity_Renew: noNodeIdentity,
     TestEvent_Stream: 'events of writes that are committed together arrive together',
     TestJobs_ScaleInvalidAction: 'a path with an empty job ID is a 404, not a 400',
     TestRegionsList: gossipKey,

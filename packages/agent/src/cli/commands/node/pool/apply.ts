@@ -25,10 +25,6 @@ writes an example.`,
       { source, filename, json: flags.bool('json'), warn: (text) => context.ui.warn(text) },
       systemRandom,
     );
-    if (pool.NodeIdentityTTL)
-      context.ui.warn(
-        'node_identity_ttl has no effect: nodes authenticate with certificates, whose lifetime is tls.leaf_ttl',
-      );
     const { client } = connect(context, flags);
     await attempting(
       'Error applying node pool',

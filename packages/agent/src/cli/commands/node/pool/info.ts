@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type NodePool, routes } from '@serai/api';
+import { formatDuration, type NodePool, routes } from '@serai/api';
+import { nodeIdentityTtlNs } from '#model';
 import type { Command } from '../../../command.ts';
 import { exactArgs } from '../../../common-flags.ts';
 import { connect } from '../../../connection/api.ts';
@@ -29,6 +30,7 @@ function text(pool: NodePool, ui: Ui): string {
   const basics = formatKeyValue([
     ['Name', pool.Name],
     ['Description', pool.Description],
+    ['Node Identity TTL', formatDuration(nodeIdentityTtlNs(pool))],
   ]);
   const meta = Object.entries(pool.Meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   const settings = pool.SchedulerConfiguration;

@@ -7,7 +7,7 @@ import type { ApiClient, ApiResponse } from '@serai/api';
 import { isCanceled, makeDirectory } from '#base';
 import type { Redactor } from './redact.ts';
 
-/** Maximum number of bytes captured from one log stream in a debug bundle. The rest is omitted. */
+/** Maximum number of bytes captured from one log stream in a debug bundle. The rest is omitted, which is reported. */
 export const maxLogBytes = 64 * 1024 * 1024;
 /** Maximum length in characters of an error message in a debug bundle's index. Longer ones are truncated. */
 const maxErrorLength = 300;
@@ -89,7 +89,10 @@ export class DebugBundle {
           const lines = (rest + piece).split('\n');
           rest = lines.pop() ?? '';
           for (const line of lines) {
-            if (written >= maxLogBytes) return response.close();
+            if (written >= maxLogBytes) {
+ response.close();
+ throw new Error(`truncated after ${maxLogBytes / 2 ** 20} MiB`);
+ }
             const clean = `${this.#line(line)}\n`;
             written += clean.length;
             await out.write(clean);

@@ -25,6 +25,8 @@ export interface DebugCaptureOptions {
   readonly profileIntervalMs: number;
   readonly logLevel: string;
   readonly logLocation: boolean;
+  /** The query that selects each agent's stored log, or '' for none. */
+  readonly logExport: string;
   /** `topic=…&index=…`; '' for no events */
   readonly events: string;
   /** `region=…&stale` to be added to every path; may be '' */
@@ -143,12 +145,14 @@ export class DebugCapture {
   }
 
   async #agent(target: CaptureTarget, over: AbortSignal, signal: AbortSignal): Promise<void> {
-    const { logLevel, logLocation } = this.#options;
+    const { logLevel, logLocation, logExport } = this.#options;
     const { directory, query } = target;
     const log = `/v1/agent/monitor?${query}&plain=true&log_level=${encodeURIComponent(logLevel)}&log_include_location=${logLocation}`;
+    const stored = `/v1/agent/monitor/export?${query}&plain=true&${logExport}`;
     await Promise.all([
       this.#bundle.profile(`${directory}/agent-host.json`, this.#path(`/v1/agent/host?${query}`), signal),
       this.#bundle.follow(`${directory}/monitor.log`, this.#path(log), over),
+      logExport !== '' && this.#bundle.follow(`${directory}/monitor_export.log`, this.#path(stored), signal),
       this.#profiles(target, over),
     ]);
   }

@@ -9,3 +9,4 @@ export { LogFile } from './log-file.ts';
 export { monitorLog } from './log-monitor.ts';
 export { Profiler } from './profiles.ts';
 export { RuntimeMetrics } from './runtime-metrics.ts';
+export { StoredLog } from './stored-log.ts';

@@ -14,6 +14,9 @@ interface LogFileOptions {
   readonly maxFiles: number;
 }
 
+/** Returns the file that the agent logs to, for a `log_file` that may name a directory. */
+export const activeLogPath = (path: string): string => (path.endsWith('/') ? join(path, 'serai.log') : path);
+
 /** A log sink that writes to a file and rotates it by size and age. */
 export class LogFile {
   readonly #options: LogFileOptions;
@@ -23,8 +26,7 @@ export class LogFile {
   #openedMs = 0;
 
   constructor(options: LogFileOptions, clock: Clock) {
-    const isDirectory = options.path.endsWith('/');
-    this.#options = isDirectory ? { ...options, path: join(options.path, 'serai.log') } : options;
+    this.#options = { ...options, path: activeLogPath(options.path) };
     this.#clock = clock;
   }
 

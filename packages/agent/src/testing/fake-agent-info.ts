@@ -88,6 +88,9 @@ export class FakeAgentInfo implements AgentInfo {
   workers() {
     return this.schedulers;
   }
+  exportLog() {
+ return noLines();
+ }
   monitor(options: MonitorOptions, signal: AbortSignal) {
     return this.lines(options, signal);
   }

@@ -172,6 +172,7 @@ export const dynamicOnly: Imports = { cli: ['agent', 'migrate', 'runtime', 'stor
 
 /** Only these may start processes. */
 export const processModules = [
+  'runtime',
   'drivers',
   'supervisor',
   'artifact',

@@ -4,7 +4,7 @@
 import { AgentTls } from '../objects/agent-tls.ts';
 import { AgentMember } from '../objects/stats.ts';
 import { AgentTlsStatus } from '../objects/tls-status.ts';
-import { Agent_Host, Agent_Monitor, Agent_Profile } from '../rpc/agent.ts';
+import { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile } from '../rpc/agent.ts';
 import { AgentTls_Status } from '../rpc/agent-tls.ts';
 import { Region_List, Status_Leader, Status_Members, Status_Peers } from '../rpc/status.ts';
 import { System_GarbageCollect, System_ReconcileJobSummaries } from '../rpc/system.ts';
@@ -253,6 +253,15 @@ export const agentRoutes = {
       server_id: text,
       plain: flag,
     },
+    response: streamResponse,
+    security: { ...readAgent, rate: 'stream', audit: 'rescue' },
+  }),
+  monitorExport: route({
+    ...reading,
+    name: 'agent.monitor-export',
+    by: Agent_MonitorExport,
+    path: '/v1/agent/monitor/export',
+    query: { on_disk: flag, service_name: text, logs_since: text, follow: flag, node_id: text, server_id: text, plain: flag },
     response: streamResponse,
     security: { ...readAgent, rate: 'stream', audit: 'rescue' },
   }),

@@ -25,6 +25,26 @@ export const Agent_Monitor = streamMethod(
   },
 );
 
+/** RPC that streams an agent's stored log: its log file with OnDisk, or else the journal of the unit ServiceName. */
+export const Agent_MonitorExport = streamMethod(
+  'Agent.MonitorExport',
+  here({ ...readsShared('agent:read'), rate: 'stream' }),
+  {
+    request: struct('MonitorExportRequest', {
+      NodeID: str,
+      ServerID: str,
+      OnDisk: bool,
+      ServiceName: str,
+      LogsSince: str,
+      Follow: bool,
+      PlainText: bool,
+      ...queryOptions,
+    }),
+    receive: StreamErrWrapper,
+    failure: 'wrapper',
+  },
+);
+
 /**
  * RPC that returns a runtime profile of the agent named by NodeID or ServerID. ReqType is `cmdline`, `cpu`, `trace`, or
  * `lookup` for the one that Profile names. HTTPHeaders are the headers for the HTTP response.

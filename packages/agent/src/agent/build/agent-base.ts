@@ -53,6 +53,7 @@ export function agentBase(
   const diagnostics = createDiagnostics({
     debug: options.debug,
     hub,
+    logFile: options.log.file,
     profiles: new Profiler({ clock }),
     environment: process.env,
   });

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Agent.*: the logs, profiles and host data of the agent that runs this client.
 
-import { Agent_Host, Agent_Monitor, Agent_Profile } from '@serai/api';
+import { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile } from '@serai/api';
 import type { Clock } from '#base';
-import { type AgentDiagnostics, type Router, serveHost, serveMonitor, serveProfile } from '#rpc';
+import { type AgentDiagnostics, type Router, serveHost, serveLogExport, serveMonitor, serveProfile } from '#rpc';
 import type { Timed } from './timed.ts';
 
 /** Registers a client's `Agent.*` endpoints: profiles, host data and log streaming. */
@@ -31,6 +31,10 @@ export function registerAgent(
         return serveHost(diagnostics, nodeId());
       }),
     )
+    .handleStream(Agent_MonitorExport, (args, stream, { signal }) => {
+      checkNode(args.NodeID);
+      return serveLogExport(args, stream, { diagnostics, clock, signal });
+    })
     .handleStream(Agent_Monitor, (args, stream, { signal }) =>
       timed('agent.monitor', () => {
         checkNode(args.NodeID);

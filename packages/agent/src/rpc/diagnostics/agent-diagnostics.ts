@@ -2,9 +2,10 @@
 // The Agent.* diagnostics RPCs: logs, profiles and host data. A server serves them for itself and for its nodes, and a
 // client serves them over the connection that it opened.
 
-import type { Agent_Host, Agent_Monitor, Agent_Profile, HostData, ReplyOf, RequestOf } from '@serai/api';
+import type { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile, HostData, ReplyOf, RequestOf } from '@serai/api';
 import { AppError, type Clock, type LogLevel } from '#base';
 import type { RpcStream } from '../caller.ts';
+import { type LogExportSource, logExportSource } from './log-export.ts';
 import { monitorFrames } from './monitor-frames.ts';
 
 /** The minimum level and format of a streamed agent log. */
@@ -25,6 +26,8 @@ export interface AgentDiagnostics {
   readonly debug: boolean;
   /** Log lines with their newline, from now on, until the signal aborts. */
   monitor(options: MonitorOptions, signal: AbortSignal): AsyncIterable<string>;
+  /** The stored log, in chunks. */
+  exportLog(source: LogExportSource, signal: AbortSignal): AsyncIterable<string>;
   /** Captures a profile of the running process. `kind` is Go's pprof name. */
   profile(kind: string, seconds: number, signal: AbortSignal): Promise<ProfileResult>;
   /** Returns information about the host, with secrets redacted. */
@@ -34,9 +37,8 @@ export interface AgentDiagnostics {
 /** The diagnostics provider of an agent that exposes none: every call fails. */
 export const noDiagnostics: AgentDiagnostics = {
   debug: false,
-  monitor: () => {
-    throw new AppError('unsupported', 'this agent does not show its log');
-  },
+  monitor: noLog,
+  exportLog: noLog,
   profile: () => Promise.reject(denied()),
   host: () => Promise.reject(denied()),
 };
@@ -50,11 +52,14 @@ export function logLevelOf(text: string): LogLevel {
   return level;
 }
 
+/** The agent whose log is streamed, and the signal that ends the stream. */
+interface LogStreamContext { readonly diagnostics: AgentDiagnostics; readonly clock: Clock; readonly signal: AbortSignal }
+
 /** Serves Agent.Monitor: streams the agent's log until the caller disconnects. */
 export async function serveMonitor(
   request: RequestOf<typeof Agent_Monitor>,
   stream: RpcStream,
-  agent: { readonly diagnostics: AgentDiagnostics; readonly clock: Clock; readonly signal: AbortSignal },
+  agent: LogStreamContext,
 ): Promise<void> {
   const options = { level: logLevelOf(request.LogLevel || 'info'), json: request.LogJSON };
   const lines = agent.diagnostics.monitor(options, agent.signal);
@@ -65,6 +70,23 @@ export async function serveMonitor(
     // The reader has disconnected, so the error cannot be reported.
     if (!agent.signal.aborted) throw error;
   }
+}
+
+/** Returns the frames of an agent's stored log. @throws AppError `invalid` */
+export function logExportFrames(
+  request: RequestOf<typeof Agent_MonitorExport>,
+  { diagnostics, clock, signal }: LogStreamContext,
+): AsyncGenerator<Uint8Array> {
+  return monitorFrames(diagnostics.exportLog(logExportSource(request), signal), { plain: request.PlainText, clock });
+}
+
+/** Serves Agent.MonitorExport. An interrupted export fails, so that it does not look complete. */
+export async function serveLogExport(
+  request: RequestOf<typeof Agent_MonitorExport>,
+  stream: RpcStream,
+  agent: LogStreamContext,
+): Promise<void> {
+  for await (const Payload of logExportFrames(request, agent)) await stream.send({ Error: null, Payload });
 }
 
 /** Serves Agent.Profile. @throws AppError `denied` if debugging is disabled */
@@ -103,6 +125,10 @@ function kindOf({ ReqType, Profile }: { readonly ReqType: string; readonly Profi
   if (ReqType === 'cmdline' || ReqType === 'trace') return ReqType;
   if (ReqType === 'lookup') return Profile;
   throw new AppError('not-found', `Unknown profile request type: ${ReqType.slice(0, 100)}`);
+}
+
+function noLog(): never {
+  throw new AppError('unsupported', 'this agent does not show its log');
 }
 
 function denied(): AppError {

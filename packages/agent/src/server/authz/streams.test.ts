@@ -16,7 +16,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { frameError, type RpcStream } from '#rpc';
-import { deleteAclTokens, secretHash, type Tx, upsertAclTokens } from '#state';
+import { deleteAclTokens, secretHash, type Tx, upsertAclTokens, type VariableRow } from '#state';
 import { mockJob, TestCluster } from '#testing';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { noAcls } from '../core/options.ts';
@@ -103,6 +103,26 @@ namespace "other" { capabilities = ["read-job"] }`);
   });
   await cluster.settle();
   assert.deepEqual(keys, ['seen']);
+});
+
+test('variable events follow the path permissions of each subscriber', async (t) => {
+  const { events, write, cluster } = await setUp(t);
+  const allow = (paths: string) =>
+    write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: `namespace "default" { variables {\n${paths}\n} }` })));
+  const subscribe = async (args: object) => follow(await events({ Topics: { Variable: ['*'] }, ...args }));
+  assert.equal(await (await subscribe({})).ended, 'Permission denied');
+  await allow('path "app/*" { capabilities = ["list"] }\npath "app/root" { capabilities = ["deny"] }');
+  assert.equal(await (await subscribe({ Namespace: 'other' })).ended, 'Permission denied');
+  const root = await subscribe({ AuthToken: 'root' });
+  const [own, everywhere] = [await subscribe({}), await subscribe({ Namespace: '*' })];
+  await write((tx) => {
+    for (const Path of ['app/db', 'app/root', 'billing']) tx.put('variables', { Namespace: 'default', Path } as VariableRow);
+    tx.put('variables', { Namespace: 'other', Path: 'app/other' } as VariableRow);
+  });
+  await cluster.settle();
+  assert.deepEqual([root.keys, own.keys, everywhere.keys], [['app/db', 'app/root', 'billing'], ['app/db'], ['app/db']]);
+  await allow('path "app/*" { capabilities = ["deny"] }');
+  assert.equal(await own.ended, 'Permission denied');
 });
 
 test('an event stream ends when its token loses the right, and when it expires', async (t) => {

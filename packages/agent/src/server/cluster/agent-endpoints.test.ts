@@ -2,15 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Agent_Host, Agent_Monitor, Agent_Profile, HostData, make } from '@serai/api';
+import { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile, HostData, make } from '@serai/api';
 import { type AgentDiagnostics, payloads } from '#rpc';
-import { FakeRpc, mockNode, TestCluster } from '#testing';
+import { aclCluster, FakeRpc, mockNode, TestCluster } from '#testing';
 
 const diagnostics: AgentDiagnostics = {
   debug: true,
   monitor: async function* ({ level, json }) {
     yield `a line at ${level}, json ${json}\n`;
   },
+  exportLog: async function* (source) {
+ yield JSON.stringify(source);
+ },
   profile: async (kind, seconds) => ({ contentType: 'text/plain', text: `${kind} for ${seconds} s` }),
   host: async () => make(HostData, { OS: 'here' }),
 };
@@ -111,4 +114,38 @@ test('an unknown kind of profile request, and an unknown level of the log', asyn
     },
     { message: 'Unknown log level: loud', status: 400 },
   );
+});
+
+test("an export reads the log file or the agent's own service, and no other unit", async (t) => {
+  const { rpc } = await setUp(t);
+  const read = async (args: object): Promise<unknown> => {
+    const request = make(Agent_MonitorExport.request, { Region: 'global', PlainText: true, ...args });
+    const pieces = await Array.fromAsync(payloads(await rpc.stream(Agent_MonitorExport, request)));
+    return JSON.parse(Buffer.concat(pieces).toString());
+  };
+  assert.deepEqual(await read({ OnDisk: true }), { kind: 'file' });
+  assert.deepEqual(await read({ ServiceName: 'serai' }), { kind: 'journal', unit: 'serai.service', sinceSeconds: 259_200, follow: false });
+  const names = ['', 'ssh', 'serai*', '-serai', '/serai', 'serai ssh', 'serai.slice', 'postgresql@nomad'];
+  for (const args of [
+    ...names.map((ServiceName) => ({ ServiceName })),
+    { OnDisk: true, ServiceName: 'serai' },
+    { OnDisk: true, Follow: true },
+    { ServiceName: 'serai', LogsSince: 'yesterday' },
+  ])
+    await assert.rejects(read(args), { status: 400 }, JSON.stringify(args));
+});
+
+test("exporting a node's log requires agent:read", async (t) => {
+  const { cluster, ask, value, token, root } = await aclCluster(t);
+  const node = mockNode();
+  await cluster.server.context.writes.write('test', (tx) => tx.put('nodes', node));
+  const client = new FakeRpc().onStream(Agent_MonitorExport, async function* () {
+    yield { Error: null, Payload: Buffer.from('stored') };
+  });
+  t.after(cluster.server.context.nodes.bind(node.ID, client));
+  for (const [Name, expected] of Object.entries({ node: 'Permission denied', agent: 'stored' })) {
+    await value(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules: `${Name} { policy = "read" }` });
+    const { SecretID } = await token(Name);
+    assert.equal((await ask(SecretID, `GET /v1/agent/monitor/export?on_disk=true&node_id=${node.ID}`)).text, expected);
+  }
 });

@@ -4,13 +4,14 @@
 import {
   Agent_Host,
   Agent_Monitor,
+  Agent_MonitorExport,
   Agent_Profile,
   AgentTls_Status,
-  type RequestOf,
+  type StreamMethod,
   type RpcMethod,
 } from '@serai/api';
 import { AppError } from '#base';
-import { noDiagnostics, type RpcContext, type RpcStream, serveHost, serveMonitor, serveProfile } from '#rpc';
+import { noDiagnostics, type RpcContext, type RpcStream, serveHost, serveLogExport, serveMonitor, serveProfile } from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import {
   type Endpoint,
@@ -48,15 +49,21 @@ export function agentEndpoints(context: ClusterContext): readonly Endpoint[] {
   ];
 }
 
-/** Returns the streaming endpoint for an agent's log (Agent.Monitor). */
+/** Returns the streaming endpoints for an agent's live and stored log. */
 export function agentStreams(context: ClusterContext): readonly StreamEndpoint[] {
   const diagnostics = context.diagnostics ?? noDiagnostics;
   return [
     streamEndpoint(Agent_Monitor, async (args, stream, rpc) => {
-      const remote = await openTarget(context, args, rpc);
+      const remote = await openTarget(context, { method: Agent_Monitor, args, rpc });
       if (remote) return await copyFrames(remote, stream, rpc);
       const signal = AbortSignal.any([rpc.signal, context.stopping]);
       return await serveMonitor(args, stream, { diagnostics, clock: context.clock, signal });
+    }),
+    streamEndpoint(Agent_MonitorExport, async (args, stream, rpc) => {
+      const remote = await openTarget(context, { method: Agent_MonitorExport, args, rpc });
+      if (remote) return await copyFrames(remote, stream, rpc);
+      const signal = AbortSignal.any([rpc.signal, context.stopping]);
+      return await serveLogExport(args, stream, { diagnostics, clock: context.clock, signal });
     }),
   ];
 }
@@ -84,12 +91,10 @@ export async function callTargetAgent(
 
 async function openTarget(
   context: RoutingContext,
-  args: RequestOf<typeof Agent_Monitor>,
-  rpc: RpcContext,
+  { method, args, rpc }: { readonly method: StreamMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
 ): Promise<RpcStream | undefined> {
   const target = targetOf(context, args);
   if (!target) return undefined;
-  const method = Agent_Monitor;
   if (target.kind === 'node') {
     return await streamNode(context, { nodeId: target.id, from: method, to: method, args, rpc });
   }

@@ -21,7 +21,7 @@ export interface EventFilter {
 /** The namespaces whose events a subscriber may see. */
 export interface EventScope {
   /** Called for namespaced events only. */
-  readonly visible: (event: Pick<Event, 'topic' | 'namespace'>) => boolean;
+  readonly visible: (event: Pick<Event, 'topic' | 'namespace' | 'key'>) => boolean;
   /** Returns a key that is equal while the same objects are visible. */
   readonly view: () => string;
 }

@@ -30,6 +30,11 @@ export class EncodedFrames {
 
   /** Yields frames one at a time, so that a large commit doesn't block the event loop. */
   *of(delivery: EventDelivery, signature: string): Generator<Uint8Array> {
+    // Variables are authorized by path, so subscribers with equal signatures may see different ones.
+    if (delivery.events.some(({ topic }) => topic === 'Variable')) {
+      yield* encoded(delivery);
+      return;
+    }
     const key = `${delivery.index}/${signature}`;
     const known = this.#known.get(key);
     if (known) {

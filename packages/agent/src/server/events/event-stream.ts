@@ -2,10 +2,12 @@
 // Event.Stream: one subscription over one open call.
 
 import { Event_Stream, type RequestOf, type Requirement } from '@serai/api';
+import type { Action } from '#acl';
 import { AppError, type Clock } from '#base';
 import type { RpcStream } from '#rpc';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type ServerCall, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
+import { namespaceOf } from '../core/query.ts';
 import type { EventContext } from './context.ts';
 import type { EventBroker } from './event-broker.ts';
 import { type EventScope, eventFilter } from './event-filter.ts';
@@ -37,17 +39,17 @@ const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
   ['HostVolume', 'host-volume-read'],
   ['CSIVolume', 'csi-read-volume'],
   ['CSIPlugin', 'plugin:read'],
+  // Checked by path instead.
+  ['Variable', 'none'],
 ]);
 
 const needOf = (topic: string): Requirement => needs.get(topic) ?? 'management';
 
+const toList = (namespace: string, path: string): Action => ({ on: 'variable', namespace, path, capability: 'list' });
+
 function checkTopics(args: RequestOf<typeof Event_Stream>, guard: AccessGuard): void {
   const topics = Object.keys(args.Topics ?? {});
-  if (topics.includes('Variable'))
-    throw new AppError(
-      'invalid',
-      'there are no events of the topic Variable: watch /v1/vars with a blocking query',
-    );
+  if (topics.includes('Variable')) guard.demand(toList(namespaceOf(args), '*'));
   const asked = new Set((topics.length > 0 ? topics : ['*']).map(needOf));
   for (const need of asked) guard.require(need);
 }
@@ -55,7 +57,8 @@ function checkTopics(args: RequestOf<typeof Event_Stream>, guard: AccessGuard): 
 /** Checks each event against its topic's permission in the event's namespace. */
 function visibleTo(guard: AccessGuard): EventScope['visible'] {
   const byNeed = new Map<Requirement, ReturnType<AccessGuard['listFilter']>>();
-  return ({ topic, namespace }) => {
+  return ({ topic, namespace, key }) => {
+    if (topic === 'Variable' && !guard.allows(toList(namespace, key))) return false;
     const need = needOf(topic);
     const visible = byNeed.get(need) ?? guard.listFilter(need);
     byNeed.set(need, visible);

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Allocation, Deployment, Job } from '@serai/api';
-import type { RowChange } from '#state';
+import type { RowChange, VariableRow } from '#state';
 import { aclEventNames } from './acl-events.ts';
 
 /** Maps the name of a state write, such as `register job`, to the type of the event stream events that it publishes. */
@@ -64,6 +64,7 @@ const newsWhenDeleted: Readonly<Partial<Record<RowChange['table'], string>>> = {
 export function eventType(operation: string, change: RowChange): string | undefined {
   // Services are also removed with allocations and nodes, and keep their own event types then.
   if (change.table === 'services') return typeOfRow(change);
+  if (change.table === 'variables') return typeOfVariable(change);
   const acl = aclEventNames[change.table];
   if (acl !== undefined) return `${acl}${change.after === undefined ? 'Deleted' : 'Upserted'}`;
   if (silentOperations.has(operation)) return undefined;
@@ -91,6 +92,12 @@ function typeOfRow(change: RowChange): string | undefined {
     default:
       return 'EvaluationUpdated';
   }
+}
+
+/** Re-encryption with a new root key changes only the ciphertext, and publishes nothing. */
+function typeOfVariable({ before, after }: RowChange): string | undefined {
+  const visible = (row: unknown): object => ({ ...(row as VariableRow | undefined), Sealed: '' });
+  return isDeepStrictEqual(visible(before), visible(after)) ? undefined : 'VariableUpdated';
 }
 
 function typeOfJob(before: Job | undefined, after: Job): string {

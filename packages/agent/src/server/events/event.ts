@@ -12,5 +12,5 @@ export interface Event {
   /** Additional IDs that a subscriber can filter by. */
   readonly filterKeys: readonly string[] | null;
   /** Made when the event is encoded; most events are never read. */
-  readonly payload: () => Readonly<Record<string, object>>;
+  readonly payload: () => Readonly<Record<string, object | boolean>>;
 }

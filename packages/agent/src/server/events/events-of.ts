@@ -10,7 +10,8 @@ import type {
   NodePool,
   ServiceRegistration,
 } from '@serai/api';
-import type { CommittedOperation, RowChange, StateReader } from '#state';
+import type { CommittedOperation, RowChange, StateReader, VariableRow } from '#state';
+import { variableMetadata } from '../variables/decrypt-variable.ts';
 import { aclEventOf } from './acl-events.ts';
 import type { Event } from './event.ts';
 import { eventType } from './event-type.ts';
@@ -53,6 +54,8 @@ function describe(change: RowChange): Described | undefined {
       return ofNodePool(row as NodePool);
     case 'services':
       return ofService(row as ServiceRegistration);
+    case 'variables':
+      return ofVariable(row as VariableRow, change.after === undefined);
     default:
       return aclEventOf(change);
   }
@@ -145,6 +148,12 @@ function ofService(service: ServiceRegistration): Described {
     filterKeys: [service.JobID, service.ServiceName],
     payload: () => ({ Service: service }),
   };
+}
+
+/** Has only the metadata: neither the items nor the lock ID. */
+function ofVariable(row: VariableRow, isDeleted: boolean): Described {
+  const payload = { Variable: variableMetadata(row), ...(isDeleted && { Deleted: true }) };
+  return { topic: 'Variable', key: row.Path, namespace: row.Namespace, filterKeys: null, payload: () => payload };
 }
 
 /** Converts a stream event to its JSON form, with Nomad's field order. */

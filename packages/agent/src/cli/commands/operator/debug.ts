@@ -145,6 +145,7 @@ async function captureOptions(context: CommandContext, flags: Flags, api: Api): 
     profileIntervalMs: lengthOf(flags, 'pprof-interval'),
     logLevel: flags.text('log-level'),
     logLocation: flags.bool('log-include-location'),
+    logExport: logExportQuery(flags),
     events: eventQuery(flags),
     common: common.toString(),
   };
@@ -156,6 +157,14 @@ function lengthOf(flags: Flags, name: string): number {
   if (nanoseconds === undefined || nanoseconds <= 0)
     throw new UsageError(`-${name} must be a duration such as "30s" or "5m", not ${JSON.stringify(text)}`);
   return nanoseconds / 1_000_000;
+}
+
+/** Converts `-log-file-export` or `-log-lookback` to a log export query, or '' if neither is set. */
+function logExportQuery(flags: Flags): string {
+  if (flags.text('log-lookback') === '') return flags.bool('log-file-export') ? 'on_disk=true' : '';
+  if (flags.bool('log-file-export')) throw new UsageError('-log-file-export excludes -log-lookback: pass only one of them');
+  const query = { service_name: flags.text('log-service-name'), logs_since: `${lengthOf(flags, 'log-lookback')}ms` };
+  return new URLSearchParams(query).toString();
 }
 
 /** Converts `-event-topic` to an event stream query. `none` and '' capture no events; `*` and `all` capture all. */

@@ -655,7 +655,11 @@ const commands: readonly CommandEntry[] = [
     'Stream the logs of an agent',
     async () => (await import('./commands/monitor.ts')).command,
   ),
-  entry('monitor export', 'Export the past logs of an agent', async () => (await import('./commands/monitor-export.ts')).command),
+  entry(
+    'monitor export',
+    'Export the past logs of an agent',
+    async () => (await import('./commands/monitor-export.ts')).command,
+  ),
   entry(
     'namespace apply',
     'Create or update a namespace',

@@ -90,9 +90,9 @@ export class DebugBundle {
           rest = lines.pop() ?? '';
           for (const line of lines) {
             if (written >= maxLogBytes) {
- response.close();
- throw new Error(`truncated after ${maxLogBytes / 2 ** 20} MiB`);
- }
+              response.close();
+              throw new Error(`truncated after ${maxLogBytes / 2 ** 20} MiB`);
+            }
             const clean = `${this.#line(line)}\n`;
             written += clean.length;
             await out.write(clean);

@@ -44,13 +44,27 @@ export class StoredLog {
   /** Yields a unit's journal. The caller must have validated the unit's name. */
   async *journal({ unit, sinceSeconds, follow }: JournalQuery, signal: AbortSignal): AsyncGenerator<string> {
     if (this.#journalExports >= maxJournalExports)
-      throw new AppError('limit', `${maxJournalExports} journal exports are running: retry when one has ended`);
-    const args = ['--no-pager', `--unit=${unit}`, `--since=-${sinceSeconds}s`, ...(follow ? ['--follow', '--no-tail'] : [])];
-    const child = spawn('journalctl', args, { env: { PATH: this.#searchPath }, stdio: ['ignore', 'pipe', 'pipe'], signal });
+      throw new AppError(
+        'limit',
+        `${maxJournalExports} journal exports are running: retry when one has ended`,
+      );
+    const args = [
+      '--no-pager',
+      `--unit=${unit}`,
+      `--since=-${sinceSeconds}s`,
+      ...(follow ? ['--follow', '--no-tail'] : []),
+    ];
+    const child = spawn('journalctl', args, {
+      env: { PATH: this.#searchPath },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      signal,
+    });
     let output = '';
     const failure = new Promise<string | undefined>((resolve) => {
       child.on('error', ({ message }) => resolve(message));
-      child.on('close', (code, killedBy) => resolve(code === 0 ? undefined : output.trim() || `exit status ${code ?? killedBy}`));
+      child.on('close', (code, killedBy) =>
+        resolve(code === 0 ? undefined : output.trim() || `exit status ${code ?? killedBy}`),
+      );
     });
     child.stderr.on('data', (chunk) => {
       output = `${output}${chunk}`.slice(-maxJournalErrorLength);

@@ -89,8 +89,8 @@ export class FakeAgentInfo implements AgentInfo {
     return this.schedulers;
   }
   exportLog() {
- return noLines();
- }
+    return noLines();
+  }
   monitor(options: MonitorOptions, signal: AbortSignal) {
     return this.lines(options, signal);
   }

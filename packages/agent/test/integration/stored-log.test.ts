@@ -15,8 +15,10 @@ test('a stored log comes from the log file or journalctl, and a failure is not a
   writeFileSync(join(directory, 'serai.log'), 'a line\n');
   assert.deepEqual(await Array.fromAsync(log.file(t.signal)), ['a line\n']);
 
-  const journal = (signal = t.signal) => log.journal({ unit: 'serai.service', sinceSeconds: 5, follow: false }, signal);
-  const install = (script: string) => writeFileSync(join(directory, 'journalctl'), `#!/bin/sh\n${script}`, { mode: 0o755 });
+  const journal = (signal = t.signal) =>
+    log.journal({ unit: 'serai.service', sinceSeconds: 5, follow: false }, signal);
+  const install = (script: string) =>
+    writeFileSync(join(directory, 'journalctl'), `#!/bin/sh\n${script}`, { mode: 0o755 });
   await assert.rejects(journal().next(), /journalctl ENOENT/);
   install('echo no access >&2; exit 1');
   await assert.rejects(journal().next(), /no access/);

@@ -21,7 +21,8 @@ export function createDiagnostics(parts: {
   return {
     debug,
     monitor: (wanted, signal) => monitorLog(hub, wanted, signal),
-    exportLog: (source, signal) => (source.kind === 'file' ? stored.file(signal) : stored.journal(source, signal)),
+    exportLog: (source, signal) =>
+      source.kind === 'file' ? stored.file(signal) : stored.journal(source, signal),
     profile: (kind, seconds, signal) => profiles.take(kind, seconds, signal),
     host: () => hostData(environment),
   };

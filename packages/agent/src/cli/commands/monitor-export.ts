@@ -17,11 +17,24 @@ Prints the past logs of an agent, from its log file (-on-disk) or from the syste
 this is the agent that the CLI connects to. Requires agent:read.`,
   flags: {
     'on-disk': { kind: 'bool', help: "Export the agent's current log_file, without rotated files." },
-    'service-name': { kind: 'text', hint: 'unit', help: 'Export the journal of this systemd service. Its name must include "serai" or "nomad".' },
-    'logs-since': { kind: 'text', hint: 'duration', default: '72h', help: 'How far back to read the journal.' },
+    'service-name': {
+      kind: 'text',
+      hint: 'unit',
+      help: 'Export the journal of this systemd service. Its name must include "serai" or "nomad".',
+    },
+    'logs-since': {
+      kind: 'text',
+      hint: 'duration',
+      default: '72h',
+      help: 'How far back to read the journal.',
+    },
     follow: { kind: 'bool', help: 'Keep streaming the journal until interrupted.' },
     'node-id': { kind: 'text', hint: 'node', help: 'Export the logs of this client node.' },
-    'server-id': { kind: 'text', hint: 'server', help: 'Export the logs of the server with this name, or of "leader".' },
+    'server-id': {
+      kind: 'text',
+      hint: 'server',
+      help: 'Export the logs of the server with this name, or of "leader".',
+    },
   },
   usesApi: true,
   run: async (context, flags, args) => {

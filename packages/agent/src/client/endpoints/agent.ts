@@ -3,7 +3,14 @@
 
 import { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile } from '@serai/api';
 import type { Clock } from '#base';
-import { type AgentDiagnostics, type Router, serveHost, serveLogExport, serveMonitor, serveProfile } from '#rpc';
+import {
+  type AgentDiagnostics,
+  type Router,
+  serveHost,
+  serveLogExport,
+  serveMonitor,
+  serveProfile,
+} from '#rpc';
 import type { Timed } from './timed.ts';
 
 /** Registers a client's `Agent.*` endpoints: profiles, host data and log streaming. */

@@ -281,6 +281,8 @@ export class Pipeline {
       // Relative: a proxy may have taken a part off the path.
       return writer.redirect(response, target.search === '' ? 'ui/' : `ui/?${target.search}`);
     }
+    if (method !== 'GET' && target.path.startsWith('/v1/job//'))
+      throw new AppError('invalid', 'Job must be specified: the job ID in the path is empty');
     if (!target.path.startsWith('/ui/')) return writer.notFound(response);
     if (method !== 'GET') throw new AppError('invalid', 'Invalid method', { status: 405 });
     const gzip = acceptsGzip(request.headers['accept-encoding']);

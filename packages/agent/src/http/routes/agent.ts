@@ -18,7 +18,15 @@ import {
   System_ReconcileJobSummaries,
 } from '@serai/api';
 import { AppError } from '#base';
-import { logExportFrames, logLevelOf, monitorFrames, payloads, profileRequest, serveHost, serveProfile } from '#rpc';
+import {
+  logExportFrames,
+  logLevelOf,
+  monitorFrames,
+  payloads,
+  profileRequest,
+  serveHost,
+  serveProfile,
+} from '#rpc';
 import type { AgentInfo, AgentPool, AgentWorkers } from '../dependencies.ts';
 import { metricsSummary, metricsSummaryBytes } from '../metrics/json-summary.ts';
 import { prometheusBytes, prometheusType } from '../metrics/prometheus.ts';
@@ -156,13 +164,31 @@ export const agentHandlers: HandlersOf<typeof routes.agent> = {
   },
 
   monitorExport: async (call) => {
-    const { on_disk: OnDisk, service_name: ServiceName = '', logs_since: LogsSince = '', follow: Follow, plain } = call.query;
-    const args = { ...call.read(), ...targetOf(call.query), OnDisk, ServiceName, LogsSince, Follow, PlainText: plain };
+    const {
+      on_disk: OnDisk,
+      service_name: ServiceName = '',
+      logs_since: LogsSince = '',
+      follow: Follow,
+      plain,
+    } = call.query;
+    const args = {
+      ...call.read(),
+      ...targetOf(call.query),
+      OnDisk,
+      ServiceName,
+      LogsSince,
+      Follow,
+      PlainText: plain,
+    };
     const contentType = plain ? textType : jsonType;
     const { agent, rpc, clock } = call.services;
     const { signal } = call;
     if (isOwn(args, agent))
-      return { kind: 'stream', source: logExportFrames(args, { diagnostics: agent, clock, signal }), contentType };
+      return {
+        kind: 'stream',
+        source: logExportFrames(args, { diagnostics: agent, clock, signal }),
+        contentType,
+      };
     const stream = await rpc.stream(Agent_MonitorExport, args, { signal });
     signal.addEventListener('abort', () => stream.close(), { once: true });
     return { kind: 'stream', source: payloads(stream), contentType };

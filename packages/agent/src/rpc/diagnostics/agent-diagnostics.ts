@@ -2,7 +2,15 @@
 // The Agent.* diagnostics RPCs: logs, profiles and host data. A server serves them for itself and for its nodes, and a
 // client serves them over the connection that it opened.
 
-import type { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile, HostData, ReplyOf, RequestOf } from '@serai/api';
+import type {
+  Agent_Host,
+  Agent_Monitor,
+  Agent_MonitorExport,
+  Agent_Profile,
+  HostData,
+  ReplyOf,
+  RequestOf,
+} from '@serai/api';
 import { AppError, type Clock, type LogLevel } from '#base';
 import type { RpcStream } from '../caller.ts';
 import { type LogExportSource, logExportSource } from './log-export.ts';
@@ -53,7 +61,11 @@ export function logLevelOf(text: string): LogLevel {
 }
 
 /** The agent whose log is streamed, and the signal that ends the stream. */
-interface LogStreamContext { readonly diagnostics: AgentDiagnostics; readonly clock: Clock; readonly signal: AbortSignal }
+interface LogStreamContext {
+  readonly diagnostics: AgentDiagnostics;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
 
 /** Serves Agent.Monitor: streams the agent's log until the caller disconnects. */
 export async function serveMonitor(
@@ -77,7 +89,10 @@ export function logExportFrames(
   request: RequestOf<typeof Agent_MonitorExport>,
   { diagnostics, clock, signal }: LogStreamContext,
 ): AsyncGenerator<Uint8Array> {
-  return monitorFrames(diagnostics.exportLog(logExportSource(request), signal), { plain: request.PlainText, clock });
+  return monitorFrames(diagnostics.exportLog(logExportSource(request), signal), {
+    plain: request.PlainText,
+    clock,
+  });
 }
 
 /** Serves Agent.MonitorExport. An interrupted export fails, so that it does not look complete. */

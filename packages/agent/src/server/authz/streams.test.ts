@@ -108,7 +108,12 @@ namespace "other" { capabilities = ["read-job"] }`);
 test('variable events follow the path permissions of each subscriber', async (t) => {
   const { events, write, cluster } = await setUp(t);
   const allow = (paths: string) =>
-    write((tx) => tx.put('aclPolicies', make(ACLPolicy, { Name: 'web', Rules: `namespace "default" { variables {\n${paths}\n} }` })));
+    write((tx) =>
+      tx.put(
+        'aclPolicies',
+        make(ACLPolicy, { Name: 'web', Rules: `namespace "default" { variables {\n${paths}\n} }` }),
+      ),
+    );
   const subscribe = async (args: object) => follow(await events({ Topics: { Variable: ['*'] }, ...args }));
   assert.equal(await (await subscribe({})).ended, 'Permission denied');
   await allow('path "app/*" { capabilities = ["list"] }\npath "app/root" { capabilities = ["deny"] }');
@@ -116,11 +121,15 @@ test('variable events follow the path permissions of each subscriber', async (t)
   const root = await subscribe({ AuthToken: 'root' });
   const [own, everywhere] = [await subscribe({}), await subscribe({ Namespace: '*' })];
   await write((tx) => {
-    for (const Path of ['app/db', 'app/root', 'billing']) tx.put('variables', { Namespace: 'default', Path } as VariableRow);
+    for (const Path of ['app/db', 'app/root', 'billing'])
+      tx.put('variables', { Namespace: 'default', Path } as VariableRow);
     tx.put('variables', { Namespace: 'other', Path: 'app/other' } as VariableRow);
   });
   await cluster.settle();
-  assert.deepEqual([root.keys, own.keys, everywhere.keys], [['app/db', 'app/root', 'billing'], ['app/db'], ['app/db']]);
+  assert.deepEqual(
+    [root.keys, own.keys, everywhere.keys],
+    [['app/db', 'app/root', 'billing'], ['app/db'], ['app/db']],
+  );
   await allow('path "app/*" { capabilities = ["deny"] }');
   assert.equal(await own.ended, 'Permission denied');
 });

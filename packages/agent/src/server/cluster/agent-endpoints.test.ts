@@ -12,8 +12,8 @@ const diagnostics: AgentDiagnostics = {
     yield `a line at ${level}, json ${json}\n`;
   },
   exportLog: async function* (source) {
- yield JSON.stringify(source);
- },
+    yield JSON.stringify(source);
+  },
   profile: async (kind, seconds) => ({ contentType: 'text/plain', text: `${kind} for ${seconds} s` }),
   host: async () => make(HostData, { OS: 'here' }),
 };
@@ -124,7 +124,12 @@ test("an export reads the log file or the agent's own service, and no other unit
     return JSON.parse(Buffer.concat(pieces).toString());
   };
   assert.deepEqual(await read({ OnDisk: true }), { kind: 'file' });
-  assert.deepEqual(await read({ ServiceName: 'serai' }), { kind: 'journal', unit: 'serai.service', sinceSeconds: 259_200, follow: false });
+  assert.deepEqual(await read({ ServiceName: 'serai' }), {
+    kind: 'journal',
+    unit: 'serai.service',
+    sinceSeconds: 259_200,
+    follow: false,
+  });
   const names = ['', 'ssh', 'serai*', '-serai', '/serai', 'serai ssh', 'serai.slice', 'postgresql@nomad'];
   for (const args of [
     ...names.map((ServiceName) => ({ ServiceName })),
@@ -146,6 +151,9 @@ test("exporting a node's log requires agent:read", async (t) => {
   for (const [Name, expected] of Object.entries({ node: 'Permission denied', agent: 'stored' })) {
     await value(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules: `${Name} { policy = "read" }` });
     const { SecretID } = await token(Name);
-    assert.equal((await ask(SecretID, `GET /v1/agent/monitor/export?on_disk=true&node_id=${node.ID}`)).text, expected);
+    assert.equal(
+      (await ask(SecretID, `GET /v1/agent/monitor/export?on_disk=true&node_id=${node.ID}`)).text,
+      expected,
+    );
   }
 });

@@ -7,11 +7,19 @@ import {
   Agent_MonitorExport,
   Agent_Profile,
   AgentTls_Status,
-  type StreamMethod,
   type RpcMethod,
+  type StreamMethod,
 } from '@serai/api';
 import { AppError } from '#base';
-import { noDiagnostics, type RpcContext, type RpcStream, serveHost, serveLogExport, serveMonitor, serveProfile } from '#rpc';
+import {
+  noDiagnostics,
+  type RpcContext,
+  type RpcStream,
+  serveHost,
+  serveLogExport,
+  serveMonitor,
+  serveProfile,
+} from '#rpc';
 import type { CoreContext } from '../core/context.ts';
 import {
   type Endpoint,
@@ -91,7 +99,11 @@ export async function callTargetAgent(
 
 async function openTarget(
   context: RoutingContext,
-  { method, args, rpc }: { readonly method: StreamMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
+  {
+    method,
+    args,
+    rpc,
+  }: { readonly method: StreamMethod; readonly args: TargetArgs; readonly rpc: RpcContext },
 ): Promise<RpcStream | undefined> {
   const target = targetOf(context, args);
   if (!target) return undefined;

@@ -39,6 +39,11 @@ test('a frame has the index and the events', () => {
   ]);
 });
 
+test('evaluations of one job come in separate frames', () => {
+  const events = ['a', 'a', 'b'].map((job) => ({ ...event('e'), topic: 'Evaluation', filterKeys: [job] }));
+  assert.equal([...new EncodedFrames().of({ index: 3, events }, 'x')].length, 2);
+});
+
 test('a large commit is several frames of one index', () => {
   const events = Array.from({ length: 2 * maxFrameEvents + 1 }, (_, i) => event(`k${i}`));
   const frames = parsed(new EncodedFrames().of({ index: 8, events }, 'x')) as {

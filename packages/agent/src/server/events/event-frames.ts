@@ -2,6 +2,7 @@
 // Encodes events as JSON frames, once for all subscribers with the same filter.
 
 import { unpooledBuffer } from '#base';
+import type { Event } from './event.ts';
 import { eventJson } from './events-of.ts';
 import type { EventDelivery } from './subscription.ts';
 
@@ -70,16 +71,26 @@ export class EncodedFrames {
 function* encoded({ index, events }: EventDelivery): Generator<Uint8Array> {
   let part: string[] = [];
   let length = 0;
-  for (const event of events) {
+  for (const [at, event] of events.entries()) {
     const text = JSON.stringify(eventJson(event, index));
     part.push(text);
     length += text.length;
-    if (part.length < maxFrameEvents && length < maxFrameLength) continue;
+    if (part.length < maxFrameEvents && length < maxFrameLength && !endsFrame(event, events[at + 1]))
+      continue;
     yield frameOf(index, part);
     part = [];
     length = 0;
   }
   if (part.length > 0) yield frameOf(index, part);
+}
+
+/** Nomad sends an evaluation's result and each of its follow-up evaluations in separate frames. Here they share a commit. */
+function endsFrame(event: Event, next: Event | undefined): boolean {
+  return (
+    event.topic === 'Evaluation' &&
+    next?.topic === 'Evaluation' &&
+    event.filterKeys?.[0] === next.filterKeys?.[0]
+  );
 }
 
 function frameOf(index: number, events: readonly string[]): Uint8Array {

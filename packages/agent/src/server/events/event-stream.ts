@@ -45,7 +45,12 @@ const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
 
 const needOf = (topic: string): Requirement => needs.get(topic) ?? 'management';
 
-const toList = (namespace: string, path: string): Action => ({ on: 'variable', namespace, path, capability: 'list' });
+const toList = (namespace: string, path: string): Action => ({
+  on: 'variable',
+  namespace,
+  path,
+  capability: 'list',
+});
 
 function checkTopics(args: RequestOf<typeof Event_Stream>, guard: AccessGuard): void {
   const topics = Object.keys(args.Topics ?? {});

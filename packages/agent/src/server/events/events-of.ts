@@ -153,7 +153,13 @@ function ofService(service: ServiceRegistration): Described {
 /** Has only the metadata: neither the items nor the lock ID. */
 function ofVariable(row: VariableRow, isDeleted: boolean): Described {
   const payload = { Variable: variableMetadata(row), ...(isDeleted && { Deleted: true }) };
-  return { topic: 'Variable', key: row.Path, namespace: row.Namespace, filterKeys: null, payload: () => payload };
+  return {
+    topic: 'Variable',
+    key: row.Path,
+    namespace: row.Namespace,
+    filterKeys: null,
+    payload: () => payload,
+  };
 }
 
 /** Converts a stream event to its JSON form, with Nomad's field order. */

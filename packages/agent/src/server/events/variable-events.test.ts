@@ -11,7 +11,8 @@ test('variable events have no items or lock ID, mark deletions, and skip re-encr
   const { events, keyring } = cluster.server.context;
   const filter = eventFilter({ Variable: ['app'] }, { visible: () => true, view: () => '' });
   const subscription = must(events, 'broker').subscribe(filter, 0);
-  const next = () => JSON.stringify(subscription.take()?.events.map((event) => [event.type, event.payload()]));
+  const next = () =>
+    JSON.stringify(subscription.take()?.events.map((event) => [event.type, event.payload()]));
   await value(root, 'PUT /v1/var/app', { Items: { password: 'hunter2' } });
   const [Variable] = await value<object[]>(root, 'GET /v1/vars');
   assert.deepEqual(JSON.parse(next()), [['VariableUpdated', { Variable }]]);

@@ -11,7 +11,9 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 /** Milliseconds to fetch and build them. */
 const buildMs = 600_000;
-/** Tests in one round, two at a time: one that hangs, or ends the program, costs no more than its round. */
+/** How many tests run at a time. */
+const parallel = process.env['GO_TEST_PARALLEL'] ?? '2';
+/** Tests in one round: one that hangs, or ends the program, costs no more than its round. */
 const testsAtOnce = 20;
 /** Milliseconds for a round, and for a test by itself. */
 const roundMs = 300_000;
@@ -25,6 +27,8 @@ export interface GoSuite {
   readonly program: string;
   /** fewer mean that something else was built */
   readonly leastTests: number;
+  /** Configuration that is added to every agent that the tests start. */
+  readonly agentConfig?: string;
   /** by name: why it may fail; docs/compatibility.md says more */
   readonly differ: Readonly<Record<string, string>>;
   /** A module beside it in its repository, where its `go.mod` looks for it, with what has to be changed there. */
@@ -39,19 +43,18 @@ export interface GoSuite {
 const gossipKey = 'servers that were given no gossip key do not find together';
 
 export const nomadSuite: GoSuite = {
-  // Two weeks after Nomad 1.11.3.
+  // The module has no tags. This commit is from two weeks after Nomad 1.11.3.
   module: 'github.com/hashicorp/nomad/api@v0.0.0-20260324203407-b27b0c2e019a',
   program: 'nomad',
   leastTests: 250,
+  // The tests expect a development build of Nomad, in which this driver is enabled.
+  agentConfig: 'plugin "mock_driver" {\n  config {\n    enabled = true\n  }\n}\n',
   differ: {
     TestACLTokens_Info: 'the secret of a token is told once',
     TestAgent_Join: gossipKey,
     TestAgent_ForceLeave: gossipKey,
     TestAgent_ForceLeavePrune: gossipKey,
-    TestEvent_Stream: 'events of writes that are committed together arrive together',
-    TestJobs_ScaleInvalidAction: 'a path with an empty job ID is a 404, not a 400',
     TestRegionsList: gossipKey,
-    TestFS_Logs: 'there is no mock_driver',
   },
 };
 
@@ -126,9 +129,23 @@ async function outcomes(
   names: readonly string[],
   place: RunContext & { readonly limitMs: number },
 ): Promise<ReadonlyMap<string, string>> {
-  const args = ['-test.v', '-test.parallel', '2', '-test.run', `^(${names.join('|')})$`];
+  const args = ['-test.v', '-test.parallel', parallel, '-test.run', `^(${names.join('|')})$`];
   const lines = (await said(program, args, place)).matchAll(/^--- (PASS|FAIL|SKIP): (\w+)/gm);
   return new Map(Array.from(lines, ([, outcome = '', name = '']) => [name, outcome]));
+}
+
+/** Puts Serai on the tests' PATH under the name that they start. */
+function installProgram(directory: string, serai: string, { program, agentConfig }: GoSuite): void {
+  mkdirSync(join(directory, 'bin'));
+  const path = join(directory, 'bin', program);
+  if (agentConfig === undefined) {
+    symlinkSync(serai, path);
+    return;
+  }
+  const config = join(directory, 'agent.hcl');
+  writeFileSync(config, agentConfig);
+  const script = `#!/bin/sh\n[ "$1" = agent ] && set -- "$@" -config '${config}'\nexec '${serai}' "$@"\n`;
+  writeFileSync(path, script, { mode: 0o755 });
 }
 
 /** `tell` gets how far it is, the counts, and each test that differs with its reason. */
@@ -148,8 +165,7 @@ export async function runOwnTests(
     readonly signal?: AbortSignal;
   },
 ): Promise<void> {
-  mkdirSync(join(directory, 'bin'));
-  symlinkSync(serai, join(directory, 'bin', suite.program));
+  installProgram(directory, serai, suite);
   const { differ, leastTests } = suite;
   const place = { directory, signal };
   const listed = await said(program, ['-test.list', '.'], { ...place, limitMs: aloneMs });

@@ -21,7 +21,11 @@ export const debugFlags: FlagSpecs = {
   interval: text('time', '30s', 'Interval between captures of the cluster state.'),
   'log-level': text('level', 'DEBUG', 'Lowest log level to collect.'),
   'log-file-export': { kind: 'bool', help: "Include each agent's log file." },
-  'log-lookback': { kind: 'text', hint: 'duration', help: "Include each agent's systemd journal from this long ago." },
+  'log-lookback': {
+    kind: 'text',
+    hint: 'duration',
+    help: "Include each agent's systemd journal from this long ago.",
+  },
   'log-service-name': text('unit', 'serai', 'The systemd service whose journal -log-lookback reads.'),
   'log-include-location': {
     kind: 'bool',

@@ -162,8 +162,12 @@ function lengthOf(flags: Flags, name: string): number {
 /** Converts `-log-file-export` or `-log-lookback` to a log export query, or '' if neither is set. */
 function logExportQuery(flags: Flags): string {
   if (flags.text('log-lookback') === '') return flags.bool('log-file-export') ? 'on_disk=true' : '';
-  if (flags.bool('log-file-export')) throw new UsageError('-log-file-export excludes -log-lookback: pass only one of them');
-  const query = { service_name: flags.text('log-service-name'), logs_since: `${lengthOf(flags, 'log-lookback')}ms` };
+  if (flags.bool('log-file-export'))
+    throw new UsageError('-log-file-export excludes -log-lookback: pass only one of them');
+  const query = {
+    service_name: flags.text('log-service-name'),
+    logs_since: `${lengthOf(flags, 'log-lookback')}ms`,
+  };
   return new URLSearchParams(query).toString();
 }
 

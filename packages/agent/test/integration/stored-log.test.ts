@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { StoredLog } from '#runtime';
 
@@ -13,7 +14,7 @@ test('a stored log comes from the log file or journalctl, and a failure is not a
   const log = new StoredLog({ logFile: `${directory}/`, searchPath: directory });
   await assert.rejects(log.file(t.signal).next(), /cannot read the log file/);
   writeFileSync(join(directory, 'serai.log'), 'a line\n');
-  assert.deepEqual(await Array.fromAsync(log.file(t.signal)), ['a line\n']);
+  assert.equal(await text(log.file(t.signal)), 'a line\n');
 
   const journal = (signal = t.signal) =>
     log.journal({ unit: 'serai.service', sinceSeconds: 5, follow: false }, signal);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { Agent_Host, Agent_Monitor, Agent_MonitorExport, Agent_Profile, HostData, make } from '@serai/api';
 import { type AgentDiagnostics, payloads } from '#rpc';
@@ -120,8 +121,7 @@ test("an export reads the log file or the agent's own service, and no other unit
   const { rpc } = await setUp(t);
   const read = async (args: object): Promise<unknown> => {
     const request = make(Agent_MonitorExport.request, { Region: 'global', PlainText: true, ...args });
-    const pieces = await Array.fromAsync(payloads(await rpc.stream(Agent_MonitorExport, request)));
-    return JSON.parse(Buffer.concat(pieces).toString());
+    return JSON.parse(await text(payloads(await rpc.stream(Agent_MonitorExport, request))));
   };
   assert.deepEqual(await read({ OnDisk: true }), { kind: 'file' });
   assert.deepEqual(await read({ ServiceName: 'serai' }), {

@@ -16,6 +16,4 @@ export const commandsNotYet: Readonly<Record<string, string>> = {
 export const flagsNotYet: Readonly<Record<string, string>> = {};
 
 /** Being written at this moment; a row goes when its command is there. */
-export const underWay: Readonly<Record<string, string>> = {
-  'monitor export': 'stored logs',
-};
+export const underWay: Readonly<Record<string, string>> = {};

@@ -81,7 +81,11 @@ const ours = new Set([
   // since 1.7
   'GET /.well-known/jwks.json',
   'GET /.well-known/openid-configuration',
+  'GET /v1/agent/monitor/export',
   // since 1.11
+  'GET /v1/client/identity',
+  'PUT /v1/client/identity/renew',
+  'POST /v1/client/identity/renew',
   'PUT /v1/acl/identity/client-introduction-token',
   'POST /v1/acl/identity/client-introduction-token',
   'GET /v1/agent/tls',

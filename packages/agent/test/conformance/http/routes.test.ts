@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   Agent_Monitor,
+  Agent_MonitorExport,
   ApiClient,
   allRoutes,
   Event_Stream,
@@ -86,6 +87,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'nodes.introduce': { body: {} },
   'client.apply-meta': { body: { Meta: { a: 'b' } } },
   'client.alloc-signal': { body: { Signal: 'SIGHUP' } },
+  'agent.monitor-export': { query: 'on_disk=true&node_id=there' },
   'fs.stat': { query: 'path=x' },
   'fs.cat': { query: 'path=x' },
   'fs.readat': { query: 'path=x' },
@@ -152,7 +154,7 @@ const local = new Set([
 ]);
 
 /** About the node of this agent when none is named. */
-const ofNode = new Set(['client.stats', 'client.gc', 'client.read-meta', 'client.apply-meta']);
+const ofNode = new Set(['client.stats', 'client.gc', 'client.read-meta', 'client.apply-meta', 'client.identity', 'client.renew-identity']);
 
 function lineOf(route: Route, method: string): string {
   const query = valid[route.name]?.query;
@@ -183,6 +185,7 @@ function prepare({ rpc, agent }: TestHttp): void {
   rpc.on(Keyring_GetConfig, () => ({ ...zero(Keyring_GetConfig.reply), Issuer: 'https://x1' }));
   rpc.on(Operator_ServerHealth, () => ({ ...zero(Operator_ServerHealth.reply), Healthy: true }));
   rpc.onStream(FileSystem_Logs, one).onStream(FileSystem_Stream, one).onStream(Agent_Monitor, one);
+  rpc.onStream(Agent_MonitorExport, one);
   rpc.onStream(Event_Stream, async function* () {
     yield { Error: null, Event: { Data: Buffer.from('{}') } };
   });

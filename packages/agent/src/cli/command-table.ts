@@ -1027,6 +1027,11 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/service/list.ts')).command,
   ),
   entry(
+    'setup vault',
+    'Configure Vault for workload identity',
+    async () => (await import('./commands/vault/nomad-setup.ts')).command,
+  ),
+  entry(
     'status',
     'Show the status of an object by ID',
     async () => (await import('./commands/status.ts')).command,

@@ -109,6 +109,7 @@ const groupSynopsis: Readonly<Record<string, string>> = {
   'tls cert': 'Create and inspect certificates',
   'system reconcile': 'Recompute derived state',
   var: 'Manage encrypted variables',
+  setup: 'Set up integrations',
   vault: 'Set up the Vault integration',
   volume: 'Manage host and CSI volumes',
   'volume claim': 'Manage sticky volume claims',

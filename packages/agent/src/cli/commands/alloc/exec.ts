@@ -15,6 +15,7 @@ export const execSessionFlags: FlagSpecs = {
     kind: 'bool',
     help: 'Allocate a pseudo-terminal. Default: true if standard input and output are terminals.',
   },
+  it: { kind: 'bool', help: 'Same as -i -t.' },
   e: {
     kind: 'text',
     hint: 'character',
@@ -68,7 +69,7 @@ export async function openExecSession(
   const settings = apiSettings(flags, context.env);
   const terminal = context.terminal ?? processTerminal();
   const interactive = flags.bool('i');
-  const tty = flags.has('t') ? flags.bool('t') : interactive && terminal.isTty;
+  const tty = flags.has('t') ? flags.bool('t') : flags.bool('it') || (interactive && terminal.isTty);
   if (tty && !interactive) throw new UsageError('-i must be enabled if running with tty');
   const escapeKey = flags.text('e');
   if (escapeKey !== 'none' && Buffer.byteLength(escapeKey) !== 1)

@@ -4,18 +4,22 @@ import { type ResponseOf, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatKeyValue } from '../../output/ui.ts';
 
 /** The `serai operator autopilot get-config` command. */
 export const command: Command = {
   usage: 'operator autopilot get-config [options]',
   help: 'Shows the Autopilot configuration.',
-  flags: {},
+  flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
     const { client } = connect(context, flags);
-    context.ui.output(text(await client.value(routes.operator.autopilotConfiguration, {})));
+    const route = routes.operator.autopilotConfiguration;
+    const value = await client.value(route, {});
+    if (await printData(context, flags, { value, schema: schemaOf(route) })) return 0;
+    context.ui.output(text(value));
     return 0;
   },
 };

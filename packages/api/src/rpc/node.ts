@@ -109,7 +109,7 @@ export const Node_UpdateStatus = method('Node.UpdateStatus', bindsNode(clientOnl
     NodeEvent: ptr(NodeEvent),
     UpdatedAt: int,
     Instance: str,
-    HeldIdentity: opt(HeldNodeIdentity),
+    HeldIdentity: opt(ptr(HeldNodeIdentity)),
     ...writeRequest,
   }),
   reply: NodeUpdateResponse,

@@ -10,7 +10,7 @@ import {
   NodeIdentity_Get,
   NodeIdentity_Renew,
 } from '@serai/api';
-import { must } from '#base';
+import { decodeMsgpack, encodeMsgpack, must } from '#base';
 import { readUnverifiedJwt } from '#secrets';
 import { aclCluster, FakeRpc, mockNode } from '#testing';
 import { nodeOfIdentity } from '../migrate/node-identity.ts';
@@ -87,4 +87,10 @@ test('reading an identity requires node:read, and renewing it node:write', async
     const renewed = await ask(SecretID, 'POST /v1/client/identity/renew', { NodeID: node.ID });
     assert.deepEqual([read.status, renewed.status], expected, Name);
   }
+});
+
+test('the request for a first identity, which has only empty values, survives the wire', () => {
+  const { request } = Node_UpdateStatus;
+  const sent = make(request, { HeldIdentity: make(HeldNodeIdentity, {}) });
+  assert.deepEqual(decodeMsgpack(request, encodeMsgpack(request, sent)).HeldIdentity, sent.HeldIdentity);
 });

@@ -154,7 +154,14 @@ const local = new Set([
 ]);
 
 /** About the node of this agent when none is named. */
-const ofNode = new Set(['client.stats', 'client.gc', 'client.read-meta', 'client.apply-meta', 'client.identity', 'client.renew-identity']);
+const ofNode = new Set([
+  'client.stats',
+  'client.gc',
+  'client.read-meta',
+  'client.apply-meta',
+  'client.identity',
+  'client.renew-identity',
+]);
 
 function lineOf(route: Route, method: string): string {
   const query = valid[route.name]?.query;

@@ -97,25 +97,28 @@ export const IngressSettings = struct('IngressSettings', {
 });
 export interface IngressSettings extends Static<typeof IngressSettings> {}
 
-/** A change to the region's ingress settings. Absent fields keep their values. */
+/**
+ * A change to the region's ingress settings. Absent and null fields keep their values. They are pointers because RPC
+ * drops a plain optional field that is '' or false.
+ */
 export const IngressSettingsChange = struct('IngressSettingsChange', {
-  ACMEDirectory: opt(str),
-  ACMEEmail: opt(str),
-  ACMERootsPEM: opt(str),
-  ACMEKeyID: opt(str),
+  ACMEDirectory: opt(ptr(str)),
+  ACMEEmail: opt(ptr(str)),
+  ACMERootsPEM: opt(ptr(str)),
+  ACMEKeyID: opt(ptr(str)),
   /** The base64url key of the external account binding. It is stored encrypted. */
-  ACMEMacKey: opt(str),
+  ACMEMacKey: opt(ptr(str)),
   /** May contain `user:password@`, which is stored encrypted. */
-  DNSHook: opt(str),
-  UIHost: opt(str),
+  DNSHook: opt(ptr(str)),
+  UIHost: opt(ptr(str)),
   /** Networks, separated by commas. */
-  UIAllow: opt(str),
+  UIAllow: opt(ptr(str)),
   /** Merged into the reservations. The namespace '' removes one. */
   Reservations: opt(map(str)),
-  RequireReservation: opt(bool),
-  AllowStaticPorts: opt(bool),
+  RequireReservation: opt(ptr(bool)),
+  AllowStaticPorts: opt(ptr(bool)),
   /** Node IDs, separated by commas. */
-  Nodes: opt(str),
+  Nodes: opt(ptr(str)),
 });
 export interface IngressSettingsChange extends Static<typeof IngressSettingsChange> {}
 

@@ -140,3 +140,9 @@ test('property: a message cut short is an error, whatever it was', () => {
     { numRuns: 50 },
   );
 });
+
+test('a change that clears ingress settings survives forwarding to the leader', () => {
+  const shape = api.IngressSettingsChange;
+  const change = { ACMEDirectory: '', UIHost: '', Nodes: '', AllowStaticPorts: false };
+  assert.deepEqual(decodeMsgpack(shape, encodeMsgpack(shape, change)), change);
+});

@@ -20,6 +20,8 @@ import type { IngressContext } from './context.ts';
 /** Maximum number of domains and TCP ports that are reserved for namespaces in the ingress. More are rejected. */
 const maxIngressReservations = 2_000;
 
+const isKept = (value: unknown): value is null | undefined => value === undefined || value === null;
+
 function reject(message: string): never {
   throw new AppError('invalid', message);
 }
@@ -69,7 +71,7 @@ function checkAcme({
     reject(`the ACME directory ${JSON.stringify(ACMEDirectory)} must be an https URL`);
   if (ACMEEmail && !/^[^\s@,?]{1,64}@[\w.-]{1,253}$/.test(ACMEEmail))
     reject(`${JSON.stringify(ACMEEmail)} is not an email address`);
-  if ((ACMEKeyID === undefined) !== (ACMEMacKey === undefined) || !ACMEKeyID !== !ACMEMacKey)
+  if (isKept(ACMEKeyID) !== isKept(ACMEMacKey) || !ACMEKeyID !== !ACMEMacKey)
     reject('an external account binding needs both its key ID and its key');
   if (ACMEMacKey && !/^[\w+/-]+=*$/.test(ACMEMacKey))
     reject('the key of the external account binding must be base64url');
@@ -130,15 +132,13 @@ export async function configureIngress(
     reject(`${JSON.stringify(change.UIHost)} can't be the web UI's host: pass a DNS name in lowercase`);
   await keyring.settled();
   const { ACMEMacKey, DNSHook, Nodes, UIAllow, Reservations: _, ...plain } = change;
-  const given = Object.entries(plain).filter(([, value]) => value !== undefined);
+  const given = Object.entries(plain).filter(([, value]) => !isKept(value));
   const secrets = [
     [ingressSecretNames.dnsHook, DNSHook],
     [ingressSecretNames.binding, ACMEMacKey],
   ] as const;
   const sealed = secrets.flatMap(([Name, value]) =>
-    value === undefined
-      ? []
-      : [{ Name, Public: '', Sealed: value && keyring.seal(value, ingressPurpose(Name)) }],
+    isKept(value) ? [] : [{ Name, Public: '', Sealed: value && keyring.seal(value, ingressPurpose(Name)) }],
   );
   const { index } = await writes.write('configure ingress', (tx) => {
     const before = ingressSettingsRow(tx).Settings;
@@ -146,10 +146,10 @@ export async function configureIngress(
     const Settings: IngressSettings = {
       ...before,
       ...Object.fromEntries(given),
-      DNSHook: DNSHook === undefined ? before.DNSHook : shownHook(DNSHook),
+      DNSHook: isKept(DNSHook) ? before.DNSHook : shownHook(DNSHook),
       Reservations: reservationsAfter(tx, before, change),
-      UIAllow: UIAllow === undefined ? before.UIAllow : networksOf(UIAllow),
-      Nodes: Nodes === undefined ? before.Nodes : nodesOf(tx, Nodes),
+      UIAllow: isKept(UIAllow) ? before.UIAllow : networksOf(UIAllow),
+      Nodes: isKept(Nodes) ? before.Nodes : nodesOf(tx, Nodes),
     };
     updateIngressSettings(tx, { Settings });
     for (const secret of sealed) {

@@ -52,7 +52,8 @@ export function http1Exchange(
       if (isLast() || (hasBody && !request.complete && status >= 400)) sent['connection'] = 'close';
       response.writeHead(status, sent);
       if (isComplete) response.end();
-      else if (sent['content-length'] === undefined) response.flushHeaders();
+      // The first write sends the head. `flushHeaders` would encode its non-ASCII bytes as UTF-8 a second time.
+      else if (sent['content-length'] === undefined) response.write('', 'latin1');
     },
     finish(trailers) {
       if (trailers) response.addTrailers(trailers);

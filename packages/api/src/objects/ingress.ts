@@ -32,6 +32,8 @@ export const IngressBackend = struct('IngressBackend', {
   Protocol: str,
   /** Set if it is reached over the service mesh: the service's `namespace/name`, and whether a sidecar responds. */
   Mesh: opt(struct('IngressBackendMesh', { Service: str, Sidecar: bool })),
+  /** The path prefix that is removed from its requests, if that differs from the route's policy. `/` removes nothing. */
+  StripPrefix: opt(str),
   /** Why it gets no traffic, or ''. */
   Problem: str,
 });

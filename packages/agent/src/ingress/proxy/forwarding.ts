@@ -53,8 +53,10 @@ export function spliceConnections(a: Duplex, b: Duplex): void {
 export class Forwarding {
   readonly #exchange: Exchange;
   readonly #route: Route;
-  readonly #path: string;
-  readonly #headers: OutgoingHttpHeaders;
+  readonly #routeHeaders: OutgoingHttpHeaders;
+  /** The path and headers for the current backend. */
+  #path = '';
+  #headers: OutgoingHttpHeaders;
   readonly #tried: Backend[] = [];
   #attempts = 0;
   #held: Backend | undefined;
@@ -69,14 +71,10 @@ export class Forwarding {
   error = '';
   backend: Backend | undefined;
 
-  constructor(
-    exchange: Exchange,
-    route: Route,
-    sent: { readonly path: string; readonly headers: OutgoingHttpHeaders },
-  ) {
+  constructor(exchange: Exchange, route: Route, sent: { readonly headers: OutgoingHttpHeaders }) {
     this.#exchange = exchange;
     this.#route = route;
-    this.#path = sent.path;
+    this.#routeHeaders = sent.headers;
     this.#headers = sent.headers;
   }
 
@@ -95,6 +93,7 @@ export class Forwarding {
         });
       return;
     }
+    if (!this.#stripPrefix(this.#route.strippedPrefix(backend))) return;
     this.#attempts += 1;
     this.backend = backend;
     this.#held = backend;
@@ -137,6 +136,22 @@ export class Forwarding {
     this.#cancel?.();
     this.#cancel = undefined;
     this.#release();
+  }
+
+  /** Sets the path and headers for a backend. Fails the request and returns false if it spells the prefix differently. */
+  #stripPrefix(prefix: string): boolean {
+    const { target } = this.#exchange;
+    this.#path = target;
+    this.#headers = this.#routeHeaders;
+    if (prefix === '/') return true;
+    const rest = target.slice(prefix.length);
+    if (!target.startsWith(prefix) || !/^([/?]|$)/.test(rest)) {
+      this.#fail({ status: 400, text: `the path must start with exactly ${prefix}` });
+      return false;
+    }
+    this.#path = rest.replace(/^\/*/, '/');
+    this.#headers = { ...this.#routeHeaders, 'x-forwarded-prefix': prefix };
+    return true;
   }
 
   #release(): void {

@@ -22,7 +22,6 @@ type RequestDecision =
   | {
       readonly response?: undefined;
       readonly route: Route;
-      readonly path: string;
       readonly headers: OutgoingHttpHeaders;
     };
 
@@ -48,7 +47,7 @@ export function decideRequest(
   if (proof) return { response: { status: 200, text: proof } };
   const route = rules.routes.find(host, path);
   if (!route) return { response: { status: 404, text: `no service is published at this path of ${host}` } };
-  const { Policy, RedirectTo, Path } = route.spec;
+  const { RedirectTo } = route.spec;
   const guards = rules.routes.guardsOf(route, path);
   const needsTls = !origin.isSecure && guards.some(({ spec }) => spec.Policy.TLS !== 'off');
   if (needsTls || RedirectTo !== '') {
@@ -62,11 +61,7 @@ export function decideRequest(
   }
   const sent = backendHeaders(headers, authority, origin);
   if (guards.some(({ spec }) => spec.Policy.BasicAuth?.length)) delete sent['authorization'];
-  if (!Policy.StripPath || Path === '/') return { route, path: target, headers: sent };
-  if (!target.startsWith(Path) || !/^([/?]|$)/.test(target.slice(Path.length)))
-    return { route, response: { status: 400, text: `the path must start with exactly ${Path}` } };
-  sent['x-forwarded-prefix'] = Path;
-  return { route, path: target.slice(Path.length).replace(/^\/*/, '/'), headers: sent };
+  return { route, headers: sent };
 }
 
 function bodyRefusal({ headers }: Exchange, { spec: { Policy } }: Route): LocalResponse | undefined {

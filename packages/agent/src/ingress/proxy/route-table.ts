@@ -4,6 +4,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IngressBackend, IngressRoute } from '@serai/api';
 import { type Cidr, type Clock, parseCidr, RateLimiter } from '#base';
+import { ingressStrippedPrefix } from '../routes/backends.ts';
 import { wildcardOfHost } from '../routes/hosts.ts';
 import type { Backend } from './backend.ts';
 import type { LocalResponse } from './exchange.ts';
@@ -22,7 +23,7 @@ export class Route {
   readonly #clock: Clock;
   #allowed: readonly Cidr[] | undefined;
   #limiter: RateLimiter | undefined;
-  #members: { readonly backend: Backend; readonly weight: number; credit: number }[] = [];
+  #members: { readonly backend: Backend; readonly target: IngressBackend; credit: number }[] = [];
 
   constructor(spec: IngressRoute, clock: Clock) {
     this.#spec = spec;
@@ -40,7 +41,7 @@ export class Route {
     const credits = new Map(this.#members.map(({ backend, credit }) => [backend, credit]));
     this.#members = (spec.Backends ?? []).map((target) => {
       const backend = backendOf(target);
-      return { backend, weight: target.Weight, credit: credits.get(backend) ?? 0 };
+      return { backend, target, credit: credits.get(backend) ?? 0 };
     });
   }
 
@@ -69,6 +70,11 @@ export class Route {
     return { status: 401, text: 'this site needs a user name and password', headers };
   }
 
+  /** Returns the path prefix that is removed from the requests to one of the route's backends. `/` removes nothing. */
+  strippedPrefix(backend: Backend): string {
+    return ingressStrippedPrefix(this.#spec, this.#members.find((each) => each.backend === backend)?.target);
+  }
+
   /** Chooses a backend by smooth weighted round-robin. Those that failed recently come last. */
   choose(tried: readonly Backend[]): Backend | undefined {
     const left =
@@ -79,8 +85,8 @@ export class Route {
     let best: (typeof left)[number] | undefined;
     let total = 0;
     for (const member of sound.length > 0 ? sound : left) {
-      member.credit += member.weight;
-      total += member.weight;
+      member.credit += member.target.Weight;
+      total += member.target.Weight;
       if (!best || member.credit > best.credit) best = member;
     }
     if (best) best.credit -= total;

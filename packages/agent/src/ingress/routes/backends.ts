@@ -2,13 +2,19 @@
 // Decides which addresses the ingress may connect to. A job chooses its service's address freely, so it is compared with
 // the ports that the scheduler gave the allocation.
 
-import type { Allocation, IngressBackend, IngressSettings } from '@serai/api';
+import type { Allocation, IngressBackend, IngressRoute, IngressSettings } from '@serai/api';
 import { parseIp, unmapIp } from '#base';
 import { findTaskGroup } from '#model';
 
 /** Returns the key under which ingress nodes report that they still use a backend. */
 export const ingressBackendKey = ({ AllocID, Port }: Pick<IngressBackend, 'AllocID' | 'Port'>): string =>
   `${AllocID}:${Port}`;
+
+/** Returns the path prefix that a route removes from requests, or from those to one backend. `/` removes nothing. */
+export const ingressStrippedPrefix = (
+  { Path, Policy }: Pick<IngressRoute, 'Path' | 'Policy'>,
+  backend?: IngressBackend,
+): string => backend?.StripPrefix ?? (Policy.StripPath ? Path : '/');
 
 /** Whether an ingress backend's address is a loopback address, which only its own node can reach. */
 export function isLoopbackBackend({ Address }: Pick<IngressBackend, 'Address'>): boolean {

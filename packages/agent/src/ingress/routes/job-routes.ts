@@ -44,24 +44,36 @@ const declared = new WeakMap<Job, readonly DeclaredIngressRoute[]>();
  * than the maximum number of routes, so that callers can detect the excess.
  */
 export function ingressRoutesOfJob(job: Job): readonly DeclaredIngressRoute[] {
-  const routes = declared.get(job) ?? collectRoutes(job);
+  const routes = declared.get(job) ?? [...collectRoutes(job, ['Tags', 'CanaryTags']).values()];
   declared.set(job, routes);
   return routes;
 }
 
-function collectRoutes(job: Job): DeclaredIngressRoute[] {
+const regular = new WeakMap<Job, ReadonlyMap<string, DeclaredIngressRoute>>();
+
+/** Returns the ingress routes that a job's services declare in `tags`, by their keys. */
+export function regularIngressRoutes(job: Job): ReadonlyMap<string, DeclaredIngressRoute> {
+  const routes = regular.get(job) ?? collectRoutes(job, ['Tags']);
+  regular.set(job, routes);
+  return routes;
+}
+
+function collectRoutes(
+  job: Job,
+  fields: readonly ('Tags' | 'CanaryTags')[],
+): Map<string, DeclaredIngressRoute> {
   const routes = new Map<string, DeclaredIngressRoute>();
-  for (const field of ['Tags', 'CanaryTags'] as const) {
+  for (const field of fields) {
     for (const { service } of servicesOf(job)) {
       const { publication } = parseIngressTags(service[field]);
       const owner = { Namespace: job.Namespace, JobID: job.ID, Service: service.Name };
       for (const route of publication ? routesOfPublication(publication, owner) : []) {
         if (!routes.has(ingressRouteKey(route))) routes.set(ingressRouteKey(route), route);
-        if (routes.size > maxIngressRoutes) return [...routes.values()];
+        if (routes.size > maxIngressRoutes) return routes;
       }
     }
   }
-  return [...routes.values()];
+  return routes;
 }
 
 /** Returns the errors in a job's `ingress.*` tags and in the ports that they publish, each with its fix. */

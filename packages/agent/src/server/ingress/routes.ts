@@ -7,12 +7,16 @@ import {
   type DeclaredIngressRoute,
   type IngressPublication,
   ingressAddressProblem,
+  ingressBackendKey,
   ingressHostProblem,
   ingressRouteKey,
   ingressRoutesOfJob,
+  ingressStrippedPrefix,
   parseIngressTags,
+  regularIngressRoutes,
   routesOfPublication,
   webUiRoutes,
+  wildcardOfHost,
 } from '#ingress';
 import { isTerminal } from '#model';
 import { type IngressHostRow, ingressPortKey, ingressSettingsRow, type StateReader, WatchSet } from '#state';
@@ -140,6 +144,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
   const running = new Set<Job | null | undefined>();
   /** What the instances of other job versions make of a route whose redirect has changed. */
   const earlier = new Map<GrowingRoute, GrowingRoute>();
+  const registered = new Set<string>();
   const withLastPolicy = lastPolicies(state);
   for (const [service, publication] of publishedInstances(state, watch)) {
     const { Namespace, ServiceName: Service, AllocID } = service;
@@ -148,22 +153,91 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     running.add(job);
     const JobID = job?.ParentID || service.JobID;
     const backend = backendOf(state, service, { publication, watch });
+    registered.add(instanceKey(backend, Service));
     for (const declared of routesOfPublication(publication, { Namespace, JobID, Service })) {
       const isKnown = routes.has(`${Namespace} ${ingressRouteKey(declared)} ${JobID}`);
       const route = routeOf(isKnown ? declared : withLastPolicy(declared, job));
       if (!route || (route.RedirectTo !== '' && route.RedirectTo === declared.RedirectTo)) continue;
       const own = route.RedirectTo === declared.RedirectTo ? route : earlierRoute(earlier, route, declared);
       own.Policy = withRestrictionsOf(declared.Policy, own.Policy);
-      own.Backends.push(fits(Namespace, entryBytes) ? backend : { ...backend, Problem: tooLarge });
+      own.Backends.push(
+        fits(Namespace, entryBytes)
+          ? movedBackend(backend, declared, own)
+          : { ...backend, Problem: tooLarge },
+      );
     }
   }
   // A guarded path must not fall to an open one while its job is stopped, or while its services deregister one by one.
   for (const route of [...running, ...ingressJobs(state).filter(({ Stop }) => Stop)].flatMap(guardedRoutes))
     if (!served.has(ingressRouteKey(route))) routeOf(route);
-  return [
-    ...webUiRoutes(settings),
-    ...routes.values().map((route) => routeInForce(route, earlier.get(route))),
-  ];
+  const inForce = [...routes.values()].map((route) => routeInForce(route, earlier.get(route)));
+  serveNewRoutes(state, inForce, { registered, fits });
+  return [...webUiRoutes(settings), ...inForce];
+}
+
+const instanceKey = (backend: IngressBackend, service: string): string =>
+  `${ingressBackendKey(backend)} ${service}`;
+
+const isServed = ({ Backends }: GrowingRoute): boolean => Backends.some(({ Problem }) => Problem === '');
+
+/** Returns a backend of the route `from` for use on the route `to`, where it gets the same request paths as before. */
+function movedBackend(
+  backend: IngressBackend,
+  from: DeclaredIngressRoute,
+  to: DeclaredIngressRoute,
+): IngressBackend {
+  const StripPrefix = ingressStrippedPrefix(from, backend);
+  return StripPrefix === ingressStrippedPrefix(to, backend) ? backend : { ...backend, StripPrefix };
+}
+
+/**
+ * A route that an update adds takes requests from a wider route of the same job. Until it has a healthy instance, this
+ * gives it the instances that have served those requests so far, with their access restrictions.
+ */
+function serveNewRoutes(
+  state: StateReader,
+  routes: readonly GrowingRoute[],
+  {
+    registered,
+    fits,
+  }: {
+    readonly registered: ReadonlySet<string>;
+    readonly fits: (namespace: string, bytes: number) => boolean;
+  },
+): void {
+  const usable = routes.filter(({ Problem }) => Problem === '').sort((a, b) => a.Path.length - b.Path.length);
+  const hosts = Map.groupBy(usable, ({ Host }) => Host);
+  for (const route of usable) {
+    if (route.RedirectTo !== '' || isServed(route)) continue;
+    const { Namespace, JobID } = route;
+    const [key, job, wider] = [ingressRouteKey(route), state.job(Namespace, JobID), widerRoute(route, hosts)];
+    if (wider?.Namespace !== Namespace || wider.JobID !== JobID) continue;
+    if (!job || job.Stop || !regularIngressRoutes(job).has(key)) continue;
+    const Policy = withRestrictionsOf(wider.Policy, route.Policy);
+    const backends = wider.Backends.filter((backend) => {
+      const version = state.alloc(backend.AllocID)?.Job;
+      if (backend.Problem !== '' || !version) return false;
+      // After an in-place update, an instance has the new job version before it registers the new tags.
+      const service = regularIngressRoutes(version).get(key)?.Service;
+      return service === undefined || registered.has(instanceKey(backend, service));
+    });
+    if (backends.length === 0 || !fits(Namespace, backends.length * entryBytes + listBytes(Policy))) continue;
+    route.Policy = Policy;
+    for (const backend of backends) route.Backends.push(movedBackend(backend, wider, route));
+  }
+}
+
+/** Returns the route that would get all requests of `route` without it. `hosts` lists the shortest paths first. */
+function widerRoute(
+  { Host, Path }: GrowingRoute,
+  hosts: ReadonlyMap<string, readonly GrowingRoute[]>,
+): GrowingRoute | undefined {
+  const covers = (other: GrowingRoute): boolean =>
+    other.Path === '/' || (Path.startsWith(other.Path) && (Path[other.Path.length] ?? '/') === '/');
+  const shorter = hosts.get(Host)?.findLast((other) => other.Path.length < Path.length && covers(other));
+  // A wildcard's further paths, and their guards, would not apply to this host.
+  const wildcard = hosts.get(wildcardOfHost(Host));
+  return shorter ?? (wildcard?.length === 1 ? wildcard.find(covers) : undefined);
 }
 
 /**
@@ -202,7 +276,6 @@ function earlierRoute(
  * no new one serves it. Browsers cache a redirect, and its target may have no instance yet.
  */
 function routeInForce(route: GrowingRoute, earlier: GrowingRoute | undefined): GrowingRoute {
-  const isServed = ({ Backends }: GrowingRoute): boolean => Backends.some(({ Problem }) => Problem === '');
   if (!earlier || !isServed(earlier) || isServed(route)) return route;
   return earlier.RedirectTo === '' ? earlier : { ...earlier, Backends: [] };
 }

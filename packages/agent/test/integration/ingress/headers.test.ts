@@ -36,3 +36,25 @@ test('each authentication challenge keeps its own line', async (t) => {
     /www-authenticate: Negotiate\r\nwww-authenticate: Basic\r\n/,
   );
 });
+
+test('the head of a streamed response is sent at once, with its non-ASCII bytes unchanged', async (t) => {
+  const web = await serve(t, ({ socket }) => socket.write('HTTP/1.1 302 Found\r\nLocation: /é\r\n\r\n'));
+  const client = (await TestIngress.start(t, routesOf('host=shop.test', [web]))).open('https');
+  client.write('GET / HTTP/1.1\r\nHost: shop.test\r\n\r\n');
+  await once(client, 'data');
+  assert.match(client.text, /location: \/é\r\n/);
+});
+
+test('each backend gets the path and X-Forwarded-Prefix for its own prefix, also in a retry', async (t) => {
+  const broken = await serve(t, ({ socket }) => socket.destroy());
+  const web = await serve(t, ({ url, headers }, response) =>
+    response.end(`${url} ${headers['x-forwarded-prefix']}`),
+  );
+  for (const [StripPrefix, body] of [
+    ['/', '/a/b/c undefined'],
+    ['/a', '/b/c /a'],
+  ] as const) {
+    const routes = routesOf('host=shop.test path=/a/b strip_path=true', [broken, { ...web, StripPrefix }]);
+    assert.equal((await (await TestIngress.start(t, routes)).get('/a/b/c')).body, body);
+  }
+});

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: MPL-2.0
+// The ingress's routes while an old instance runs beside a job version with other tags.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import {
+  Ingress_Configure,
+  Ingress_Status,
+  type Job,
+  make,
+  NetworkResource,
+  Port,
+  ServiceRegistration_Upsert,
+  UpdateStrategy,
+} from '@serai/api';
+import { must } from '#base';
+import { mockJob, mockRegistration, mockService, mockTask, mockTaskGroup, TestCluster } from '#testing';
+
+const tagsOf = (text: string): string[] => text.split(' ').map((tag) => `ingress.${tag}`);
+const Update = make(UpdateStrategy, {
+  ...{ Canary: 1, MaxParallel: 1, HealthCheck: 'checks', Stagger: 30e9 },
+  ...{ MinHealthyTime: 1e9, HealthyDeadline: 300e9, ProgressDeadline: 600e9 },
+});
+
+function jobWith(services: readonly string[], release = '1', ID = 'app'): Job {
+  const group = mockTaskGroup({
+    Count: 1,
+    Update,
+    Networks: [make(NetworkResource, { DynamicPorts: [make(Port, { Label: 'web' })] })],
+    Services: services.map((tags, i) => mockService({ Name: `s${i}`, PortLabel: 'web', Tags: tagsOf(tags) })),
+    Tasks: [mockTask({ Env: { release } })],
+  });
+  return mockJob({ ID, TaskGroups: [group] });
+}
+
+/** Runs a job and registers its first service. Returns a function that submits a job and describes one route. */
+async function start(t: TestContext, ...services: [string, ...string[]]) {
+  const cluster = await TestCluster.start(t, { options: { catalog: true } });
+  await cluster.addNode();
+  await cluster.call(Ingress_Configure, { Change: { Reservations: { 'a.test': 'default' } } });
+  await cluster.run(jobWith(services));
+  await cluster.advance(1_000, 100);
+  const alloc = must(cluster.live('app')[0], 'alloc');
+  const { HostIP, Value } = must(alloc.AllocatedResources?.Shared.Ports?.[0], 'port');
+  const service = { ServiceName: 's0', Address: HostIP, Port: Value, Tags: tagsOf(services[0]) };
+  await cluster.call(ServiceRegistration_Upsert, { Services: [mockRegistration(alloc, service)] });
+  return async (job: Job, key: string): Promise<string> => {
+    await cluster.run(job);
+    await cluster.advance(1_000, 100);
+    const { Routes } = (await cluster.call(Ingress_Status, {})).Status;
+    const { Backends, Policy } = must(
+      Routes?.find(({ Host, Path }) => Host + Path === key),
+      key,
+    );
+    const backends = (Backends ?? []).map(
+      ({ Problem, StripPrefix }) => Problem || (StripPrefix ? `old strips ${StripPrefix}` : 'old'),
+    );
+    return [...backends, ...(Policy.Allow ?? [])].join();
+  };
+}
+
+test('an old instance keeps its own strip_path', async (t) => {
+  const after = await start(t, 'host=a.test path=/api');
+  assert.equal(
+    await after(jobWith(['host=a.test path=/api strip_path=true'], '2'), 'a.test/api'),
+    'old strips /',
+  );
+});
+
+test('an old instance serves a path that an update adds, with its own prefix and guard', async (t) => {
+  const after = await start(t, 'host=a.test path=/api strip_path=true allow=192.0.2.1');
+  for (const release of ['2', '1']) {
+    const job = jobWith(['host=a.test path=/api/v2,/api/v2/x,/apix'], release);
+    assert.equal(await after(job, 'a.test/api/v2/x'), 'old strips /api,192.0.2.1');
+    assert.equal(await after(job, 'a.test/apix'), '');
+  }
+});
+
+test("an old instance serves a host that an update adds under its wildcard, but not past a path's guard", async (t) => {
+  const after = await start(t, 'host=*.a.test');
+  assert.equal(await after(jobWith(['host=x.a.test'], '2'), 'x.a.test/'), 'old');
+  assert.equal(
+    await after(jobWith(['host=*.a.test path=/admin allow=192.0.2.1'], '1', 'admin'), 'x.a.test/'),
+    '',
+  );
+});
+
+test("an instance doesn't get the requests of another service or job that is down", async (t) => {
+  const services = ['host=a.test', 'host=a.test path=/api'] as const;
+  const after = await start(t, ...services);
+  assert.equal(await after(jobWith(services, '2'), 'a.test/api'), '');
+  assert.equal(await after(jobWith(['host=a.test path=/other'], '1', 'other'), 'a.test/other'), '');
+  assert.equal(await after(jobWith(['host=a.test path=/,/other/x'], '3'), 'a.test/other/x'), '');
+});

@@ -39,7 +39,12 @@ function completeGroup(job: Job, group: TaskGroup): TaskGroup {
 
 /** The servers certify names, so only variables that they know can be part of one. Others stay, and are rejected. */
 function nameResolver(job: Job, group: TaskGroup): (text: string) => string {
-  const meta = Object.entries({ ...job.Meta, ...group.Meta });
+  // Names are resolved at submission, so a dispatch could not change them. The group's meta overrides the dispatch's.
+  const { MetaOptional, MetaRequired } = (job.Dispatched ? null : job.ParameterizedJob) ?? {};
+  const parameters = new Set([...(MetaOptional ?? []), ...(MetaRequired ?? [])]);
+  const meta = Object.entries({ ...job.Meta, ...group.Meta }).filter(
+    ([key]) => !parameters.has(key) || group.Meta?.[key] !== undefined,
+  );
   const known = new Map([
     ...meta.flatMap(([key, value]) =>
       [key, key.toUpperCase()].map((name) => [`NOMAD_META_${name}`, value] as const),

@@ -9,12 +9,12 @@ import { upstreamEnv } from './alloc-plan.ts';
 import { withMeshDefaults } from './defaults.ts';
 import { checkMeshJob, meshBypasses } from './validate.ts';
 
-function jobWith(service: object, group: object = {}): Job {
+function jobWith(service: object, group: object = {}, job: object = {}): Job {
   const Services = [{ Name: 'api', PortLabel: '9001', Connect: { SidecarService: {} }, ...service }];
   const TaskGroups = [
     { Name: 'g', Networks: [{ Mode: 'bridge' }], Tasks: [{ Name: 't' }], Services, ...group },
   ];
-  return withMeshDefaults(decode(Job, { ID: 'shop', Name: 'shop', Namespace: 'a', TaskGroups }));
+  return withMeshDefaults(decode(Job, { ID: 'shop', Name: 'shop', Namespace: 'a', TaskGroups, ...job }));
 }
 const proxy = (fields: object) => ({ Connect: { SidecarService: { Proxy: fields } } });
 const upstream = (fields: object) =>
@@ -172,4 +172,18 @@ test("an exposed check on a mapped port warns that the port becomes the proxy's"
     ).warnings;
   assert.match(warnings(9005).join(), /listens on port 9005 and the application can't/);
   assert.deepEqual(warnings(-1), []);
+});
+
+test('meta that a dispatch can set is rejected in names, instead of being replaced with its default', () => {
+  const job = (key: string) => ({ Meta: { to: 'db' }, ParameterizedJob: { MetaOptional: [key] } });
+  const to = '${NOMAD_META_to}';
+  for (const service of [
+    { Name: to },
+    upstream({ DestinationName: to }),
+    upstream({ DestinationNamespace: to }),
+  ]) {
+    assert.match(String(checkMeshJob(jobWith(service, {}, job('to'))).errors), /a dispatch can set/);
+    assert.deepEqual(checkMeshJob(jobWith(service, {}, job('other'))).errors, []);
+    assert.deepEqual(checkMeshJob(jobWith(service, { Meta: { to: 'own' } }, job('to'))).errors, []);
+  }
 });

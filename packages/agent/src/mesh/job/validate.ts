@@ -41,6 +41,8 @@ interface Place {
 }
 
 const quote = JSON.stringify;
+const allowedVariables =
+  'of the variables, only NOMAD_JOB_ID, NOMAD_JOB_NAME, NOMAD_GROUP_NAME, NOMAD_NAMESPACE and NOMAD_META_* of the job or group may be part of it, and no meta that a dispatch can set';
 
 /**
  * Validates a job's `connect` blocks against what the built-in service mesh supports, and returns errors and warnings.
@@ -115,9 +117,7 @@ function checkService(place: Place): void {
     return;
   }
   if (!isMeshName(service.Name) || service.Name.endsWith('-sidecar-proxy'))
-    error(
-      'a mesh service needs a lowercase name that does not end in "-sidecar-proxy"; of the variables, only NOMAD_JOB_ID, NOMAD_JOB_NAME, NOMAD_GROUP_NAME, NOMAD_NAMESPACE and NOMAD_META_* of the job or group may be part of it',
-    );
+    error(`a mesh service needs a lowercase name that does not end in "-sidecar-proxy"; ${allowedVariables}`);
   if (service.Name.endsWith(`_ns_${job.Namespace}`))
     error(
       `a mesh service's name can't end in "_ns_${job.Namespace}": such names are aliases of other services`,
@@ -189,7 +189,10 @@ function warnOfConfig(
 function checkUpstream({ job, error, warn }: Place, upstream: ConsulUpstream): void {
   const { DestinationName: name, DestinationNamespace: namespace, LocalBindAddress: address } = upstream;
   const what = `upstream ${quote(name)}`;
-  if (name !== '') attempt(what, error, () => parseMeshIdentity(`${namespace || job.Namespace}/${name}`, ''));
+  if (`${namespace}/${name}`.includes('${'))
+    error(`${what}: the destination must be known at submission; ${allowedVariables}`);
+  else if (name !== '')
+    attempt(what, error, () => parseMeshIdentity(`${namespace || job.Namespace}/${name}`, ''));
   const unsupported = {
     local_bind_socket_path: upstream.LocalBindSocketPath !== '',
     destination_peer: upstream.DestinationPeer !== '',

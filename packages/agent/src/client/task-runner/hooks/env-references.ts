@@ -5,7 +5,7 @@ import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskHook } from '../task-hook.ts';
 
 const reference =
-  /secret\.|\$\{(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN[\w-]*|NOMAD_UNIX_ADDR|CONSUL_HTTP_\w+)\}/;
+  /secret\.|\$\{(VAULT_TOKEN|VAULT_NAMESPACE|NOMAD_TOKEN[\w-]*|NOMAD_UNIX_ADDR|CONSUL_TOKEN|CONSUL_HTTP_\w+)\}/;
 
 /** Task hook that resolves references to `secret` blocks, tokens and API addresses in a task's `env` block. */
 export const envReferencesHook: TaskHook = {

@@ -13,6 +13,7 @@ import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
+import { consulTokenHook } from './consul-token.ts';
 import { csiPluginHook } from './csi-plugin.ts';
 import { type JobDependencyHookDependencies, jobDependenciesHook } from './dependencies.ts';
 import { devicesHook } from './devices.ts';
@@ -71,6 +72,7 @@ export const taskHooks = (deps: TaskHookDependencies): readonly TaskHook[] => [
   identityHook(deps),
   vaultHook(deps),
   taskApiHook(deps),
+  consulTokenHook(deps),
   connectNativeHook(deps),
   secretsHook(deps),
   envReferencesHook,

@@ -8,6 +8,7 @@ import { mapGroupsInSlices } from '../../canonicalize/group-slices.ts';
 import { defaultUpdate } from '../../canonicalize/policies.ts';
 import { quote } from '../error-list.ts';
 import { surgeWarnings } from '../surge.ts';
+import { consulTokenWarnings } from './consul-token.ts';
 import { ignoredFieldWarnings } from './ignored-fields.ts';
 import { shortDurations } from './short-durations.ts';
 
@@ -60,6 +61,7 @@ function groupWarnings(group: TaskGroup, job: Job, { catalog = false }: WarningO
   warnings.push(
     ...surgeWarnings(group, job),
     ...ignoredFieldWarnings(TaskGroup, group),
+    ...consulTokenWarnings(group),
     ...staggerWarnings(group, job),
   );
   const parallel = group.Update?.Surge ? 0 : (group.Update?.MaxParallel ?? 0);

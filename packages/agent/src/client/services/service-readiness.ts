@@ -20,7 +20,7 @@ export interface ReadinessInput {
 /**
  * Whether a service should be registered. A task's service is while the task runs, but not between restarts. A group's
  * service is from when all long-running tasks have started once until the first is asked to stop permanently, and only
- * while a main task runs.
+ * while a main task runs or is in a restart that keeps them.
  */
 export function isServiceReady({ tasks, task, stopping, isRestarting }: ReadinessInput): boolean {
   if (task !== undefined) {
@@ -33,6 +33,10 @@ export function isServiceReady({ tasks, task, stopping, isRestarting }: Readines
   return (
     lasting.length > 0 &&
     lasting.every(({ started, killed }) => started && !killed) &&
-    lasting.some(({ name, phase, state }) => phase === 'main' && state === 'running' && !stopping.has(name))
+    lasting.some(
+      ({ name, phase, state, keepsGroupServices }) =>
+        phase === 'main' &&
+        (keepsGroupServices ? state !== 'dead' : state === 'running' && !stopping.has(name)),
+    )
   );
 }

@@ -48,7 +48,8 @@ export interface TaskRun {
   readonly renewed?: RenewedVariables;
   /** Controls the process. */
   readonly process: {
-    restart(reason: string): void;
+    /** With `keepsGroupServices`, its group's services stay registered meanwhile. */
+    restart(reason: string, options?: { readonly keepsGroupServices?: boolean }): void;
     /** Restarts it when the servers grant its allocation a turn, unless `exited` is aborted first. */
     restartInTurn?(exited: AbortSignal): void;
     signal(signal: string): Promise<void>;

@@ -138,6 +138,7 @@ export class TaskLoop {
       return await this.#startFailed(error);
     }
     machine.run({ event: taskEvents.started() });
+    requests.keepsGroupServices = false;
     this.#startRunningHooks({ recovered: false });
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);
     await machine.changed({ urgent: true });
@@ -154,6 +155,7 @@ export class TaskLoop {
 
   async #startFailed(error: unknown): Promise<StartResult> {
     const { machine, requests, log } = this.#deps;
+    requests.keepsGroupServices = false;
     if (requests.detached) return { kind: 'killed' };
     const failure = AppError.from(error);
     if (requests.kill && failure.code === 'canceled') return { kind: 'killed' };

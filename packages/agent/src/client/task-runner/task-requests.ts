@@ -19,6 +19,8 @@ export class TaskRequests {
   kill: KillRequest | undefined;
   /** Set if the task must restart. With `failure`, the restart counts against the restart policy. */
   restart: { readonly failure: boolean } | undefined;
+  /** Set from a restart that leaves the group's services registered until the next start has succeeded or failed. */
+  keepsGroupServices = false;
   /** False if the task may be running on another machine. It then waits until the servers accept this agent as its node. */
   isConfirmed: boolean;
   #released = false;

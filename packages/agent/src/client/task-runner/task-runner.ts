@@ -90,6 +90,7 @@ export class TaskRunner {
       started: this.#machine.startedInRound,
       released: this.#requests.released,
       killed: this.#requests.kill !== undefined,
+      keepsGroupServices: this.#requests.keepsGroupServices,
     };
   }
   get isRunning(): boolean {
@@ -135,10 +136,11 @@ export class TaskRunner {
   }
 
   /** Restarts the process. With `failure`, the restart counts against the restart policy. */
-  restart(reason: string, { failure = false }: { readonly failure?: boolean } = {}): void {
+  restart(reason: string, { failure = false, keepsGroupServices = false } = {}): void {
     this.#process.assertRunning();
     if (this.#requests.kill) return;
     this.#requests.restart = { failure };
+    this.#requests.keepsGroupServices = keepsGroupServices;
     this.#machine.publish(taskEvents.restartSignaled(reason));
     this.#stopProcess();
   }

@@ -24,6 +24,8 @@ export interface TaskView {
   readonly released: boolean;
   /** Has been asked to stop permanently. */
   readonly killed: boolean;
+  /** Is in a restart during which its group's services stay registered. */
+  readonly keepsGroupServices?: boolean;
 }
 
 /** Returns the phase and sidecar flag from a task's `lifecycle` block. */

@@ -19,6 +19,13 @@ const renderingsPerFetch = 16;
 const referenceBytes = 128;
 /** Number of missing dependencies that a message names. The rest are counted. */
 const namedMissing = 3;
+const serviceKinds = new Set<Dependency['kind']>([
+  'nomad.service',
+  'nomad.services',
+  'consul.service',
+  'consul.services',
+  'consul.connect',
+]);
 
 function listLabels(labels: readonly string[]): string {
   const rest = labels.length - namedMissing;
@@ -131,6 +138,12 @@ export class TaskRenderer {
   /** True if a template reads a local file, which may be the output of another template. */
   get readsFiles(): boolean {
     return this.#entries.some(({ used }) => used.values().some(({ kind }) => kind === 'local.file'));
+  }
+
+  /** Whether a template's output depends on which services are registered. */
+  readsServices(name: string): boolean {
+    const entry = this.#entries.find(({ of }) => of.name === name);
+    return entry?.used.values().some(({ kind }) => serviceKinds.has(kind)) ?? false;
   }
 
   bytesOf(name: string): Buffer | undefined {

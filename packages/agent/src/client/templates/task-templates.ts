@@ -386,7 +386,11 @@ export class TaskTemplates {
     const { clock, random } = this.#deps;
     if (splayMs > 0) await clock.sleep(splayMs * random.float(), context.signal);
     context.signal.throwIfAborted();
-    if (restart) run.process.restart('Template with change_mode restart re-rendered');
+    // A deregistration could change this template again, or that of a peer, and the restarts would never end.
+    const keepsGroupServices = files.some(
+      ({ name, of }) => of.ChangeMode === 'restart' && this.#renderer.readsServices(name),
+    );
+    if (restart) run.process.restart('Template with change_mode restart re-rendered', { keepsGroupServices });
     else if (changed.some(({ ChangeMode }) => ChangeMode === 'rolling_restart'))
       run.process.restartInTurn?.(context.signal);
     for (const signal of signals) await this.#signal(signal, context, run);

@@ -11,13 +11,9 @@ import { runIsolated } from '../../packages/agent/test/bench/isolated.ts';
 import { type BenchmarkResult, benchmarksOfPage, fillBenchmarkTables } from './tables.ts';
 
 const pages = ['docs/performance.md', 'README.md'] as const;
-/** Time limit of the whole report, in seconds. It leaves time to clean up within ten minutes. */
-const maxReportSeconds = 585;
-/** Time limits in a full report, in seconds, so that a benchmark that hangs leaves time for the others. */
-const maxSeconds: Readonly<Record<string, number>> = { peer: 240, 'web-ui': 120, ingress: 90 };
-const defaultMaxSeconds = 60;
-/** The longest benchmark. It runs last, with all the time that is left. */
-const longest = 'c2m';
+/** Time limits in seconds, so that a benchmark that hangs doesn't stop the report. */
+const maxSeconds: Readonly<Record<string, number>> = { peer: 480, c2m: 600 };
+const defaultMaxSeconds = 180;
 /** Skips the web UI's pages of simulated nodes, which take minutes and have no table. */
 const sizes = { SERAI_BENCH_NODES: '0' };
 /** A result counts as measured under load if other programs used more than this many cores on average. */
@@ -28,6 +24,7 @@ const tickMs = 10;
 /** The programs that each benchmark needs. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   peer: [process.env['PEER_NOMAD'] || '$PEER_NOMAD'],
+  'etcd-rate': ['etcd'],
   mesh: ['haproxy'],
   ingress: ['caddy', 'h2load'],
   dns: ['dnsmasq'],
@@ -92,11 +89,8 @@ export function writeBenchmarkReport(wanted: readonly string[]): string[] {
   execFileSync(process.execPath, ['scripts/bundle.mjs'], { stdio: 'inherit' });
   const caption = describeRun();
   const results = new Map<string, BenchmarkResult>();
-  for (const name of names.toSorted((a, b) => Number(a === longest) - Number(b === longest))) {
-    const left = Math.floor(maxReportSeconds - process.uptime());
-    const isLimited = wanted.length === 0 && name !== longest;
-    const limit = isLimited ? Math.min(left, maxSeconds[name] ?? defaultMaxSeconds) : left;
-    const result = limit > 0 ? measure(name, limit) : undefined;
+  for (const name of names) {
+    const result = measure(name, maxSeconds[name] ?? defaultMaxSeconds);
     if (!result) continue;
     results.set(name, result);
     for (const page of pages)

@@ -13,27 +13,21 @@ import { clientsApart } from './c2m/clients.ts';
 import { Meter, type Sample, spreadOf } from './c2m/meter.ts';
 import { Probes } from './c2m/probes.ts';
 import { BenchServer } from './c2m/server.ts';
-import { challengeJob, scaleOf } from './c2m/world.ts';
+import { scaleOf } from './c2m/world.ts';
 import { recordFigure } from './figures.ts';
 import { percentile } from './submit/dev-agent.ts';
 
 const scale = scaleOf(Number(process.env['SERAI_BENCH_SCALE'] ?? 1));
 /** Allocations after which it ends: a part of the way, with the whole queue behind it. */
 const total = Number(process.env['SERAI_BENCH_UNTIL'] ?? scale.jobs * scale.perJob);
-/** Jobs that are being submitted at the same time. */
-const submitters = 4;
 
 await using server = await BenchServer.start({ etcd: process.env['SERAI_BENCH_ETCD'] !== undefined });
 const probes = new Probes(server);
 const clients = await clientsApart(scale.nodes, server.rpcAddress, (jobs) => probes.running(jobs));
 try {
   const meter = new Meter(server);
-  let next = 0;
-  const submit = async (): Promise<void> => {
-    while (next < scale.jobs) await server.ask('/v1/jobs', { Job: challengeJob(next++, scale) });
-  };
   probes.start();
-  await Promise.all([meter.until(total), ...Array.from({ length: submitters }, submit)]);
+  await Promise.all([meter.until(total), server.submitJobs(scale)]);
   await probes.stop();
   const nodes = await server.ask<readonly NodeListStub[]>('/v1/nodes');
   const { samples } = meter;

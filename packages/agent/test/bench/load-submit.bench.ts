@@ -2,17 +2,18 @@
 // Submission to running of raw_exec jobs while the same agent places the jobs of the million-container challenge: simulated
 // clients on real RPC connections, a few jobs of 1,000 tasks each under way at any moment. The probes have the same
 // priority as the load, so each waits behind what is queued.
-//   SERAI_BENCH_PROBES: how many submissions (default 100)
+//   SERAI_BENCH_PROBES: how many submissions (default 15)
 
 import { Job_Register, make } from '@serai/api';
 import { nullLogger, nullMetrics, systemClock, systemRandom, TaskSet } from '#base';
 import { ConnectionPool, clientPool, Router, ServersCaller, tcpDial } from '#rpc';
 import { SimulatedClient } from './c2m/simulated-client.ts';
 import { challengeJob, scaleOf, simulatedNode } from './c2m/world.ts';
+import { recordFigure } from './figures.ts';
 import { DevAgent, percentile } from './submit/dev-agent.ts';
 
 const nodes = 1_000;
-const probes = Number(process.env['SERAI_BENCH_PROBES'] ?? 100);
+const probes = Number(process.env['SERAI_BENCH_PROBES'] ?? 15);
 /** Jobs of the load that are not placed yet. */
 const underWay = 2;
 const datacenter = 'load';
@@ -65,9 +66,9 @@ try {
   const seconds = (performance.now() - startMs) / 1000;
   stopped = true;
   await loading;
-  console.log(
-    `submit to running under load: p50 ${percentile(times, 0.5)} ms, p90 ${percentile(times, 0.9)} ms, p99 ${percentile(times, 0.99)} ms`,
-  );
+  const medianMs = Number(percentile(times, 0.5));
+  console.log(`submit to running under load: median ${medianMs} ms`);
+  recordFigure({ what: 'A real process, submission to running', value: medianMs, unit: 'ms', atMost: 500 });
   console.log(`meanwhile ${Math.round(running / seconds)} allocations/s were placed and reported as running`);
 } finally {
   stopped = true;

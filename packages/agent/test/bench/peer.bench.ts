@@ -17,8 +17,10 @@ const tasks = Number(process.env['SERAI_BENCH_JOBS'] ?? 100);
 const submissions = 7;
 /** Time for an agent to settle before its memory is read, in milliseconds. */
 const idleMs = 6_000;
-/** Seconds of load on each route: first all routes to warm up the JIT compiler, then each to measure it. */
-const [warmUpSeconds, loadSeconds] = [0.7, 1];
+/** Requests over all routes before any is measured. The JIT compiler optimizes by number of calls, not by time. */
+const warmUpRequests = 50_000;
+/** Seconds of load on a route at a time: while warming up, and to measure it. */
+const [warmUpSeconds, loadSeconds] = [0.3, 1.5];
 /** Time limit for each program. */
 const timeoutSeconds = 400;
 
@@ -82,7 +84,9 @@ async function runJob(agent: Contender, id: string): Promise<void> {
 }
 
 async function measureRequests(agent: Contender, topic: string): Promise<Figure[]> {
-  for (const path of Object.values(routes)) await agent.rate(path, warmUpSeconds);
+  for (let sent = 0; sent < warmUpRequests; )
+    for (const path of Object.values(routes))
+      sent += (await agent.rate(path, warmUpSeconds)).wall * warmUpSeconds;
   const figures: Figure[] = [];
   for (const [route, path] of Object.entries(routes)) {
     const { wall, cpu } = await agent.rate(path, loadSeconds);

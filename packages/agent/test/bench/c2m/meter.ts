@@ -21,7 +21,7 @@ const turnMs = 40;
 /** Samples between two lines of progress. */
 const progressEvery = 20;
 /** Then the challenge is given up. Seconds. */
-const patienceSeconds = 1_800;
+const timeoutSeconds = 1_800;
 
 export class Meter {
   readonly samples: Sample[] = [];
@@ -62,7 +62,7 @@ export class Meter {
     const seconds = (performance.now() - this.#startMs) / 1000;
     this.samples.push({ seconds, cpuSeconds: this.#server.cpuSeconds, placed, running });
     const progress = `${seconds.toFixed(0)} s: ${placed} placed, ${running} running`;
-    if (seconds > patienceSeconds) throw new Error(`given up after ${progress}`);
+    if (seconds > timeoutSeconds) throw new Error(`given up after ${progress}`);
     if (this.samples.length % progressEvery === 0) console.error(progress);
   }
 }

@@ -10,7 +10,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { installPaths } from '#base';
 import { managedRequestLimits as limits } from '../../../src/engine/etcd/request-limits.ts';
 import { freePorts } from '../../../src/testing/free-ports.ts';
+import { challengeJob, type Scale } from './world.ts';
 
+/** Number of jobs that are submitted concurrently. */
+const submitters = 4;
 /** Ticks per second of the times in /proc/<pid>/stat. */
 const ticks = 100;
 /** For a start, also with a million allocations on the disk. Milliseconds. */
@@ -105,6 +108,15 @@ max_request_size = "${limits.bytes / 1024}KiB"
 
   #run(program: string, args: readonly string[]): void {
     this.#processes.unshift(spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] }));
+  }
+
+  /** Submits all jobs of the challenge. */
+  async submitJobs(scale: Scale): Promise<void> {
+    let next = 0;
+    const submit = async (): Promise<void> => {
+      while (next < scale.jobs) await this.ask('/v1/jobs', { Job: challengeJob(next++, scale) });
+    };
+    await Promise.all(Array.from({ length: submitters }, submit));
   }
 
   /** GET, or with a body PUT. */

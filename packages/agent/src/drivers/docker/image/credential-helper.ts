@@ -2,6 +2,7 @@
 // Docker credential helpers, which read a registry address on standard input and return credentials as JSON.
 
 import { execFile } from 'node:child_process';
+import { decode, type Schema, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 
 /** Timeout in milliseconds for a Docker credential helper. After it, the helper is killed. */
@@ -28,6 +29,17 @@ export function authHeader(login: RegistryLogin | undefined): Readonly<Record<st
   return { 'X-Registry-Auth': base64.replaceAll('+', '-').replaceAll('/', '_') };
 }
 
+const HelperOutput = struct('HelperOutput', { Username: str, Secret: str });
+
+/** Parses JSON that holds a node's registry credentials. Its error quotes none of it, since task events show it. */
+export function parseCredentials<S extends Schema>(schema: S, text: string, what: string): Static<S> {
+  try {
+    return decode(schema, JSON.parse(text.replace(/^\uFEFF/, '')));
+  } catch {
+    throw new AppError('denied', `${what} is not valid JSON in Docker's format: check it on the node`);
+  }
+}
+
 /**
  * Gets a registry's credentials from a Docker credential helper, or undefined if it has none.
  * @throws AppError `denied` if the helper fails
@@ -47,7 +59,7 @@ export async function runCredentialHelper(name: string, server: string): Promise
       `${program} returned no credentials for ${server}: ${output.trim() || error}; it must be in the agent's PATH, or set auth_soft_fail = true in the task's config`,
     );
   }
-  const { Username, Secret } = JSON.parse(output) as { Username?: string; Secret?: string };
+  const { Username, Secret } = parseCredentials(HelperOutput, output, `the output of ${program}`);
   if (!Secret) return undefined;
   return Username === tokenUser
     ? { identitytoken: Secret, serveraddress: server }

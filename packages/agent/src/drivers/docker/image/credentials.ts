@@ -3,9 +3,10 @@
 // credential helper, following the docker command's rules.
 
 import { readFile } from 'node:fs/promises';
+import { map, type Static, str, struct } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import type { DockerTaskConfig } from '#model';
-import { type RegistryLogin, runCredentialHelper } from './credential-helper.ts';
+import { parseCredentials, type RegistryLogin, runCredentialHelper } from './credential-helper.ts';
 import { dockerHubHost, dockerHubIndex, type ImageReference } from './image-reference.ts';
 
 /** The docker plugin's `auth` block: the file or credential helper from which the node's registry credentials come. */
@@ -16,19 +17,20 @@ export interface CredentialSources {
   readonly helper: string;
 }
 
-interface LoginEntry {
+const LoginEntry = struct('LoginEntry', {
   /** user:password in Base64 */
-  readonly auth?: string;
-  readonly identitytoken?: string;
-  readonly username?: string;
-  readonly password?: string;
-}
+  auth: str,
+  identitytoken: str,
+  username: str,
+  password: str,
+});
+type LoginEntry = Partial<Static<typeof LoginEntry>>;
 
-interface DockerConfigFile {
-  readonly auths?: Readonly<Record<string, LoginEntry>>;
-  readonly credHelpers?: Readonly<Record<string, string>>;
-  readonly credsStore?: string;
-}
+const DockerConfigFile = struct('DockerConfigFile', {
+  auths: map(LoginEntry),
+  credHelpers: map(str),
+  credsStore: str,
+});
 
 /**
  * Returns the credentials for pulling an image, or undefined for an anonymous pull.
@@ -62,17 +64,16 @@ export async function findRegistryLogin(
 }
 
 async function fromFile(path: string, server: string): Promise<RegistryLogin | undefined> {
-  let file: DockerConfigFile;
+  let file: Static<typeof DockerConfigFile>;
   try {
-    // Skip a byte order mark.
-    file = JSON.parse((await readFile(path, 'utf8')).replace(/^\uFEFF/, '')) as DockerConfigFile;
+    file = parseCredentials(DockerConfigFile, await readFile(path, 'utf8'), 'the file');
   } catch (error) {
     throw new AppError(
       'denied',
       `"auth.config" of the driver's plugin block can't be read: ${path}: ${AppError.from(error).message}`,
     );
   }
-  const helper = registryEntry(file.credHelpers, server) ?? file.credsStore ?? '';
+  const helper = registryEntry(file.credHelpers, server) ?? file.credsStore;
   const asked = helper === '' ? undefined : await runCredentialHelper(helper, server);
   return asked ?? loginOf(registryEntry(file.auths, server), server);
 }
@@ -91,7 +92,7 @@ export function loginOf(entry: LoginEntry | undefined, serveraddress: string): R
 
 /** Looks up a registry in a map from Docker's configuration file, whose keys are hosts or, from old versions, URLs. */
 export function registryEntry<T>(
-  entries: Readonly<Record<string, T>> | undefined,
+  entries: Readonly<Record<string, T>> | null | undefined,
   server: string,
 ): T | undefined {
   if (!entries) return undefined;

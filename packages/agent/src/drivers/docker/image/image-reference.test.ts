@@ -122,3 +122,17 @@ test('silence while layers are unpacked is none of the network', () => {
   assert.equal(progress.isFetched, true);
   assert.equal(progress.text, '2 of 2 layers, 8 of 8 MB');
 });
+
+test("an error about the node's malformed credentials file quotes none of it", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-auth-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const sources = { config: join(directory, 'config.json'), helper: '' };
+  const image = 'registry.test/app:1';
+  for (const entry of ['{"password": hunter2}', '"hunter2"']) {
+    writeFileSync(sources.config, `{"auths": {"registry.test": ${entry}}}`);
+    await assert.rejects(
+      findRegistryLogin(parseImage(image), parseDockerTaskConfig({ image }), { sources, log: nullLogger }),
+      ({ message }: Error) => message.includes(sources.config) && !message.includes('hunter2'),
+    );
+  }
+});

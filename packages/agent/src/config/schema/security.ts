@@ -19,8 +19,8 @@ const minute = 60 * second;
 const hour = 60 * minute;
 
 /**
- * The agent's security settings, such as `acl.enabled`, that its stored data keeps requiring once they were on. They
- * are valid values of `allow_security_downgrade`.
+ * Security settings, such as `acl.enabled`, that an agent refuses to start without once they have been on, unless
+ * `allow_security_downgrade` lists them.
  */
 export const protectionKeys = [
   'acl.enabled',

@@ -34,7 +34,7 @@ const refused: Readonly<Record<string, string>> = {
   ),
 };
 
-/** The `sprig_…` template functions that are the same in every rendering. */
+/** The `sprig_…` template functions whose results depend only on their arguments. */
 export const fixedSprigFunctions = prefixed('sprig_', {
   ...textFunctions,
   ...numberFunctions,

@@ -34,7 +34,10 @@ export interface BackendDependencies {
 interface PooledSession {
   readonly connected: Promise<ClientHttp2Session>;
   session?: ClientHttp2Session;
+  socket?: Socket;
   streams: number;
+  /** When the first request since the last received data was sent, and the bytes received until then. */
+  waiting?: { readonly sinceMs: number; readonly bytesRead: number };
 }
 
 /** The stream limit that is assumed until a backend has sent its own (RFC 9113 6.5.2 recommends at least this). */
@@ -44,6 +47,16 @@ const hasRoom = ({ session, streams }: PooledSession): boolean =>
   !session?.closed &&
   !session?.destroyed &&
   streams < (session?.remoteSettings?.maxConcurrentStreams ?? assumedStreams);
+
+const bytesReadBy = ({ socket }: PooledSession): number => socket?.bytesRead ?? 0;
+
+/**
+ * Whether nothing has arrived since a request for as long as connecting may take. The backend is slow or unreachable,
+ * and a new connection shows which. Pings would too, but gRPC servers close connections that send many.
+ */
+const isSilent = (pooled: PooledSession, nowMs: number): boolean =>
+  pooled.waiting?.bytesRead === bytesReadBy(pooled) &&
+  nowMs - pooled.waiting.sinceMs > backendConnectTimeoutMs;
 
 /** One service instance behind the ingress, with its pooled connections and requests in flight. */
 export class Backend {
@@ -106,14 +119,25 @@ export class Backend {
    * caller must call `release` when its stream is over. @throws ConnectFailure
    */
   async session(): Promise<{ readonly session: ClientHttp2Session; readonly release: () => void }> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const each of this.#sessions) if (isSilent(each, nowMs)) this.#dropSession(each);
     const pooled = [...this.#sessions].find(hasRoom) ?? this.#newSession();
     pooled.streams += 1;
     const session = await pooled.connected;
+    const bytesRead = bytesReadBy(pooled);
+    if (pooled.waiting?.bytesRead !== bytesRead) pooled.waiting = { sinceMs: nowMs, bytesRead };
     const release = (): void => {
       pooled.streams -= 1;
-      if (pooled.streams === 0 && this.#sessions.size > 1 && this.#sessions.delete(pooled)) session.close();
+      const isSpare = this.#sessions.size > 1 || !this.#sessions.has(pooled);
+      if (pooled.streams === 0 && isSpare) this.#dropSession(pooled);
     };
     return { session, release };
+  }
+
+  /** Takes a session out of the pool, and closes it if it has no streams. */
+  #dropSession(pooled: PooledSession): void {
+    this.#sessions.delete(pooled);
+    if (pooled.streams === 0) pooled.session?.close();
   }
 
   #newSession(): PooledSession {
@@ -122,6 +146,7 @@ export class Backend {
       const settings = { enablePush: false, maxHeaderListSize: maxIngressHeaderBytes };
       const session = connectHttp2('http://backend', { createConnection: () => socket, settings });
       pooled.session = session;
+      pooled.socket = socket;
       return session.on('error', () => session.destroy()).on('close', forget);
     });
     connected.catch(forget);

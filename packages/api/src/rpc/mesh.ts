@@ -22,7 +22,7 @@ import {
   repeatable,
   writes,
 } from '../permissions/access.ts';
-import { bool, duration, int, list, opt, str, struct } from '../schema.ts';
+import { bool, duration, int, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -137,7 +137,7 @@ export const Mesh_ApplyIntentions = method('Mesh.ApplyIntentions', openWrites, {
     Mode: str,
     Destination: str,
     /** With `replace`: change nothing unless this is the destination's highest ModifyIndex, or 0 and it has no intentions. */
-    CheckIndex: opt(int),
+    CheckIndex: opt(ptr(int)),
     Intentions: list(MeshIntention),
     ...writeRequest,
   }),

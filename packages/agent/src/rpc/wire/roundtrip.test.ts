@@ -146,3 +146,8 @@ test('a change that clears ingress settings survives forwarding to the leader', 
   const change = { ACMEDirectory: '', UIHost: '', Nodes: '', AllowStaticPorts: false };
   assert.deepEqual(decodeMsgpack(shape, encodeMsgpack(shape, change)), change);
 });
+
+test('a create-only write of intentions keeps its index of 0 when it is forwarded', () => {
+  const shape = api.Mesh_ApplyIntentions.request;
+  assert.equal(decodeMsgpack(shape, encodeMsgpack(shape, api.make(shape, { CheckIndex: 0 }))).CheckIndex, 0);
+});

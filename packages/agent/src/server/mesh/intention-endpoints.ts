@@ -202,7 +202,7 @@ function apply(tx: Tx, args: Args<typeof Mesh_ApplyIntentions>, writer: Writer):
   if (sources.size < wanted.length) throw new AppError('invalid', 'a source is defined more than once');
   const rows = [...tx.byIndex('meshIntentions', 'destination', meshKey(destination))];
   if (
-    args.CheckIndex !== undefined &&
+    typeof args.CheckIndex === 'number' &&
     args.CheckIndex !== Math.max(0, ...rows.map(({ ModifyIndex }) => ModifyIndex))
   )
     return undefined;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, RecentCall, Resources } from '@serai/api';
+import { Job_Scale, make, RecentCall, Resources } from '@serai/api';
 import { type AuditedCall, noAuditor, RecentCalls } from '#audit';
 import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { changeTimeline } from './changes.ts';
@@ -86,4 +86,30 @@ test('starting a stopped job is listed as a start', async (t) => {
   await cluster.run(mockJob({ ID: 'web' }));
   const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls: [] });
   assert.match(all.map(({ What }) => What).join('\n'), /^version 2: started$/m);
+});
+
+test('a version or scaling is credited to the closest call', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  const calls: RecentCall[] = [];
+  const record = async (Operation: string, TokenName: string): Promise<void> => {
+    const Time = new Date(cluster.clock.nowMs()).toISOString();
+    calls.unshift(make(RecentCall, { Time, Namespace: 'default', Object: 'web', Operation, TokenName }));
+    await cluster.advance(2000);
+  };
+  await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Name: 'g', Count: 1 })] }));
+  await record('job.register', 'anna');
+  await cluster.call(Job_Scale, { JobID: 'web', Target: { Group: 'g' }, Count: 2 });
+  await record('scaling.scale-job', 'ben');
+  await cluster.stopJob('web');
+  await record('job.deregister', 'cleo');
+  const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: '', namespace: '*', calls });
+  const texts = all.filter(({ Kind }) => Kind !== 'node').map(({ What, Who }) => `${What} by ${Who}`);
+  assert.deepEqual(texts.sort(), [
+    'group g: 1 → 2 by ben',
+    'stopped by cleo',
+    'version 0: new by anna',
+    'version 1: Count 1 → 2 by ben',
+    'version 2: stopped by cleo',
+  ]);
 });

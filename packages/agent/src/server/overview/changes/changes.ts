@@ -42,10 +42,35 @@ function who({ TokenName, AccessorID }: Pick<RecentCall, 'TokenName' | 'Accessor
   return TokenName || (AccessorID === 'anonymous' ? '' : AccessorID.slice(0, 8));
 }
 
+/** The operation that records a request to scale a job. */
+const scaleOperation = 'scaling.scale-job';
+/** The operations that can create a job version. */
+const versionOperations = ['job.register', 'job.revert', 'job.update', 'job.deregister', scaleOperation];
+
+function successfulCalls({ calls }: ChangesQuery, operations: readonly string[]): RecentCall[] {
+  return calls.filter(({ Operation, Error: error }) => error === '' && operations.includes(Operation));
+}
+
+/** Returns the call about a job that is closest in time to one of its changes, if any is close enough. */
+function closestCall(
+  calls: readonly RecentCall[],
+  job: Pick<Job, 'Namespace' | 'ID'>,
+  atMs: number,
+): RecentCall | undefined {
+  const distanceMs = ({ Time }: RecentCall): number => Math.abs(Date.parse(Time) - atMs);
+  return calls
+    .filter(
+      (call) => call.Object === job.ID && call.Namespace === job.Namespace && distanceMs(call) < sameMomentMs,
+    )
+    .sort((a, b) => distanceMs(a) - distanceMs(b))[0];
+}
+
+function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'> {
+  return { Who: call ? who(call) : '', AccessorID: call?.AccessorID ?? '' };
+}
+
 function versions(state: StateReader, wanted: ChangesQuery): Change[] {
-  const registered = wanted.calls.filter(
-    ({ Operation, Error: error }) => error === '' && /^job\.(register|revert|update)$/.test(Operation),
-  );
+  const candidates = successfulCalls(wanted, versionOperations);
   const found: { readonly job: Job; readonly atMs: number }[] = [];
   for (const { view: job } of state.list('jobVersions')) {
     const atMs = job.SubmitTime / 1e6;
@@ -57,12 +82,7 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
     .sort((a, b) => b.atMs - a.atMs)
     .slice(0, maxChanges)
     .map(({ job, atMs }) => {
-      const by = registered.find(
-        (call) =>
-          call.Object === job.ID &&
-          call.Namespace === job.Namespace &&
-          Math.abs(Date.parse(call.Time) - atMs) < sameMomentMs,
-      );
+      const by = closestCall(candidates, job, atMs);
       return {
         Time: iso(atMs),
         Kind: 'job',
@@ -71,8 +91,7 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
         Object: job.ID,
         What: versionText(state, job),
         Why: job.VersionTag?.Description ?? '',
-        Who: by ? who(by) : '',
-        AccessorID: by?.AccessorID ?? '',
+        ...author(by),
       };
     });
 }
@@ -116,6 +135,7 @@ function changedFields(diff: JobDiff): string[] {
 const short = (text: string): string => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
 
 function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
+  const candidates = successfulCalls(wanted, [scaleOperation]);
   return [...state.list('scalingEvents')]
     .filter((events) => isWanted(wanted, events))
     .flatMap(({ Namespace, JobID, ScalingEvents }) =>
@@ -133,8 +153,7 @@ function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
                 ? `group ${group}${failed ? ': failed' : ''}`
                 : `group ${group}: ${PreviousCount} → ${Count}`,
             Why: Message,
-            Who: '',
-            AccessorID: '',
+            ...author(closestCall(candidates, { Namespace, ID: JobID }, Time / 1e6)),
           })),
       ),
     );
@@ -163,7 +182,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
 
 /** Operations that the tables already cover, or that change nothing. */
 const notChanges =
-  /^(job\.(register|revert|update|plan|validate|scale|parse|evaluate)|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|sentinel\.test|fs\.|search\.|service\.(delete-by|upsert)|consul\.(agent|session|coordinate)\.)/;
+  /^(job\.(register|revert|update|plan|validate|parse|evaluate)|scaling\.scale-job|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|sentinel\.test|fs\.|search\.|service\.(delete-by|upsert)|consul\.(agent|session|coordinate)\.)/;
 
 const singular: Readonly<Record<string, string>> = {
   volumes: 'volume',

@@ -156,7 +156,7 @@ export const actionStrings = {
   failImpact: (autoRevert: boolean): string =>
     autoRevert
       ? 'The job will roll back to its last stable version automatically.'
-      : 'Running allocations are left as they are. You can roll back to an earlier version afterward.',
+      : 'Unpromoted canaries stop, and other allocations keep running. You can roll back to an earlier version afterward.',
   failed: 'Deployment marked as failed',
   pause: 'Pause',
   resume: 'Resume',

@@ -123,6 +123,7 @@ async function breakAndFix(stage: UiFixture, id: string, { use, write, goHome }:
     .getByText(/exit code 3/)
     .waitFor();
   await use(page, trouble);
+  await page.getByRole('alert').getByText(trouble).waitFor();
   await use(page, 'Roll back');
   await page.getByRole('dialog').getByText('exec sleep 600').first().waitFor();
   await use(page, 'Roll back to v0');

@@ -19,6 +19,7 @@ import { UsageCharts } from '../../../widgets/usage/index.ts';
 import { DeploymentPanel } from './deployment-panel.tsx';
 import { JobDetails } from './details.tsx';
 import { Groups } from './groups.tsx';
+import { JobIssues } from './issues.tsx';
 import { PlacementFailures } from './placement-failures.tsx';
 import { TaskActions } from './task-actions.tsx';
 import { Timeline } from './timeline.tsx';
@@ -26,13 +27,14 @@ import type { JobTabProps } from './view.ts';
 
 const newest = 5;
 
-/** Shows a job's placement failures, active deployment, groups, recent allocations and changes. */
+/** Shows a job's issues, placement failures, active deployment, groups, recent allocations and changes. */
 export function Overview({ job, overview }: JobTabProps): JSX.Element {
   const hasLaunches = overview?.Launches != null;
   const isParent = job.Periodic !== null || (job.ParameterizedJob !== null && !job.Dispatched);
   return (
     <>
       {overview && <StackedBar parts={jobSegments(overview)} />}
+      <JobIssues job={job} />
       {overview && overview.Waiting > 0 && <PlacementFailures job={job} />}
       {!hasLaunches && <DeploymentPanel job={job} />}
       <Groups job={job} />

@@ -143,3 +143,20 @@ test('other configuration files cannot silently change which tasks a machine acc
     checkRecordedProtections(from('/c.hcl', after));
   }
 });
+
+test('a client becomes a server only with confirmation, even in the same file', async (t) => {
+  const { options } = setUp(t);
+  const server = options('');
+  const client = { ...server, server: null };
+  await recordProtections(client);
+  checkRecordedProtections(client);
+  for (const changed of [server, { ...server, configFiles: ['/other.hcl'] }])
+    assert.throws(() => checkRecordedProtections(changed), /makes this client a server.*=server\.enabled$/);
+
+  const confirmed = options('allow_security_downgrade = ["server.enabled"]');
+  checkRecordedProtections(confirmed);
+  await recordProtections(confirmed);
+  // A server that was turned off still has its state, so it may return.
+  await recordProtections(client);
+  checkRecordedProtections(server);
+});

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The settings that decide which tasks a machine accepts. Unlike ACLs and TLS they are routinely edited, so a change is
-// refused only if it arrives with other configuration files, where it is probably an omission. Pure.
+// refused only if it arrives with other configuration files, where it is probably an omission, or if it can destroy
+// data. Pure.
 
-import { bool, list, type Static, str, struct } from '@serai/api';
+import { bool, list, ptr, type Static, str, struct } from '@serai/api';
 import { nameFilter } from '#client';
 import type { WorkloadKey } from '#config';
 import { boolField } from '#model';
@@ -15,6 +16,8 @@ export const WorkloadSettings = struct('WorkloadSettings', {
   rawExec: bool,
   /** Empty if the agent never ran a client. */
   nodePool: str,
+  /** Whether the agent ever ran a server; null if that was not recorded. */
+  server: ptr(bool),
 });
 /** The settings that decided which tasks an agent accepted when it last ran. */
 export interface WorkloadSettings extends Static<typeof WorkloadSettings> {}
@@ -25,6 +28,8 @@ export interface WorkloadChange {
   readonly description: string;
   /** The configuration that undoes it. */
   readonly previous: string;
+  /** Whether it can destroy data, and so needs confirmation even as an edit of the same files. */
+  readonly destructive?: boolean;
 }
 
 /** Whether an agent with these options runs tasks of the raw_exec driver. */
@@ -44,6 +49,7 @@ export function workloadSettings(options: AgentOptions, before: WorkloadSettings
     client: client !== null,
     rawExec: client ? runsRawExec(options) : before?.rawExec === true,
     nodePool: client ? client.nodePool || 'default' : (before?.nodePool ?? ''),
+    server: options.server !== null || before?.server === true,
   };
 }
 
@@ -51,6 +57,14 @@ export function workloadSettings(options: AgentOptions, before: WorkloadSettings
 export function workloadChanges(before: WorkloadSettings, options: AgentOptions): WorkloadChange[] {
   const now = workloadSettings(options, before);
   const changes: WorkloadChange[] = [];
+  if (now.server && before.server === false && before.client)
+    changes.push({
+      key: 'server.enabled',
+      description:
+        'makes this client a server (in a new cluster, its tasks are stopped and their files deleted)',
+      previous: 'server { enabled = false }',
+      destructive: true,
+    });
   if (now.client && !before.client)
     changes.push({
       key: 'client.enabled',
@@ -73,9 +87,11 @@ export function workloadChanges(before: WorkloadSettings, options: AgentOptions)
   return changes;
 }
 
-/** Returns the task-related changes that come from other configuration files than before and are not confirmed. */
+/** Returns the unconfirmed task-related changes that are destructive or come from other configuration files. */
 export function refusedWorkloadChanges(before: WorkloadSettings, options: AgentOptions): WorkloadChange[] {
   const { files } = workloadSettings(options, before);
-  if (files?.join('\0') === (before.files ?? []).join('\0')) return [];
-  return workloadChanges(before, options).filter(({ key }) => !options.allowedDowngrades?.includes(key));
+  const sameFiles = files?.join('\0') === (before.files ?? []).join('\0');
+  return workloadChanges(before, options).filter(
+    ({ key, destructive }) => (destructive || !sameFiles) && !options.allowedDowngrades?.includes(key),
+  );
 }

@@ -36,9 +36,14 @@ export type Protection = (typeof protectionKeys)[number];
 
 /**
  * The agent settings that decide which tasks a machine accepts. `allow_security_downgrade` confirms a change to one that
- * comes with other configuration files.
+ * comes with other configuration files, or that makes a client a server.
  */
-export const workloadKeys = ['client.enabled', 'client.node_pool', 'plugin.raw_exec.enabled'] as const;
+export const workloadKeys = [
+  'client.enabled',
+  'client.node_pool',
+  'plugin.raw_exec.enabled',
+  'server.enabled',
+] as const;
 /** An agent setting that decides which tasks a machine accepts. */
 export type WorkloadKey = (typeof workloadKeys)[number];
 

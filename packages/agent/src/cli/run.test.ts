@@ -421,3 +421,20 @@ test('top lists the namespaces of a job that exists in several', async () => {
   const { ui } = await run('top -namespace * web', { 'GET /v1/jobs': { body } });
   assert.match(ui.err, /matched multiple jobs.*web +a .*web +b /s);
 });
+
+test('the namespace and region of a job come from a flag, then its file, then the environment', async () => {
+  const env = { NOMAD_NAMESPACE: 'env', NOMAD_REGION: 'env' };
+  for (const command of ['run', 'plan', 'validate'])
+    for (const key of ['namespace', 'region'])
+      for (const [flag, line, expected, warns] of [
+        ['', '', 'env', false],
+        ['', `${key} = "env"`, 'env', false],
+        ['', `${key} = "file"`, 'file', true],
+        [`-${key}=flag`, `${key} = "file"`, 'flag', true],
+      ] as const) {
+        const readInput = async (): Promise<string> => `job "web" {\n${line}\n}`;
+        const { ui, transport } = await run(`job ${command} ${flag} -`, {}, { env, readInput });
+        assert.match(transport.requests[0]?.path ?? '', new RegExp(`${key}=${expected}`));
+        assert.equal(ui.err.includes('overrides'), warns, ui.err);
+      }
+});

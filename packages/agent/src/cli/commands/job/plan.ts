@@ -3,7 +3,7 @@
 import { JobPlanResult, routes, type Static } from '@serai/api';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting, describeFailure } from '../../failure.ts';
 import { locatingProblems, readJobFile } from '../../job-file.ts';
 import {
@@ -51,7 +51,7 @@ Exits with 0 if no allocation would change, 1 if some would, and 255 on an error
       const file = await readJobFile(context, flags, path);
       const job = withVaultToken(file.job, context, flags);
       for (const warning of [...file.warnings, ...file.leftOut]) context.ui.warn(warning);
-      const api = connect(context, flags);
+      const api = connectForJob(context, flags, job);
       const response = await attempting(
         'Error during plan',
         locatingProblems(

@@ -5,7 +5,8 @@ import { UsageError } from '#base';
 import { toApiJob } from '#jobspec';
 import type { Command, CommandContext } from '../../command.ts';
 import { detachFlag, exactArgs, jobFileFlags, verboseFlag } from '../../common-flags.ts';
-import { type Api, connect } from '../../connection/api.ts';
+import type { Api } from '../../connection/api.ts';
+import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { locatingProblems, readJobFile } from '../../job-file.ts';
@@ -55,7 +56,7 @@ failure, without waiting for the deployment. Exits with 1 on any other error or 
       context.ui.output(formatJson(toApiJob({ ...job, VaultToken: '' })));
       return 0;
     }
-    const api = connect(context, flags);
+    const api = connectForJob(context, flags, job);
     const submitted = api.client.value(routes.jobs.register, {
       body: {
         Job: job,

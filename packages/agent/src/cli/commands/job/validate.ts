@@ -3,7 +3,7 @@
 import { routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs, jobFileFlags } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { connectForJob } from '../../connection/job-scope.ts';
 import { attempting } from '../../failure.ts';
 import { readJobFile } from '../../job-file.ts';
 import { withVaultToken } from '../../vault-token.ts';
@@ -23,7 +23,7 @@ valid and 1 otherwise.`,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the path of the job file');
     const { job, warnings, leftOut, withPositions } = await readJobFile(context, flags, args[0] ?? '');
-    const api = connect(context, flags);
+    const api = connectForJob(context, flags, job);
     const response = await attempting(
       'Error validating job',
       api.client.value(routes.jobs.validate, { body: { Job: withVaultToken(job, context, flags) } }),

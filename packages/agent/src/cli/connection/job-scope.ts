@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: MPL-2.0
+// Selects the namespace and region for a job file: a flag, then the file, then the environment.
+
+import type { Input, JobSpec } from '@serai/api';
+import type { CommandContext } from '../command.ts';
+import type { Flags } from '../flags.ts';
+import { type Api, connect } from './api.ts';
+
+/** Creates the API client for requests about a job file, and warns if a flag or the environment contradicts the file. */
+export function connectForJob(context: CommandContext, flags: Flags, job: Input<JobSpec>): Api {
+  const env = { ...context.env };
+  for (const [name, variable, inFile] of [
+    ['namespace', 'NOMAD_NAMESPACE', job.Namespace],
+    // In a job, "global" stands for the region that receives it.
+    ['region', 'NOMAD_REGION', job.Region === 'global' ? '' : job.Region],
+  ] as const) {
+    const selected = flags.has(name) ? flags.text(name) : env[variable];
+    if (!inFile || !selected || selected === inFile) continue;
+    if (flags.has(name)) {
+      context.ui.warn(`-${name}=${selected} overrides the job file's ${name} "${inFile}".`);
+    } else {
+      context.ui.warn(`The job file's ${name} "${inFile}" overrides ${variable}=${selected}.`);
+      env[variable] = inFile;
+    }
+  }
+  return connect({ ...context, env }, flags);
+}

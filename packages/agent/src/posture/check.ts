@@ -59,6 +59,8 @@ export interface ClusterFacts {
   readonly identityVaults?: readonly { readonly name: string; readonly address: string }[];
   /** The published ports through which services with a mesh sidecar can be reached directly. */
   readonly meshBypasses?: readonly Readonly<Record<'job' | 'namespace' | 'service' | 'label', string>>[];
+  /** The unfinished jobs that the current rules of their namespace would reject. */
+  readonly deniedJobs?: readonly Readonly<Record<'job' | 'namespace' | 'reason', string>>[];
   /** The unfinished allocations on a node outside their job's node pool. */
   readonly misplacedAllocs?: readonly Readonly<
     Record<'id' | 'job' | 'namespace' | 'jobPool' | 'node' | 'nodePool', string>

@@ -235,6 +235,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'catalog-plaintext': agents({ CatalogPlaintext: ['0.0.0.0:8500'] }),
   'task-denied': runningTask({ Denied: true }),
   'task-host-access': runningTask({ Denied: false }),
+  'job-denied': { deniedJobs: [{ job: 'web', namespace: 'a', reason: 'node pool "all" is not allowed' }] },
   'alloc-node-pool': {
     misplacedAllocs: [
       { id: 'a1', job: 'web', namespace: 'a', jobPool: 'team-a', node: 'n', nodePool: 'default' },

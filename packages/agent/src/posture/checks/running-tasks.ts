@@ -44,4 +44,16 @@ export const runningTaskChecks: readonly SecurityCheck[] = [
         fix: `serai alloc stop -namespace=${namespace} ${id}; or set client { node_pool = "${jobPool}" } on that node and restart it`,
       })),
   },
+  {
+    id: 'job-denied',
+    severity: 'medium',
+    title: 'Jobs use only what their namespace allows',
+    why: 'a job keeps the drivers, networks and node pool that it was submitted with',
+    find: ({ deniedJobs = [] }) =>
+      deniedJobs.map(({ job, namespace, reason }) => ({
+        where: `job ${job} (${namespace})`,
+        what: `its namespace would now reject it: ${reason}`,
+        fix: `correct and resubmit the job, or stop it: ${stopJobCommand({ ID: job, Namespace: namespace })}`,
+      })),
+  },
 ];

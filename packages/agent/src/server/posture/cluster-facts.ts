@@ -3,6 +3,7 @@
 
 import { parsePolicy } from '#acl';
 import { meshBypasses } from '#mesh';
+import { checkJobInNamespace } from '#model';
 import type { ClusterFacts } from '#posture';
 import { clusterMetadata, type StateReader } from '#state';
 
@@ -31,6 +32,7 @@ export function auditInputFromState(state: StateReader): OfState {
       .flatMap((job) =>
         meshBypasses(job).map((found) => ({ ...found, job: job.ID, namespace: job.Namespace })),
       ),
+    deniedJobs: deniedJobs(state),
     sentinelPolicies: [...state.list('sentinelPolicies')],
     cas: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
       name: ID,
@@ -45,6 +47,16 @@ export function auditInputFromState(state: StateReader): OfState {
     gossipKeyMs: rotation ? rotation.StartTime / 1e6 : createdMs,
     rootKeyMs: activeKey ? activeKey.CreateTime / 1e6 : createdMs,
   };
+}
+
+function deniedJobs(state: StateReader): NonNullable<ClusterFacts['deniedJobs']> {
+  const namespaces = new Map([...state.list('namespaces')].map((namespace) => [namespace.Name, namespace]));
+  return [...state.list('jobs')].flatMap((job) => {
+    const namespace = namespaces.get(job.Namespace);
+    if (!namespace || job.Stop || job.Status === 'dead') return [];
+    const reason = checkJobInNamespace(job, namespace).join('; ');
+    return reason === '' ? [] : [{ job: job.ID, namespace: job.Namespace, reason }];
+  });
 }
 
 /** A policy that doesn't parse grants nothing. */

@@ -8,6 +8,7 @@ import { aclCluster, mockJob, mockNode, mockTask, mockTaskGroup } from '#testing
 import { rawExecExposures } from '../acl/raw-exec.ts';
 import { bootstrapToken } from '../consul/acl/token-writes.ts';
 import { catalogFacts } from './catalog-facts.ts';
+import { auditInputFromState } from './cluster-facts.ts';
 
 test('raw_exec is reported for exactly the namespaces in which a tenant can reach it', async (t) => {
   const { cluster, root, value, token } = await aclCluster(t);
@@ -78,4 +79,18 @@ test('nobody can bootstrap the catalog before the region has its first token', a
   const { cluster } = await aclCluster(t, { bootstrap: false });
   const args = make(CatalogACL_Bootstrap.request, { Region: 'global' });
   await assert.rejects(cluster.rpc.call(CatalogACL_Bootstrap, args), /requires a management token/);
+});
+
+test('a job that its namespace no longer allows is reported until it ends', async (t) => {
+  const { cluster, root, value } = await aclCluster(t);
+  const { writes } = cluster.server.context;
+  const job = mockJob({ ID: 'earlier', Status: 'running' });
+  const denied = () => auditInputFromState(cluster.state).deniedJobs?.map((found) => found.job);
+  await writes.write('setup', (tx) => tx.put('jobs', job));
+  assert.deepEqual(denied(), []);
+  const Capabilities = { EnabledTaskDrivers: ['qemu'] };
+  await value(root, 'PUT /v1/namespace/default', { Name: 'default', Capabilities });
+  assert.deepEqual(denied(), ['earlier']);
+  await writes.write('setup', (tx) => tx.put('jobs', { ...job, Stop: true }));
+  assert.deepEqual(denied(), []);
 });

@@ -130,6 +130,9 @@ test('variable events follow the path permissions of each subscriber', async (t)
     [root.keys, own.keys, everywhere.keys],
     [['app/db', 'app/root', 'billing'], ['app/db'], ['app/db']],
   );
+  const late = await subscribe({});
+  await cluster.settle();
+  assert.deepEqual(late.keys, ['app/db'], "another subscriber's frames are not reused");
   await allow('path "app/*" { capabilities = ["deny"] }');
   assert.equal(await own.ended, 'Permission denied');
 });

@@ -17,6 +17,8 @@ export interface HookedTask {
   readonly phase: TaskPhase;
   readonly sidecar: boolean;
   readonly state: TaskState;
+  /** False unless its process is known to run. `state` also says `running` before recovery and during cleanup. */
+  readonly isAlive?: boolean;
 }
 
 /**

@@ -45,7 +45,7 @@ export class AllocTasks {
   get hooked(): readonly HookedTask[] {
     return this.all.map((task) => {
       const { name, phase, sidecar } = task.view;
-      return { name, phase, sidecar, state: task.state };
+      return { name, phase, sidecar, state: task.state, isAlive: task.isAlive };
     });
   }
 

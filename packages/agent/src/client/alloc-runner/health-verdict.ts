@@ -39,7 +39,7 @@ export type HealthVerdict =
 /** The task states, check results and policy that decide an allocation's health. */
 export interface HealthInput {
   readonly policy: HealthPolicy;
-  readonly tasks: readonly Pick<HookedTask, 'name' | 'phase' | 'sidecar' | 'state'>[];
+  readonly tasks: readonly HookedTask[];
   /** The checks that must pass. */
   readonly checks: readonly CheckHealth[];
   readonly nowMs: number;
@@ -55,7 +55,7 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   const ended = lasting.find(({ state }) => state.State === 'dead');
   if (ended) return { kind: 'unhealthy', reason: 'Unhealthy because of dead task' };
   const deadlineMs = beganMs + policy.deadlineNs / nsPerMs;
-  const up = lasting.every(({ state }) => state.State === 'running');
+  const up = lasting.every(({ state, isAlive }) => state.State === 'running' && isAlive !== false);
   const passing = checks.every(({ healthySinceMs }) => healthySinceMs !== undefined);
   const sinceMs = [
     ...lasting.map(({ state }) => Date.parse(state.StartedAt)),

@@ -30,6 +30,8 @@ export class TaskProcess {
   #record: DriverTaskRecord | null;
   /** True while the process exists and the driver tracks it. */
   #attached = false;
+  /** True if only the exit result of the process was recovered. */
+  #foundExited = false;
 
   constructor(record: DriverTaskRecord | null, log: Logger) {
     this.#record = record;
@@ -42,6 +44,10 @@ export class TaskProcess {
   }
   get attached(): boolean {
     return this.#attached;
+  }
+  /** Whether the process is known to run. */
+  get isAlive(): boolean {
+    return this.#attached && !this.#foundExited;
   }
   get driver(): TaskDriver | undefined {
     return this.#driver;
@@ -58,6 +64,7 @@ export class TaskProcess {
     const { handle } = await driver.start(request, context);
     this.#driver = driver;
     this.#record = { id: request.id, driver: driver.name, handle, setup };
+    this.#foundExited = false;
     this.#attached = true;
   }
 
@@ -75,6 +82,7 @@ export class TaskProcess {
     this.#record = { ...record, setup };
     this.#driver = driver;
     this.#attached = true;
+    this.#foundExited = !runs;
     return runs;
   }
 

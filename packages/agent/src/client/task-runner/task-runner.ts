@@ -96,6 +96,10 @@ export class TaskRunner {
   get isRunning(): boolean {
     return this.#process.attached;
   }
+  /** Like `isRunning`, but false for a process that exited while the agent was down. */
+  get isAlive(): boolean {
+    return this.#process.isAlive;
+  }
   /** The reason why the driver never provides a task network, or undefined if it may. */
   get neverHasNetwork(): string | undefined {
     const name = taskDefinition(this.#alloc, this.name).task?.Driver;

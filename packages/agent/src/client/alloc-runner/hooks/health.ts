@@ -5,6 +5,11 @@ import { taskEvents } from '../../task/task-events.ts';
 import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
 import { type HealthPolicy, healthPolicyOf, healthVerdict } from '../health-verdict.ts';
 
+/** A timer that is this many milliseconds late means that the agent stalled. */
+const stalledMs = 250;
+/** Time in milliseconds that an agent gets after a stall to see the exits that happened meanwhile. */
+const catchUpMs = 1_000;
+
 /** Allocation hook that tracks the allocation until it is healthy or unhealthy. */
 export const healthHook: AllocHook = {
   name: 'alloc_health',
@@ -38,5 +43,6 @@ async function track(context: AllocHookContext, policy: HealthPolicy): Promise<v
     ])
       .catch(() => {})
       .finally(() => wake.abort());
+    if (clock.nowMs() - verdict.againAtMs > stalledMs) await clock.sleep(catchUpMs, signal).catch(() => {});
   }
 }

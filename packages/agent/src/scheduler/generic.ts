@@ -19,6 +19,7 @@ import { type YieldPoint, yieldPoint } from './contract.ts';
 import { allPools } from './place/candidates.ts';
 import { Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';
+import { oldVersionReplacer } from './reconcile/old-version.ts';
 import { reconcile, type UpdateVerdict } from './reconcile/reconciler.ts';
 import { nextRescheduleTracker } from './reconcile/reschedule.ts';
 import type { Placement, ReconcileResult } from './reconcile/result.ts';
@@ -63,6 +64,7 @@ class GenericAttempt {
       nowNs: this.#nowNs,
       newId: () => deps.random.uuid(),
       updateVerdict: (alloc, job, group) => this.#updateVerdict(alloc, job, group),
+      isWaiting: (job, group) => this.#placing.dependencyFailure(job, group) !== undefined,
     });
     for (const group of this.#job?.TaskGroups ?? []) this.#queued.set(group.Name, 0);
     this.#write(wanted);
@@ -142,7 +144,7 @@ class GenericAttempt {
     const adding = wanted.place.filter((placement) => placement.stopPrevious === undefined);
     let sinceYield = 0;
     let group: string | undefined;
-    for (const placement of [...replacing, ...adding]) {
+    for (const placement of this.#withOldVersions([...replacing, ...adding])) {
       const evicted = this.#place(placement, wanted.activeDeploymentId);
       sinceYield += evicted > 0 ? preemptionCost : placement.group.Name === group ? 1 : newGroupCost;
       group = placement.group.Name;
@@ -150,6 +152,20 @@ class GenericAttempt {
       sinceYield = 0;
       yield yieldPoint;
     }
+  }
+
+  /**
+   * Adds old-version replacements for the placements that wait for a dependency. Those still follow and fail, which
+   * keeps the blocked evaluation that resumes the update.
+   */
+  #withOldVersions(placements: readonly Placement[]): readonly Placement[] {
+    const job = this.#job;
+    if (!job?.DependsOn?.length) return placements;
+    const { ready = [], waiting = [] } = Object.groupBy(placements, (it) =>
+      !it.job && this.#placing.dependencyFailure(job, it.group) ? 'waiting' : 'ready',
+    );
+    const withOldVersion = oldVersionReplacer(job, this.#allocs);
+    return [...ready, ...waiting.flatMap((it) => withOldVersion(it) ?? []), ...waiting];
   }
 
   /** Number of allocations that had to go for it. */

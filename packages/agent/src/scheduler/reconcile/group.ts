@@ -198,10 +198,9 @@ class GroupReconciler {
   /** Failed ones that stay for now: an evaluation will look at them when their delay is over. */
   #noteFailed(replaced: readonly Allocation[]): void {
     this.#placeNotAgain(replaced);
-    const { collected } = this.#from;
-    const ids = collected.followUps(this.#rescheduleLater, delayedRescheduling);
+    const ids = this.#from.collected.followUps(this.#rescheduleLater, delayedRescheduling);
     for (const { alloc } of this.#rescheduleLater)
-      collected.note({ ...alloc, FollowupEvalID: ids.get(alloc.ID) ?? '' });
+      this.#from.collected.note({ ...alloc, FollowupEvalID: ids.get(alloc.ID) ?? '' });
   }
 
   /** Handles the allocations of disconnected clients, and delays the replacement of lost ones that may still run. */
@@ -292,7 +291,7 @@ class GroupReconciler {
 
   /** Replacements, missing ones and destructive updates, as far as the deployment allows. Number of placements. */
   #placeMissing(wantsCanaries: boolean): number {
-    const { collected, group, allocs } = this.#from;
+    const { collected, group, allocs, input, job } = this.#from;
     const { progress } = collected;
     const { outdated, restarting } = updateOrder(group, { allocs, outdated: this.#destructive });
     const wanted = this.#missing();
@@ -313,7 +312,9 @@ class GroupReconciler {
       if (placement.stopPrevious !== undefined) this.#counts.stop++;
     }
     const updates = ready && !wantsCanaries ? Math.max(0, limit - placing.length) : 0;
-    this.#noteFailed(this.#replaceUpdated(outdated, updates));
+    const replaced = this.#replaceUpdated(outdated, updates);
+    // An update that waits replaces nothing yet, so failed allocations are still rescheduled.
+    this.#noteFailed(replaced.length > 0 && input.isWaiting?.(job, group) ? [] : replaced);
     return wanted.length;
   }
 

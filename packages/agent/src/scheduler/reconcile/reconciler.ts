@@ -35,6 +35,8 @@ export interface ReconcileInput {
   readonly nowNs: number;
   readonly newId: () => string;
   readonly updateVerdict: (alloc: Allocation, job: Job, group: TaskGroup) => UpdateVerdict;
+  /** Whether new allocations of this version of a group have to wait for a job in `depends_on`. */
+  readonly isWaiting?: (job: Job, group: TaskGroup) => boolean;
 }
 
 /** Computes the placements, stops and updates that bring a service or batch job to its desired state. */

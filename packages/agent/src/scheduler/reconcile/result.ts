@@ -25,7 +25,7 @@ export interface Placement {
   readonly surge?: boolean;
   /** stop the previous one when (and only when) a node was found, with this description */
   readonly stopPrevious?: string;
-  /** place the job version that ran before: canaries of the new one are not promoted yet */
+  /** place the job version that ran before: canaries of the new one are not promoted yet, or it waits for a dependency */
   readonly job?: Job;
 }
 

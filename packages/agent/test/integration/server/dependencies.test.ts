@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  Alloc_Stop,
   type Job,
   Job_Plan,
   make,
@@ -11,8 +12,9 @@ import {
   Namespace_UpsertNamespaces,
   Overview_Attention,
   System_GarbageCollect,
+  second,
 } from '@serai/api';
-import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, TestCluster } from '#testing';
+import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, mockUpdate, TestCluster } from '#testing';
 
 function single(job: Job, version = '1'): Job {
   const TaskGroups = (job.TaskGroups ?? []).map((group) => ({
@@ -133,4 +135,62 @@ test('cycles are rejected', async (t) => {
   await cluster.register(service('b', ['c']));
   await assert.rejects(cluster.register(service('c', ['x', 'a'])), /cycle: "c" -> "a" -> "b" -> "c"/);
   await assert.rejects(cluster.register(service('d', ['d'])), /depends_on names the job itself/);
+});
+
+for (const event of ['fails', 'is stopped'])
+  test(`an old allocation that ${event} while an update waits is replaced with its own version`, async (t) => {
+    const { cluster, set, waitingFor } = await start(t);
+    const web = (version: string): Job => {
+      const job = service('web', ['migrate'], version);
+      const TaskGroups = (job.TaskGroups ?? []).map((group) => ({
+        ...group,
+        Update: mockUpdate(),
+        ReschedulePolicy: group.ReschedulePolicy && {
+          ...group.ReschedulePolicy,
+          Attempts: 1,
+          Delay: 5 * second,
+        },
+      }));
+      return { ...job, TaskGroups };
+    };
+    const versions = (): unknown[] => cluster.live('web').map(({ Job }) => Job?.Version);
+    await cluster.run(batch('migrate'));
+    await cluster.run(web('1'));
+    await set('migrate', { status: 'complete' });
+    await set('migrate', { status: 'failed' });
+    await cluster.run(batch('migrate', '2'));
+    await cluster.run(web('2'));
+    const [old] = cluster.live('web');
+    assert.ok(old);
+    if (event === 'fails') await set('web', { status: 'failed' });
+    else await cluster.call(Alloc_Stop, { AllocID: old.ID });
+    await set('web', { status: 'running', healthy: true });
+    await cluster.advance(10_000, 1_000);
+    assert.deepEqual([versions(), waitingFor('web')], [[0], ['waiting for job "migrate", which failed']]);
+    assert.notEqual(cluster.live('web')[0]?.ID, old.ID);
+
+    await set('migrate', { status: 'complete' });
+    await cluster.run(batch('migrate', '3'));
+    await cluster.advance(5_000, 1_000);
+    assert.deepEqual([versions(), waitingFor('web')], [[1], []]);
+    assert.ok(cluster.deployments('web').every(({ Status }) => Status === 'successful'));
+  });
+
+test('while an update waits, a replacement waits only for services, and a stopped job stays down', async (t) => {
+  const { cluster, set } = await start(t);
+  const web = service('web', ['missing', 'db'], '2');
+  for (const job of [service('db'), service('web', ['db']), web]) await cluster.run(job);
+  await cluster.stopJob('db');
+  await cluster.call(Alloc_Stop, { AllocID: cluster.live('web')[0]?.ID ?? '' });
+  await set('db', { status: 'running', healthy: true });
+  assert.equal(cluster.live('web').length, 0);
+  await cluster.run(service('db'));
+  await cluster.advance(3_000, 1_000);
+  assert.deepEqual(
+    cluster.live('web').map(({ Job }) => Job?.Version),
+    [0],
+  );
+  await cluster.stopJob('web');
+  await cluster.run(web);
+  assert.equal(cluster.live('web').length, 0);
 });

@@ -137,6 +137,9 @@ test('prune removes only what the same source created in the same namespace, and
   write({ 'app/old.nomad.hcl': null, 'app/manual.nomad.hcl': null });
   assert.deepEqual(steps(await ok('apply -prune -check -source=other -namespace=shop app')), []);
   assert.deepEqual(steps(await exits(2, 'apply -prune -check -namespace=shop app')), ['remove job shop/old']);
+  write({ 'moved/old.nomad.hcl': idle('old') });
+  await ok('apply -detach -namespace=shop moved', tenant);
+  assert.deepEqual(steps(await ok('apply -prune -check -namespace=shop app')), []);
   write({ 'app/kept.nomad.hcl': null });
   assert.match(await exits(1, 'apply -prune -namespace=shop app'), /declares no objects/);
 });

@@ -131,7 +131,12 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
     )
       continue;
     const id = appliedObjectId(row);
-    if (!kind.remove)
+    const other = isGitOwner(owner) ? undefined : otherRecords(state, row, owner).find((it) => it.Declared);
+    if (other)
+      warnings.push(
+        `${id} is not pruned, because source "${other.Owner.replace(/^[^/]*\//, '')}" declares it`,
+      );
+    else if (!kind.remove)
       warnings.push(`${id} is no longer declared; volumes are only deleted by "serai volume delete"`);
     else if (!request.Prune) warnings.push(`${id} is no longer declared; -prune removes it`);
     else {
@@ -208,11 +213,16 @@ export function isCreatedBy(state: StateReader, row: AppliedObjectRow): boolean 
   return findAppliedObject(state, row)?.CreateIndex === row.CreatedAt;
 }
 
+/** Returns the records that sources other than `owner` have of an object. */
+export function otherRecords(state: StateReader, name: ObjectName, owner: string): AppliedObjectRow[] {
+  return state
+    .byIndex('appliedObjects', 'object', appliedObjectId(name))
+    .filter(({ Owner }) => Owner !== owner);
+}
+
 /** Names the Git source, other than `owner`, that declares an object. */
 function gitSourceOf(state: StateReader, name: ObjectName, owner: string): string | undefined {
-  const row = state
-    .byIndex('appliedObjects', 'object', appliedObjectId(name))
-    .find(({ Owner, Declared }) => Declared && Owner !== owner && isGitOwner(Owner));
+  const row = otherRecords(state, name, owner).find(({ Owner, Declared }) => Declared && isGitOwner(Owner));
   return row && `Git source "${row.Owner.replace(/^.*git:/, '')}"`;
 }
 

@@ -16,6 +16,7 @@ import {
   findAppliedObject,
   isCreatedBy,
   isGitOwner,
+  otherRecords,
   type PlanStep,
   planApply,
 } from './plan.ts';
@@ -102,9 +103,9 @@ async function apply(
       Warnings.push(`${text}; the next apply tries again`);
     }
   }
-  if (recordUpdates(context.store.snapshot(), plan).size > 0)
+  if (recordUpdates(context.store.snapshot(), plan, rpc).size > 0)
     await context.writes.write('record applied objects', (tx) => {
-      for (const [key, row] of recordUpdates(tx, plan))
+      for (const [key, row] of recordUpdates(tx, plan, rpc))
         if (row)
           tx.put('appliedObjects', {
             ...row,
@@ -179,6 +180,7 @@ function recordStep(tx: Tx, owner: string, step: PlanStep): void {
 function recordUpdates(
   state: StateReader,
   { owner, declared, steps }: ApplyPlan,
+  { guard }: ServerCall,
 ): Map<string, AppliedObjectRow | undefined> {
   const updates = new Map<string, AppliedObjectRow | undefined>();
   if (state.count('appliedObjects') > recordLimit)
@@ -188,12 +190,16 @@ function recordUpdates(
     state.byIndex('appliedObjects', 'owner', owner).map((row) => [appliedObjectId(row), row]),
   );
   const stepIds = new Set(steps.map(appliedObjectId));
+  // Such a record keeps the creator from pruning the object, so read permissions are not enough.
+  const adopts = (object: ObjectName): boolean =>
+    otherRecords(state, object, owner).some((row) => !isGitOwner(row.Owner) && isCreatedBy(state, row)) &&
+    guard.has(object.Namespace === '' ? 'management' : 'submit-job', object.Namespace);
   for (const object of declared) {
     const id = appliedObjectId(object);
     const before = rest.get(id);
     rest.delete(id);
-    // A directory needs no record of an unchanged object that it did not create.
-    if (stepIds.has(id) || (!before && !isGitOwner(owner))) continue;
+    // A directory needs no record of an unchanged object that no directory created.
+    if (stepIds.has(id) || (!before && !isGitOwner(owner) && !adopts(object))) continue;
     const row = {
       ...(before ?? newRecord(owner, object)),
       Declared: true,

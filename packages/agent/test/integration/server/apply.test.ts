@@ -174,3 +174,17 @@ test('a rolled-back commit stays unresolved until a later one deploys, and manua
   await cluster.stopJob('web');
   assert.equal(cluster.job('web').Origin, undefined);
 });
+
+test('a job that moved to another directory is not pruned while that one declares it', async (t) => {
+  const { apply } = await start(t);
+  await apply([job('kept'), job('same'), job('changed')]);
+  await apply([job('same'), job('changed', { version: 'new' })], { Source: 'other' });
+  const { Changes, Warnings } = await apply([job('kept')], { Prune: true });
+  assert.deepEqual(Changes, []);
+  assert.match(String(Warnings), /job default\/same is not pruned, because source "other" declares it/);
+  await apply([job('changed', { version: 'new' })], { Source: 'other' });
+  assert.deepEqual(
+    (await apply([job('kept')], { Prune: true })).Changes?.map(({ ID }) => ID),
+    ['same'],
+  );
+});

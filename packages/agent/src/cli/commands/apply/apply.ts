@@ -81,13 +81,15 @@ has failed.`,
         request: { ...request, Objects },
         once: detach || hasFailed,
       });
-    if (!plan.Changes?.length) return await awaitUnchanged();
+    const body = { ...request, Objects: objects, DryRun: false, PlanID: plan.PlanID };
+    if (!plan.Changes?.length) {
+      // An empty plan still records what this source declares, which other sources must not prune.
+      await api.client.value(routes.apply.run, { body, signal });
+      return await awaitUnchanged();
+    }
     if (ask && !flags.bool('yes') && !/^y(es)?$/i.test((await ask('Apply these changes? [y/N] ')).trim()))
       return 1;
-    const result = await api.client.value(routes.apply.run, {
-      body: { ...request, Objects: objects, DryRun: false, PlanID: plan.PlanID },
-      signal,
-    });
+    const result = await api.client.value(routes.apply.run, { body, signal });
     for (const warning of result.Warnings ?? [])
       if (!plan.Warnings?.includes(warning)) ui.warn(`Warning: ${warning}`);
     const done = (result.Changes ?? []).filter(({ Done }) => Done);

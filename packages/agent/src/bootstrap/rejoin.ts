@@ -42,7 +42,7 @@ export async function rejoinWithToken(
   };
   if (!agent || !(await isOutside())) {
     throw new UsageError(
-      `${dataDir} belongs to an agent already: start it with "serai up -data-dir=${dataDir}", or choose another -data-dir. If its node was revoked, run "serai down -stop-tasks -data-dir=${dataDir}", delete the directory, and join as a new node`,
+      `${dataDir} belongs to an agent already: start it with "serai up -data-dir=${dataDir}", or choose another -data-dir. If its node was revoked, run "serai down -stop-tasks -data-dir=${dataDir}", delete the directory, and join as a new node with the flags of the first join, such as -raw-exec=false`,
     );
   }
   if (agent.role === 'server') {

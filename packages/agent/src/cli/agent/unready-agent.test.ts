@@ -13,7 +13,7 @@ const describe = (waitsFor: string, isStarting = false) =>
 test('a client that the servers reject fails, with advice for a revoked node and for a replaced CA', () => {
   for (const reason of ['EOF', 'read ECONNRESET', 'write EPIPE']) {
     const { text, failed } = describe(`rpc error: ${reason}`);
-    assert.match(text, /revoked: .*join as a new node\n.*rejoin with/);
+    assert.match(text, /revoked: .*join as a new node\n.*-raw-exec=false\n.*rejoin with/);
     assert.ok(failed);
   }
 });

@@ -23,6 +23,7 @@ export function describeUnreadyAgent(
   const text = `${running}, but the servers close its connections: ${waitsFor}
 If they are running, look for this node in "serai cert list" on a server:
   revoked:       run "serai down -stop-tasks -data-dir=${dataDir}", delete that directory, and join as a new node
+                 with the flags of the first join, such as -raw-exec=false
   root removed:  the CA was replaced; rejoin with "serai join <token>@<host>"`;
   return { text, failed: true };
 }

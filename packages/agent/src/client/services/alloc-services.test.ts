@@ -2,15 +2,32 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConsulConnect, ConsulSidecarService, make, type ServiceRegistration } from '@serai/api';
+import {
+  type Allocation,
+  AllocRestart,
+  ConsulConnect,
+  ConsulSidecarService,
+  make,
+  type ServiceRegistration,
+} from '@serai/api';
 import { KeyedSemaphore, nullLogger, systemClock } from '#base';
 import { fakeAlloc, fakeTask, mockNode, mockService } from '#testing';
+import type { TaskView } from '../task/task-view.ts';
 import { AllocServices } from './alloc-services.ts';
 
-test("a stopping mesh service is drained at its sidecar's port, where the ingress reaches it", async () => {
-  const Connect = make(ConsulConnect, { SidecarService: make(ConsulSidecarService, {}) });
-  const Services = [mockService({ Provider: 'consul', Connect, Tags: ['ingress.host=a.test'] })];
-  const base = fakeAlloc([fakeTask('web')], { group: { Services } });
+const view = (name: string, state: TaskView['state'] = 'running'): TaskView => ({
+  name,
+  state,
+  phase: 'main',
+  started: true,
+  released: true,
+  sidecar: false,
+  leader: false,
+  failed: false,
+  killed: false,
+});
+
+function serve(base: Allocation, tasks: readonly TaskView[]) {
   const Ports = [
     { Label: 'http', Value: 9999, To: 0, HostIP: '10.0.0.7' },
     { Label: 'connect-proxy-api', Value: 21000, To: 21000, HostIP: '10.0.0.7' },
@@ -21,25 +38,15 @@ test("a stopping mesh service is drained at its sidecar's port, where the ingres
     AllocatedResources: base.AllocatedResources && { ...base.AllocatedResources, Shared },
   };
   const unused = (): never => assert.fail('not needed without checks');
+  let registered: string[] = [];
+  const clock = Object.assign(Object.create(systemClock), { nowMs: () => 2, sleep: async () => {} });
   const drained: ServiceRegistration[] = [];
   const services = new AllocServices(
     {
       region: 'global',
       node: () => mockNode(),
       alloc: () => alloc,
-      tasks: () => [
-        {
-          name: 'web',
-          phase: 'main',
-          state: 'running',
-          started: true,
-          released: true,
-          sidecar: false,
-          leader: false,
-          failed: false,
-          killed: false,
-        },
-      ],
+      tasks: () => tasks,
       paths: () => ({ allocDir: '/a', taskDir: '/t', secretsDir: '/s' }),
       startedMs: () => 1,
       isRecovering: () => false,
@@ -47,21 +54,78 @@ test("a stopping mesh service is drained at its sidecar's port, where the ingres
       ...{ restart: unused, runScript: unused, networkOf: unused, emitEvent: unused, onCheck: unused },
     },
     {
-      clock: systemClock,
+      clock,
       log: nullLogger,
       registry: {
         catalog: true,
-        sync: { set: () => {}, untilRemoved: async () => {} },
+        sync: {
+          set: (_id, all) => {
+            registered = all.map(({ ServiceName }) => ServiceName);
+          },
+          untilRemoved: async () => {},
+        },
         slots: new KeyedSemaphore({ total: 1, perKey: 1 }),
         drain: async (leaving) => void drained.push(...leaving),
       },
     },
   );
   services.prepare();
+  return { services, drained, registered: () => registered };
+}
+
+test("a stopping mesh service is drained at its sidecar's port, where the ingress reaches it", async () => {
+  const Connect = make(ConsulConnect, { SidecarService: make(ConsulSidecarService, {}) });
+  const Services = [mockService({ Provider: 'consul', Connect, Tags: ['ingress.host=a.test'] })];
+  const base = fakeAlloc([fakeTask('web')], { group: { Services } });
+  const { services, drained } = serve(base, [view('web')]);
   await services.withdraw(new AbortController().signal);
   await services.destroy();
   assert.deepEqual(
     drained.map(({ Port }) => Port),
     [9999, 21000],
   );
+});
+
+const withProxy = (): Allocation =>
+  fakeAlloc([
+    fakeTask('proxy', {
+      Services: [
+        mockService({ Name: 'site', Tags: ['ingress.host=a.test'] }),
+        mockService({ Name: 'stats' }),
+      ],
+    }),
+    fakeTask('app'),
+    fakeTask('setup'),
+  ]);
+
+test("a rolling restart of one task drains another task's published service until both run again", async () => {
+  const base = withProxy();
+  const Restart = make(AllocRestart, { ID: 'r', Status: 'restarting' });
+  const tasks = [view('proxy'), view('app'), view('setup', 'dead')];
+  const { services, drained, registered } = serve(
+    { ...base, DesiredTransition: { ...base.DesiredTransition, Restart } },
+    tasks,
+  );
+  await services.withdrawTask('app', new AbortController().signal);
+  assert.deepEqual(
+    drained.map(({ ServiceName }) => ServiceName),
+    ['site'],
+  );
+  tasks[1] = view('app', 'pending');
+  services.evaluate();
+  assert.deepEqual(registered(), ['stats']);
+  tasks[1] = view('app');
+  services.evaluate();
+  assert.deepEqual(registered(), ['site', 'stats']);
+  await services.destroy();
+});
+
+test('outside a rolling restart, a task waits for a published service only if that stops too', async () => {
+  const { services, drained, registered } = serve(withProxy(), [view('proxy'), view('app')]);
+  const { signal } = new AbortController();
+  await services.withdrawTask('app', signal);
+  assert.deepEqual([registered(), drained.length], [['site', 'stats'], 0]);
+  await Promise.all([services.withdrawTask('app', signal), services.withdrawTask('proxy', signal)]);
+  assert.equal(drained.filter(({ ServiceName }) => ServiceName === 'site').length, 2);
+  await services.destroy();
 });

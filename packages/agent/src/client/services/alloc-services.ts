@@ -15,7 +15,7 @@ import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
 import type { VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
-import { type HandedOverService, withAllChecks, withCheckHandover } from './check-handover.ts';
+import { type HandedOverService, publicationOf, withAllChecks, withCheckHandover } from './check-handover.ts';
 import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
@@ -179,8 +179,15 @@ export class AllocServices {
     const ready = this.#withdrawn
       ? []
       : this.#planned.filter(
-          ({ task, obstacle }) =>
-            obstacle === undefined && isServiceReady({ tasks, task, stopping: this.#stopping, isRestarting }),
+          (each) =>
+            each.obstacle === undefined &&
+            isServiceReady({
+              tasks,
+              task: each.task,
+              stopping: this.#stopping,
+              isRestarting,
+              needsAllTasks: isRestarting && publicationOf(each) !== undefined,
+            }),
         );
     this.#ready = ready;
     this.#handOver(ready);
@@ -198,7 +205,10 @@ export class AllocServices {
 
   /** Deregisters the services of a task that is about to stop or restart, and waits briefly for confirmation. */
   async withdrawTask(name: string, signal: AbortSignal): Promise<void> {
-    const concerned = this.#planned.some(({ task }) => task === name || task === undefined);
+    // Requests to another task's published service may pass through this task.
+    const concerned = this.#planned.some(
+      (each) => each.task === name || each.task === undefined || publicationOf(each) !== undefined,
+    );
     if (this.#withdrawn || !concerned) return;
     const before = this.#registered;
     this.#stopping.add(name);

@@ -11,7 +11,9 @@ export interface HandedOverService extends PlannedService {
   readonly successor?: PlannedService;
 }
 
-const publicationOf = ({ registration }: PlannedService) => parseIngressTags(registration.Tags).publication;
+/** Returns how a service's tags publish it through the ingress, if they do. */
+export const publicationOf = ({ registration }: PlannedService) =>
+  parseIngressTags(registration.Tags).publication;
 
 /** Whether a service takes over the ingress or mesh traffic of one from before the update. */
 function takesOver(next: PlannedService, before: PlannedService): boolean {

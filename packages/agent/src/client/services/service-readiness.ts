@@ -15,6 +15,8 @@ export interface ReadinessInput {
   readonly stopping: ReadonlySet<string>;
   /** Whether it is the allocation's turn in a rolling restart. A group's service then needs all long-running tasks. */
   readonly isRestarting?: boolean;
+  /** Whether a task's service also needs the other long-running tasks, as a proxy needs the application behind it. */
+  readonly needsAllTasks?: boolean;
 }
 
 /**
@@ -22,12 +24,20 @@ export interface ReadinessInput {
  * service is from when all long-running tasks have started once until the first is asked to stop permanently, and only
  * while a main task runs or is in a restart that keeps them.
  */
-export function isServiceReady({ tasks, task, stopping, isRestarting }: ReadinessInput): boolean {
+export function isServiceReady({
+  tasks,
+  task,
+  stopping,
+  isRestarting,
+  needsAllTasks,
+}: ReadinessInput): boolean {
+  const lasting = tasks.filter(({ phase, sidecar }) => phase === 'main' || (phase !== 'poststop' && sidecar));
   if (task !== undefined) {
+    if (needsAllTasks && lasting.some(({ name, state }) => state === 'pending' || stopping.has(name)))
+      return false;
     const own = tasks.find((each) => each.name === task);
     return own !== undefined && own.state === 'running' && !own.killed && !stopping.has(task);
   }
-  const lasting = tasks.filter(({ phase, sidecar }) => phase === 'main' || (phase !== 'poststop' && sidecar));
   if (isRestarting && lasting.some(({ name, state }) => state !== 'running' || stopping.has(name)))
     return false;
   return (

@@ -157,3 +157,26 @@ test('servers that refuse a removal are not asked for ever', async (t) => {
     [],
   );
 });
+
+test('a sidecar is in maintenance mode while its service is', async (t) => {
+  const { clock, server, sync } = await setUp(t);
+  const sidecar = 'a-sidecar-proxy';
+  const Mesh = { Service: 'a', ServiceID: 'a', Native: false };
+  sync.set(alloc.ID, [
+    one('a', { ID: 'a' }),
+    one(sidecar, { ID: sidecar, Mesh }),
+    one('b', { ID: 'b', Mesh: { Service: 'b', ServiceID: 'b', Native: true } }),
+  ]);
+  const checkCountsAfter = async (id: string, enable: boolean): Promise<number[]> => {
+    const check = { ID: `_service_maintenance:${id}`, Name: '', Type: 'maintenance', Output: '' };
+    sync.attachChecks(id, enable ? [{ ...check, Status: 'critical' }] : []);
+    await clock.advance(1_000);
+    return ['a', sidecar, 'b'].map((each) => server.services.get(each)?.Checks?.length ?? 0);
+  };
+  assert.deepEqual(await checkCountsAfter('a', true), [1, 1, 0]);
+  assert.deepEqual(await checkCountsAfter('a', false), [0, 0, 0]);
+  assert.deepEqual(await checkCountsAfter(sidecar, true), [0, 1, 0]);
+  assert.deepEqual(await checkCountsAfter('a', true), [1, 1, 0], 'no check ID appears twice');
+  assert.deepEqual(await checkCountsAfter('a', false), [0, 1, 0], 'the sidecar keeps its own mode');
+  assert.deepEqual(await checkCountsAfter('b', true), [0, 1, 1], 'a native service inherits nothing');
+});

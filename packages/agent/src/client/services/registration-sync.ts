@@ -11,6 +11,7 @@ import {
 } from '@serai/api';
 import { AppError, type Clock, type Logger, Notifier, type Random, TaskSet } from '#base';
 import { hasReason, type RpcCaller } from '#rpc';
+import { withAttachedChecks } from '../mesh/registrations.ts';
 import { jitteredMs, reportTimeoutMs, retryBackoffMs, retryMs } from '../node/retry.ts';
 
 /** Maximum number of service registrations in one RPC. The rest is sent in the next. */
@@ -174,10 +175,7 @@ export class RegistrationSync {
 
   #news(): { readonly service: ServiceRegistration; readonly text: string }[] {
     return [...this.#wanted.values()]
-      .map((service) => {
-        const attached = this.#attached.get(service.ID);
-        return attached ? { ...service, Checks: [...(service.Checks ?? []), ...attached] } : service;
-      })
+      .map((service) => withAttachedChecks(service, this.#attached))
       .map((service) => ({ service, text: JSON.stringify(service) }))
       .filter(({ service, text }) => this.#settled.get(service.ID) !== text);
   }

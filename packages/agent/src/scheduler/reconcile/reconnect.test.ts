@@ -44,6 +44,12 @@ test('without a replacement the original stays and its return is noted', () => {
   assert.equal(outcome(jobWith(''), {}), 'keep original running, stop none');
 });
 
+test('an allocation that stays no longer waits for the disconnect timeout, which would block its rescheduling', () => {
+  const job = jobWith('');
+  const all = [mockAlloc({ Job: job, ClientStatus: 'running', FollowupEvalID: 'timeout' })];
+  assert.equal(reconnect({ returning: all, all, job, nowNs }).kept[0]?.FollowupEvalID, '');
+});
+
 test('by default the better node wins, the original when equal', () => {
   const job = jobWith('best_score');
   assert.equal(outcome(job, scored('a', 0.5), scored('b', 0.5)), 'keep original running, stop replacement');

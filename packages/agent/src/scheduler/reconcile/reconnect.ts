@@ -43,7 +43,8 @@ export function reconnect(options: {
       stop(original);
       continue;
     }
-    kept.push(withClientStatus(original, original.ClientStatus, options.nowNs));
+    // Drop the evaluation for the disconnect timeout, or a later failure would wait for it to be rescheduled.
+    kept.push({ ...withClientStatus(original, original.ClientStatus, options.nowNs), FollowupEvalID: '' });
     for (const alloc of replacements) stop(alloc);
   }
   return { stop: [...stopped.values()], kept };

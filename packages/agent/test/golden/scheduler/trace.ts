@@ -79,9 +79,9 @@ function traceAllocation(alloc: Allocation, before: Before): string {
   }
   if (old.Job !== alloc.Job) return `update ${at(alloc)}`;
   if (old.ClientStatus !== alloc.ClientStatus) return `mark ${at(alloc)} as ${alloc.ClientStatus}`;
-  if (old.FollowupEvalID !== alloc.FollowupEvalID) return `note ${at(alloc)}: follow-up`;
   if ((old.AllocStates?.length ?? 0) !== (alloc.AllocStates?.length ?? 0))
     return `note ${at(alloc)}: is back`;
+  if (old.FollowupEvalID !== alloc.FollowupEvalID) return `note ${at(alloc)}: follow-up`;
   return `rewrite ${at(alloc)}`;
 }
 

@@ -310,10 +310,14 @@ export class AllocDir {
   }
 
   /** Replaces the ephemeral disk with an archive from another node. Returns the total file size in bytes. */
-  async unpackDisk(source: AsyncIterable<Uint8Array>, taskNames: readonly string[]): Promise<number> {
+  async unpackDisk(
+    source: AsyncIterable<Uint8Array>,
+    taskNames: readonly string[],
+    onSkippedLink?: (path: string) => void,
+  ): Promise<number> {
     await this.clearDisk(taskNames);
     const target = { dir: new SafeDir(this.path), taskNames, keepOwners: process.getuid?.() === 0 };
-    return await unpackDisk(source, target);
+    return await unpackDisk(source, { ...target, onSkippedLink });
   }
 
   /** Streams the ephemeral disk as a tar archive. */

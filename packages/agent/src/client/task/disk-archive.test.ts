@@ -70,6 +70,19 @@ test('the shared data and the local files of the tasks move, with their permissi
     assert.equal(existsSync(to.path(name)), false, name);
 });
 
+test("links to the disk by a container's paths are migrated, and other links are reported", async (t) => {
+  const [from, to] = [await disk(t), await disk(t)];
+  const kept = { a: '/alloc/data/rows', b: '/local', c: '../../alloc/data/rows' };
+  const outside = { x: '/local/../etc', y: '/alloc/database', z: '../secrets' };
+  for (const [name, target] of Object.entries({ ...kept, ...outside }))
+    symlinkSync(target, from.path(`db/local/${name}`));
+  const skipped: string[] = [];
+  await to.dir.unpackDisk(from.dir.packDisk(['db']), ['db'], (path) => skipped.push(path));
+  for (const [name, target] of Object.entries(kept))
+    assert.equal(readlinkSync(to.path(`db/local/${name}`)), target);
+  assert.deepEqual(skipped.sort(), ['db/local/x', 'db/local/y', 'db/local/z']);
+});
+
 test('names that are not UTF-8 are migrated byte for byte', async (t) => {
   const [from, to] = [await disk(t), await disk(t)];
   const latin1 = ({ path }: Disk, name: string) => Buffer.from(path(`alloc/data/${name}`), 'latin1');
@@ -91,6 +104,7 @@ test('an archive of a node in wrong hands writes nowhere else, and makes no prog
   await refused({ path: '/etc/x' });
   await refused({ path: 'alloc/data/../../x' });
   await refused({ path: 'alloc/database' });
+  await refused({ path: 'alloc/data/a', kind: 'symlink', target: '/local' }, { path: 'alloc/data/a/x' });
   await refused({ path: 'alloc/data/a', kind: 'directory' }, { path: 'alloc/data/a' });
   await dir.unpackDisk(
     archive(

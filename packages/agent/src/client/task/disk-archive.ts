@@ -20,6 +20,8 @@ import {
 const maxDiskEntries = 1_000_000;
 /** Size in bytes of the chunks in which a file is read. */
 const chunkBytes = 64 * 1024;
+/** The directories of an ephemeral disk as a task in a container sees them. */
+const containerDiskPaths = ['/alloc/data', '/local'];
 
 /**
  * Returns the paths of an ephemeral disk relative to the allocation directory: the shared data and each task's `local`.
@@ -81,6 +83,8 @@ export interface DiskTarget {
   readonly taskNames: readonly string[];
   /** Whether to preserve file owners, which requires root. */
   readonly keepOwners: boolean;
+  /** Called with the path of each symbolic link that is left out because it leads outside the disk. */
+  readonly onSkippedLink?: ((path: string) => void) | undefined;
 }
 
 /**
@@ -97,8 +101,7 @@ export async function unpackDisk(source: AsyncIterable<Uint8Array>, target: Disk
   let bytes = 0;
   for await (const item of readTar(source)) {
     checkCount(count);
-    const top = tops.find((path) => item.path === path || item.path.startsWith(`${path}/`));
-    if (top === undefined)
+    if (!isInAny(tops, item.path))
       throw new AppError('denied', `${JSON.stringify(item.path)} does not belong to an ephemeral disk`);
     const attributes: Attributes = {
       mode: item.mode & 0o777,
@@ -106,7 +109,8 @@ export async function unpackDisk(source: AsyncIterable<Uint8Array>, target: Disk
     };
     if (item.kind === 'file') bytes += await unpackFile(dir, item, attributes);
     else if (item.kind === 'symlink') {
-      if (staysBelow(top, item)) await dir.symlink(item.target, item.path);
+      if (leadsIntoDisk(tops, item)) await dir.symlink(item.target, item.path);
+      else target.onSkippedLink?.(item.path);
     } else {
       await dir.mkdir(item.path, { recursive: true, mode: 0o700 });
       directories.push({ path: item.path, attributes });
@@ -129,10 +133,16 @@ async function unpackFile(dir: SafeDir, item: TarItem, attributes: Attributes): 
   return item.sizeBytes;
 }
 
-function staysBelow(top: string, { path, target }: TarItem): boolean {
-  if (target.startsWith('/')) return false;
-  const leads = posix.normalize(posix.join(posix.dirname(path), target));
-  return leads === top || leads.startsWith(`${top}/`);
+function leadsIntoDisk(tops: readonly string[], { path, target }: TarItem): boolean {
+  // The disk's own directories are mounted into tasks, so a link must not replace them.
+  if (tops.includes(posix.join(path, '.'))) return false;
+  return target.startsWith('/')
+    ? isInAny(containerDiskPaths, posix.normalize(target))
+    : isInAny(tops, posix.join(posix.dirname(path), target));
+}
+
+function isInAny(directories: readonly string[], path: string): boolean {
+  return directories.some((directory) => path === directory || path.startsWith(`${directory}/`));
 }
 
 function checkCount(count: { entries: number }): void {

@@ -50,7 +50,17 @@ async function fetchDisk(context: AllocHookContext, previous: string): Promise<v
   const names = taskNames(context);
   for (let tried = 1; ; tried++) {
     try {
-      const bytes = await dir.unpackDisk(localAllocs.readDisk(previous, signal), names);
+      const skipped = { count: 0, first: '' };
+      const bytes = await dir.unpackDisk(localAllocs.readDisk(previous, signal), names, (path) => {
+        skipped.count += 1;
+        skipped.first ||= path;
+      });
+      if (skipped.count > 0)
+        context.emit(
+          taskEvents.hookMessage(
+            `Symbolic links that lead outside the ephemeral disk were not migrated: ${JSON.stringify(skipped.first)} (${skipped.count} in total)`,
+          ),
+        );
       log.info('migrated ephemeral disk', { previous_alloc_id: previous, bytes });
       return;
     } catch (error) {

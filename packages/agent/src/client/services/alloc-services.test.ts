@@ -49,6 +49,7 @@ function serve(base: Allocation, tasks: readonly TaskView[]) {
       tasks: () => tasks,
       paths: () => ({ allocDir: '/a', taskDir: '/t', secretsDir: '/s' }),
       startedMs: () => 1,
+      envOf: () => undefined,
       isRecovering: () => false,
       neverHasNetwork: () => 'none',
       ...{ restart: unused, runScript: unused, networkOf: unused, emitEvent: unused, onCheck: unused },

@@ -13,13 +13,14 @@ import { isAwaited } from '../checks/check-state.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
-import type { VisiblePaths } from '../task/env-builder.ts';
+import type { TaskEnv, VisiblePaths } from '../task/env-builder.ts';
 import type { TaskView } from '../task/task-view.ts';
 import { type HandedOverService, publicationOf, withAllChecks, withCheckHandover } from './check-handover.ts';
 import { type CheckReport, withCurrentCheckOutput } from './check-report.ts';
 import { DriverNetworks } from './driver-networks.ts';
 import type { RegistrationSync } from './registration-sync.ts';
 import {
+  hasEnvTemplate,
   interpolateGroupServices,
   type PlannedService,
   planServices,
@@ -80,6 +81,8 @@ export interface ServedAlloc {
   readonly paths: (task: string) => VisiblePaths;
   /** Returns when a task started, or for '' the latest start of the long-running tasks. Undefined unless they all run. */
   readonly startedMs: (task: string) => number | undefined;
+  /** Returns the environment that a task's process was started with, or undefined if it has no process. */
+  readonly envOf: (task: string) => TaskEnv['env'] | undefined;
   /** Restarts a task, or for '' all running ones, counting it as a failure under the restart policy. */
   readonly restart: (task: string, reason: string) => void;
   readonly runScript: ScriptRunner;
@@ -113,6 +116,8 @@ export class AllocServices {
   readonly #stopping = new Set<string>();
   /** The state that was last sent to the servers, by check ID. */
   readonly #reported = new Map<string, CheckReport>();
+  /** The environment of the latest start of each task that has services and an `env` template. */
+  readonly #startedEnvs = new Map<string, TaskEnv['env']>();
   readonly #createdMs: number;
   /** The checks that the allocation had when this agent started to run it, by ID. */
   #firstChecks: ReadonlySet<string> = new Set();
@@ -143,9 +148,13 @@ export class AllocServices {
 
   /** Resolves the services before the tasks start. @throws AppError if one is invalid */
   prepare(): void {
+    this.#refreshEnvs();
     this.#planned = this.#plan();
     this.#firstChecks = new Set(this.#planned.flatMap(({ checks }) => checks.map(({ id }) => id)));
-    const [refused] = this.#planned.filter(({ obstacle }) => obstacle);
+    // A task that outlived the previous agent keeps running, even if its variables make a service invalid.
+    const refused = this.#planned.find(
+      ({ obstacle, task }) => obstacle && !this.#startedEnvs.has(task ?? ''),
+    );
     if (refused)
       throw new AppError('invalid', `service "${refused.registration.ServiceName}": ${refused.obstacle}`);
     this.evaluate();
@@ -171,6 +180,10 @@ export class AllocServices {
   /** Updates registrations and checks. Call it after each change of a task. */
   evaluate(): void {
     if (this.#ended || (this.#planned.length === 0 && !this.#offered)) return;
+    if (this.#refreshEnvs()) {
+      this.update();
+      return;
+    }
     const tasks = this.#served.tasks();
     for (const task of tasks) if (task.state !== 'running') this.#stopping.delete(task.name);
     for (const { task } of this.#planned)
@@ -318,6 +331,19 @@ export class AllocServices {
     return { ...registration, Checks };
   }
 
+  /** Records the environments of tasks that have started since the last call, and returns whether there were any. */
+  #refreshEnvs(): boolean {
+    const { Job, TaskGroup } = this.#served.alloc();
+    let hasChanged = false;
+    for (const task of findTaskGroup(Job, TaskGroup)?.Tasks ?? []) {
+      const env = task.Services?.length && hasEnvTemplate(task) ? this.#served.envOf(task.Name) : undefined;
+      if (!env || env === this.#startedEnvs.get(task.Name)) continue;
+      this.#startedEnvs.set(task.Name, env);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
   #plan(): PlannedService[] {
     const input = this.#planInput();
     return input ? planServices(input) : [];
@@ -332,7 +358,17 @@ export class AllocServices {
     const group = findTaskGroup(job, alloc.TaskGroup);
     const driverNetwork = (task: string): DriverNetwork | string | undefined => this.#networks.of(task);
     return job && group
-      ? { region, node: node(), alloc, job, group, paths, driverNetwork, consul }
+      ? {
+          region,
+          node: node(),
+          alloc,
+          job,
+          group,
+          paths,
+          driverNetwork,
+          consul,
+          startedEnvs: this.#startedEnvs,
+        }
       : undefined;
   }
 

@@ -19,6 +19,7 @@ export interface ServedTask {
   readonly view: TaskView;
   readonly state: TaskState;
   readonly isRunning: boolean;
+  readonly env: Readonly<Record<string, string>> | undefined;
   restart(reason: string, options: { readonly failure: boolean }): void;
   exec(options: {
     readonly command: readonly string[];
@@ -59,6 +60,7 @@ export function servedAlloc(parts: ServedAllocDependencies): ServedAlloc {
         ? { allocDir: dir.sharedDir, taskDir: '', secretsDir: '' }
         : visiblePaths(dir.taskPaths(task), 'none'),
     startedMs: (name) => startedMs(targets(tasks, name)),
+    envOf: (name) => tasks.get(name)?.env,
     restart: (name, reason) => {
       for (const task of targets(tasks, name)) if (task.isRunning) task.restart(reason, { failure: true });
     },

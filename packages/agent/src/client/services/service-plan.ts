@@ -17,7 +17,7 @@ import { AppError } from '#base';
 import type { DriverNetwork } from '#drivers';
 import { serviceSizeProblem } from '#model';
 import type { PlannedCheck } from '../checks/planned-check.ts';
-import { buildTaskEnv, type TaskEnv, type VisiblePaths } from '../task/env-builder.ts';
+import { buildTaskEnv, type TaskEnv, taskEnv, type VisiblePaths } from '../task/env-builder.ts';
 import { serviceAddress } from './service-address.ts';
 
 /** A service of an allocation, interpolated and with its address and checks resolved. */
@@ -28,7 +28,7 @@ export interface PlannedService {
   /** The task that must be running for it to be registered. Undefined for the whole group. */
   readonly task: string | undefined;
   readonly checks: readonly PlannedCheck[];
-  /** Why it can't be registered. An empty string means that its address will be known once its task runs. */
+  /** Why it can't be registered. An empty string means that its name or address will be known once its task runs. */
   readonly obstacle: string | undefined;
 }
 
@@ -45,6 +45,8 @@ export interface ServicePlanInput {
   readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
   /** Whether to include services with the provider `consul`, which needs a local Consul or the built-in catalog. */
   readonly consul?: boolean;
+  /** The environments that tasks with `env` templates were last started with, by task name. */
+  readonly startedEnvs?: ReadonlyMap<string, TaskEnv['env']>;
 }
 
 /** Placeholder for a driver network that is not known yet. */
@@ -71,6 +73,11 @@ export function interpolateGroupServices(input: ServicePlanInput): readonly Serv
   return services.length === 0 ? [] : envOf(input, undefined).replace(services);
 }
 
+/** Whether a task gets variables from a template, so that they are known only once it starts. */
+export function hasEnvTemplate(task: Task): boolean {
+  return (task.Templates ?? []).some(({ Envvars }) => Envvars);
+}
+
 interface Owner {
   readonly services: readonly Service[];
   readonly task: Task | undefined;
@@ -83,9 +90,18 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
   if (own.length === 0) return [];
   const env = envOf(input, task);
   // In one call, so that the services share one limit on what variables may add.
-  return env.replace(own).map((service, i) => {
+  const fromJob = env.replace(own);
+  const started = task && input.startedEnvs?.get(task.Name);
+  const fromStart = started && taskEnv(started, input).replace(own);
+  return fromJob.map((early, i) => {
+    const late = fromStart?.[i];
+    const service = late ? withScriptChecksOf(early, late) : early;
     try {
-      return planOne(input, service, task);
+      const problem = nameProblem(service.Name);
+      if (problem === undefined) return planOne(input, service, task);
+      if (!task || !hasEnvTemplate(task) || !own[i]?.Name.includes('${'))
+        throw new AppError('invalid', problem);
+      return { ...planOne(input, service, task), obstacle: late ? problem : '' };
     } catch (error) {
       const { code, message } = AppError.from(error);
       throw new AppError(code, `service ${JSON.stringify(own[i]?.Name)}: ${message}`, { cause: error });
@@ -108,12 +124,20 @@ function envOf(input: ServicePlanInput, task: Task | undefined): TaskEnv {
   });
 }
 
+/** Keeps the script checks of `early`: they get the task's variables when they run, and must not expand them twice. */
+function withScriptChecksOf(early: Service, late: Service): Service {
+  const Checks = late.Checks?.map((check, i) =>
+    check.Type === 'script' ? (early.Checks?.[i] ?? check) : check,
+  );
+  return Checks ? { ...late, Checks } : late;
+}
+
+function nameProblem(name: string): string | undefined {
+  if (serviceName.test(name)) return undefined;
+  return `its name is ${JSON.stringify(name.slice(0, 100))} after interpolation; it may have 63 letters, digits and dashes`;
+}
+
 function planOne(input: ServicePlanInput, service: Service, task: Task | undefined): PlannedService {
-  if (!serviceName.test(service.Name))
-    throw new AppError(
-      'invalid',
-      `its name is ${JSON.stringify(service.Name.slice(0, 100))} after interpolation; it may have 63 letters, digits and dashes`,
-    );
   const checks = service.Checks ?? [];
   const known = task ? input.driverNetwork(task.Name) : 'only services and checks of a task can use it';
   const isNeeded = [service, ...checks].some(({ AddressMode }) => AddressMode === 'driver');

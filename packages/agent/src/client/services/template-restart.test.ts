@@ -29,3 +29,32 @@ test("a template that lists its group's service restarts the task without deregi
   bench.tasks.exit('web', 1);
   await bench.until(() => serviceCalls.length > 1);
 });
+
+test("a task's services use the variables of its env templates, and follow them across a restart", async (t) => {
+  const bench = await ClientHarness.create(t);
+  const { rpc, services } = bench.server;
+  rpc.on(Alloc_SignIdentities, () => make(Alloc_SignIdentities.reply, {}));
+  let Index = 1;
+  rpc.on(ServiceRegistration_GetService, async ({ MinQueryIndex }, options) => {
+    while (Index <= MinQueryIndex) await bench.clock.sleep(100, options?.signal);
+    return make(ServiceRegistration_GetService.reply, { Index, Services: [...services.values()] });
+  });
+  const EmbeddedTmpl = 'ROLE=db\nPEERS={{ len (nomadService "db") }}';
+  const Templates = [
+    make(Template, {
+      EmbeddedTmpl,
+      DestPath: 'local/env',
+      Envvars: true,
+      ChangeMode: 'restart',
+      Perms: '0644',
+    }),
+  ];
+  const Services = [mockService({ Name: '${ROLE}', PortLabel: '', Tags: ['${PEERS}'] })];
+  const alloc = fakeAlloc([fakeTask('web', { Templates, Services, Env: { PEERS: 'default' } })]);
+  const registered = () => [...services.values()].map((each) => `${each.ServiceName} ${each.Tags}`).join();
+  bench.server.put(alloc);
+  await bench.until(() => services.size > 0);
+  assert.equal(registered(), 'db 0');
+  Index = 2;
+  await bench.until(() => registered() === 'db 1');
+});

@@ -105,6 +105,10 @@ export class TaskRunner {
     const name = taskDefinition(this.#alloc, this.name).task?.Driver;
     return name === undefined || this.#deps.drivers.get(name).network ? undefined : noNetworksReason(name);
   }
+  /** The environment that the task's process was started with, or undefined if it has no process. */
+  get env(): Readonly<Record<string, string>> | undefined {
+    return this.#process.setup?.env;
+  }
   get hasStarted(): boolean {
     return this.#machine.hasStarted;
   }

@@ -123,3 +123,12 @@ test('meta, weights and tagged addresses are registered, interpolated and with t
   const plain = JSON.stringify(only({ group: [service()] }).registration);
   assert.doesNotMatch(plain, /Meta|Weights|TaggedAddresses/);
 });
+
+test("a script check's directories are resolved in its task, where they differ from the host's", () => {
+  const Command = '${NOMAD_TASK_DIR}/check';
+  const Checks = [mockCheck({ Type: 'script', Command, Args: ['${NOMAD_ALLOC_DIR}/${attr.cpu.arch}'] })];
+  for (const owner of ['group', 'task']) {
+    const check = only({ [owner]: [service({ Checks })] }).checks[0]?.check;
+    assert.deepEqual([check?.Command, check?.Args], [Command, ['${NOMAD_ALLOC_DIR}/arm64']]);
+  }
+});

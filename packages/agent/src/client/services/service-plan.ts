@@ -52,6 +52,13 @@ export interface ServicePlanInput {
 /** Placeholder for a driver network that is not known yet. */
 const nowhere: DriverNetwork = { address: '', advertised: false, ports: {} };
 
+/** Leaves references to a task's directories in place, because only its driver knows where the task sees them. */
+const unresolvedPaths: VisiblePaths = {
+  allocDir: '${NOMAD_ALLOC_DIR}',
+  taskDir: '${NOMAD_TASK_DIR}',
+  secretsDir: '${NOMAD_SECRETS_DIR}',
+};
+
 /** Valid service names after interpolation. */
 const serviceName = /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/;
 
@@ -88,20 +95,19 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
     ({ Provider }) => Provider === 'nomad' || (input.consul && Provider === 'consul'),
   );
   if (own.length === 0) return [];
-  const env = envOf(input, task);
-  // In one call, so that the services share one limit on what variables may add.
-  const fromJob = env.replace(own);
   const started = task && input.startedEnvs?.get(task.Name);
-  const fromStart = started && taskEnv(started, input).replace(own);
-  return fromJob.map((early, i) => {
-    const late = fromStart?.[i];
-    const service = late ? withScriptChecksOf(early, late) : early;
+  const env = started ? taskEnv(started, input) : envOf(input, task);
+  const hasScripts = own.some(({ Checks }) => Checks?.some(({ Type }) => Type === 'script'));
+  const forScripts = hasScripts ? envOf({ ...input, paths: () => unresolvedPaths }, task).replace(own) : [];
+  // In one call, so that the services share one limit on what variables may add.
+  return env.replace(own).map((resolved, i) => {
+    const service = withScriptsOf(forScripts[i], resolved);
     try {
       const problem = nameProblem(service.Name);
       if (problem === undefined) return planOne(input, service, task);
       if (!task || !hasEnvTemplate(task) || !own[i]?.Name.includes('${'))
         throw new AppError('invalid', problem);
-      return { ...planOne(input, service, task), obstacle: late ? problem : '' };
+      return { ...planOne(input, service, task), obstacle: started ? problem : '' };
     } catch (error) {
       const { code, message } = AppError.from(error);
       throw new AppError(code, `service ${JSON.stringify(own[i]?.Name)}: ${message}`, { cause: error });
@@ -124,12 +130,14 @@ function envOf(input: ServicePlanInput, task: Task | undefined): TaskEnv {
   });
 }
 
-/** Keeps the script checks of `early`: they get the task's variables when they run, and must not expand them twice. */
-function withScriptChecksOf(early: Service, late: Service): Service {
-  const Checks = late.Checks?.map((check, i) =>
-    check.Type === 'script' ? (early.Checks?.[i] ?? check) : check,
-  );
-  return Checks ? { ...late, Checks } : late;
+/** Takes the commands of script checks from `source`. Their remaining variables are resolved when they run. */
+function withScriptsOf(source: Service | undefined, service: Service): Service {
+  if (!source || !service.Checks) return service;
+  const Checks = service.Checks.map((check, i) => {
+    const { Command, Args } = source.Checks?.[i] ?? check;
+    return { ...check, Command, Args };
+  });
+  return { ...service, Checks };
 }
 
 function nameProblem(name: string): string | undefined {

@@ -215,6 +215,13 @@ describe('a job in a namespace', () => {
     assert.deepEqual(checkJobInNamespace(job('exec', '', 'arm'), pools({ Default: 'gpu' })), []);
   });
 
+  test('counts as using every pool if it was stored without one', () => {
+    const stored = { ...job('exec'), NodePool: '' };
+    for (const lists of [{ Allowed: ['default'] }, { Denied: ['gpu'] }])
+      assert.match(checkJobInNamespace(stored, pools(lists)).join(), /node pool "all" is not allowed/);
+    assert.deepEqual(checkJobInNamespace(stored, pools({})), []);
+  });
+
   test('goes to allowed pools; "*" stands for any text', () => {
     const allowed = pools({ Allowed: ['gpu-*-big', 'arm'] });
     for (const pool of ['arm', 'gpu-1-big', 'gpu--big']) {

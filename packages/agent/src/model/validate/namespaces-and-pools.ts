@@ -93,8 +93,10 @@ export const nodeIdentityTtlNs = (pool: NodePool | undefined): number =>
 /** Returns an error message for each thing in the job that its namespace forbids. */
 export function checkJobInNamespace(job: Job, namespace: Namespace): readonly string[] {
   const errors: string[] = [];
-  if (!allowsPool(namespace, job.NodePool)) {
-    errors.push(`node pool ${quote(job.NodePool)} is not allowed in namespace ${quote(namespace.Name)}`);
+  // The scheduler places a job that was stored without a pool on any node.
+  const pool = job.NodePool || allNodesPool;
+  if (!allowsPool(namespace, pool)) {
+    errors.push(`node pool ${quote(pool)} is not allowed in namespace ${quote(namespace.Name)}`);
   }
   const { Capabilities: capabilities } = namespace;
   if (!capabilities) return errors;

@@ -59,6 +59,24 @@ describe('defaults', () => {
     assert.equal(named.NodePool, 'default');
   });
 
+  test('a namespace without a default pool checks "default" against its lists', async (t) => {
+    const { server } = await TestCluster.start(t);
+    const poolWith = async (lists: { Allowed?: string[]; Denied?: string[] }): Promise<string> => {
+      const NodePoolConfiguration = { Default: '', Allowed: null, Denied: null, ...lists };
+      await server.context.writes.write('test', (tx) =>
+        upsertNamespaces(tx, [make(Namespace, { Name: 'ml', NodePoolConfiguration })]),
+      );
+      const { job } = await admitSpecification(server.context, bare({ Namespace: 'ml' }), {
+        namespace: 'ml',
+      });
+      return job.NodePool;
+    };
+    for (const lists of [{ Allowed: ['gpu'] }, { Denied: ['default'] }])
+      await assert.rejects(poolWith(lists), /node pool "default" is not allowed in namespace "ml"/);
+    for (const lists of [{}, { Allowed: [] }, { Denied: ['gpu'] }])
+      assert.equal(await poolWith(lists), 'default');
+  });
+
   test('secrets are not stored', async (t) => {
     const { server } = await TestCluster.start(t);
     const { job } = await admitSpecification(server.context, bare({ ConsulToken: 'a', VaultToken: 'b' }), {

@@ -113,7 +113,7 @@ export async function withJobDefaults(
       region: context.options.region,
       namespace: 'default',
       nodePool:
-        context.store.snapshot().namespace(submitted.Namespace)?.NodePoolConfiguration?.Default ?? 'default',
+        context.store.snapshot().namespace(submitted.Namespace)?.NodePoolConfiguration?.Default || 'default',
     }),
   );
   return withImpliedConstraints({

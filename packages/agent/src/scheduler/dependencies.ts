@@ -5,7 +5,10 @@ import type { Allocation, Job, TaskGroup, UnmetDependency } from '@serai/api';
 import { isParameterized, isPeriodic, isTerminal, tasksUpdated } from '#model';
 import type { StateView } from './contract.ts';
 
-type DependencyState = Pick<StateView, 'job' | 'node' | 'allocsByJob' | 'hasFailingChecks'>;
+type DependencyState = Pick<
+  StateView,
+  'job' | 'node' | 'allocsByJob' | 'hasFailingChecks' | 'latestDeployment'
+>;
 
 const isBatch = ({ Type }: Job): boolean => Type === 'batch' || Type === 'sysbatch';
 
@@ -70,13 +73,21 @@ export function healthyAllocsByGroup(state: DependencyState, job: Job): Allocati
     (alloc) =>
       !isTerminal(alloc) &&
       alloc.ClientStatus === 'running' &&
-      // During its first deployment, an allocation must have passed `min_healthy_time`.
-      (alloc.DeploymentID === '' || alloc.DeploymentStatus?.Healthy === true || isUpdatedInPlace(alloc)) &&
+      isPastFirstDeployment(state, alloc) &&
       state.node(alloc.NodeID)?.Status === 'ready' &&
       !state.hasFailingChecks?.(alloc.ID),
   );
   const byGroup = Map.groupBy(healthy, ({ TaskGroup }) => TaskGroup);
   return (job.TaskGroups ?? []).filter(({ Count }) => Count > 0).map(({ Name }) => byGroup.get(Name) ?? []);
+}
+
+/** During its first deployment, an allocation must pass `min_healthy_time`. After it, only its current health counts. */
+function isPastFirstDeployment(state: DependencyState, alloc: Allocation): boolean {
+  const healthy = alloc.DeploymentStatus?.Healthy;
+  if (alloc.DeploymentID === '' || healthy === true || isUpdatedInPlace(alloc)) return true;
+  // An allocation that misses `healthy_deadline` after a reboot stays marked as unhealthy, even once it runs.
+  const latest = state.latestDeployment(alloc.Namespace, alloc.JobID);
+  return healthy === false && (latest?.ID !== alloc.DeploymentID || latest.Status === 'successful');
 }
 
 const isUpdatedInPlace = ({ Job, CreateIndex }: Allocation): boolean =>

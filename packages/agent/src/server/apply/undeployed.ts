@@ -4,7 +4,8 @@
 import type { Deployment, Job, UndeployedJob } from '@serai/api';
 import { dependencyWaitMessage, hasBatchJobFailed, isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
-import { jobCommand } from '../overview/attention/job-view.ts';
+import { jobCommand, jobView } from '../overview/attention/job-view.ts';
+import { unreplacedFailures } from '../overview/attention/jobs.ts';
 
 /** Returns the deployment of a job's current version, if it has one. */
 export function deploymentOfCurrentVersion(state: StateReader, job: Job): Deployment | undefined {
@@ -12,20 +13,32 @@ export function deploymentOfCurrentVersion(state: StateReader, job: Job): Deploy
   return latest?.JobCreateIndex === job.CreateIndex && latest.JobVersion === job.Version ? latest : undefined;
 }
 
+/** Whether a deployed service or system job has failed allocations that the scheduler won't replace. */
+function hasFailedSinceDeployment(state: StateReader, job: Job): boolean {
+  return (
+    (job.Type === 'service' || job.Type === 'system') &&
+    (deploymentOfCurrentVersion(state, job)?.Status ?? 'successful') === 'successful' &&
+    unreplacedFailures(jobView(state, job)).length > 0 &&
+    !state
+      .evalsByJob(job.Namespace, job.ID)
+      .some(({ Status }) => Status === 'pending' || Status === 'blocked')
+  );
+}
+
 /** Says why a job's current version is not deployed. A batch job counts as deployed once it is placed, unless it failed. */
 export function whyUndeployed(
   state: StateReader,
   job: Job,
 ): Pick<UndeployedJob, 'Failed' | 'Reason'> | undefined {
-  if (job.Stop || job.Stable) return undefined;
+  if (job.Stop) return undefined;
   const failed = (Reason: string) => ({ Failed: true, Reason });
   const waiting = (Reason: string) => ({ Failed: false, Reason });
-  if (hasBatchJobFailed(state, job))
+  if (hasBatchJobFailed(state, job) || hasFailedSinceDeployment(state, job))
     return failed(
       `it failed; change it, or retry it with "${jobCommand('job eval -force-reschedule', job)}"`,
     );
   const deployment = deploymentOfCurrentVersion(state, job);
-  if (deployment?.Status === 'successful') return undefined;
+  if (job.Stable || deployment?.Status === 'successful') return undefined;
   if (deployment?.Status === 'failed') return failed(deployment.StatusDescription);
   const evals = state.evalsByJob(job.Namespace, job.ID);
   const unscheduled = waiting('waiting for the scheduler');

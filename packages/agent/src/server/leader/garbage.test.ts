@@ -194,11 +194,11 @@ describe('evaluations and allocations', () => {
     }
   });
 
-  test('a failed allocation stays while it may be rescheduled: its history of failures goes on', () => {
+  test('a failed allocation stays until it is replaced or stopped', () => {
     const failed = { ClientStatus: 'failed' };
     const cases: readonly [string, ReschedulePolicy | null, Partial<Allocation>, boolean][] = [
-      ['no policy', null, failed, true],
-      ['no attempts', { ...unlimited, Unlimited: false }, failed, true],
+      ['no policy', null, failed, false],
+      ['no attempts', { ...unlimited, Unlimited: false }, failed, false],
       ['unlimited', unlimited, failed, false],
       ['some attempts', { ...unlimited, Unlimited: false, Attempts: 2 }, failed, false],
       ['replaced', unlimited, { ...failed, NextAllocation: 'next' }, true],

@@ -199,7 +199,15 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   const job = state.job(alloc.Namespace, alloc.JobID);
   if (!job || job.Stop || job.CreateIndex !== alloc.Job?.CreateIndex) return true;
   if (job.Type === 'batch' || job.Type === 'sysbatch') return job.Version !== alloc.Job.Version;
-  return isServerTerminal(alloc) || !mayBeRescheduled(alloc, job);
+  return isServerTerminal(alloc) || !(mayBeRescheduled(alloc, job) || isOpenFailure(state, alloc, job));
+}
+
+/** Whether an allocation of the current version failed and was not replaced. Collecting it would resolve its alert. */
+function isOpenFailure(state: StateReader, alloc: AllocOutline, job: Job): boolean {
+  if (alloc.ClientStatus !== 'failed' || alloc.NextAllocation !== '') return false;
+  return (
+    alloc.Job?.Version === job.Version && (job.Type === 'service' || state.node(alloc.NodeID) !== undefined)
+  );
 }
 
 /** Whether a failed allocation may still be rescheduled. Collecting it would reset its replacement's backoff. */

@@ -15,6 +15,7 @@ import {
   second,
 } from '@serai/api';
 import { type FakeOutcome, mockBatchJob, mockJob, mockSystemJob, mockUpdate, TestCluster } from '#testing';
+import { whyUndeployed } from '../../../src/server/apply/undeployed.ts';
 
 function single(job: Job, version = '1'): Job {
   const TaskGroups = (job.TaskGroups ?? []).map((group) => ({
@@ -194,3 +195,41 @@ test('while an update waits, a replacement waits only for services, and a stoppe
   await cluster.run(web);
   assert.equal(cluster.live('web').length, 0);
 });
+
+test('a deployed allocation that missed healthy_deadline after a reboot counts once it runs', async (t) => {
+  const { cluster, set } = await start(t);
+  const db = service('db');
+  await cluster.run({
+    ...db,
+    TaskGroups: (db.TaskGroups ?? []).map((it) => ({ ...it, Update: mockUpdate() })),
+  });
+  await set('db', { status: 'running', healthy: true });
+  await set('db', { status: 'pending', healthy: false });
+  await cluster.run(service('web', ['db']));
+  assert.equal(cluster.live('web').length, 0);
+  await set('db', { status: 'running', healthy: false });
+  assert.equal(cluster.live('web').length, 1);
+});
+
+for (const job of [service('app'), single(mockSystemJob({ ID: 'app' })), batch('app')])
+  test(`a failed ${job.Type} dependency is reported until it is fixed, also after garbage collection`, async (t) => {
+    const { cluster, set } = await start(t);
+    const reported = async (): Promise<boolean[]> => {
+      const { Attention } = await cluster.call(Overview_Attention, { Namespace: 'default' });
+      return [
+        (Attention?.Items ?? []).some(({ Kind }) => Kind === 'job-failed' || Kind === 'job-incomplete'),
+        whyUndeployed(cluster.state, cluster.state.job('default', 'app') ?? job)?.Failed ?? false,
+      ];
+    };
+    await cluster.run(job);
+    await cluster.run(service('web', ['app']));
+    await set('app', { status: 'failed' });
+    assert.deepEqual(await reported(), [true, true]);
+    await cluster.call(System_GarbageCollect, {});
+    await cluster.advance(3_000, 1_000);
+    assert.deepEqual(await reported(), [true, true]);
+    await set('app', { status: job.Type === 'batch' ? 'complete' : 'running', healthy: true });
+    await cluster.run(single(job, '2'));
+    await cluster.advance(3_000, 1_000);
+    assert.deepEqual(await reported(), [false, false]);
+  });

@@ -3,6 +3,7 @@
 
 import type { Allocation, Job } from '@serai/api';
 import { shellQuote } from '#base';
+import { isTerminal } from '#model';
 import type { StateReader } from '#state';
 import type { Issue } from './issue.ts';
 
@@ -13,6 +14,14 @@ export interface JobView {
   /** Excludes allocations of an earlier job with the same ID. */
   readonly allocs: readonly Allocation[];
   readonly live: readonly Allocation[];
+}
+
+/** Reads a job's allocations for the checks for problems that need an operator's attention. */
+export function jobView(state: StateReader, job: Job): JobView {
+  const allocs = state
+    .allocsByJob(job.Namespace, job.ID)
+    .filter((alloc) => !alloc.Job || alloc.Job.CreateIndex === job.CreateIndex);
+  return { state, job, allocs, live: allocs.filter((alloc) => !isTerminal(alloc)) };
 }
 
 /** Builds a CLI command for a job, such as `serai job status -namespace=prod web`. */

@@ -3,14 +3,14 @@
 
 import { type Allocation, isRequestedRestart, type Job, type TaskState } from '@serai/api';
 import { shellQuote } from '#base';
-import { isSystemLike, isTerminal } from '#model';
+import { isSystemLike } from '#model';
 import { isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
 import { lastFailure, type TaskFailure, truncateMessage } from './failures.ts';
 import type { Issue } from './issue.ts';
-import { type JobView, jobCommand, jobIssueSubject } from './job-view.ts';
+import { type JobView, jobCommand, jobIssueSubject, jobView } from './job-view.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -31,10 +31,7 @@ const manyRestarts = 2;
  */
 export function jobIssues(state: StateReader, job: Job): readonly Issue[] {
   if (job.Stop) return [];
-  const allocs = state
-    .allocsByJob(job.Namespace, job.ID)
-    .filter((alloc) => !alloc.Job || alloc.Job.CreateIndex === job.CreateIndex);
-  const view = { state, job, allocs, live: allocs.filter((alloc) => !isTerminal(alloc)) };
+  const view = jobView(state, job);
   const unplaced = unplacedIssue(view);
   const found = [
     unplaced,
@@ -182,13 +179,26 @@ function outageIssue({ job, live }: JobView): Issue | undefined {
   };
 }
 
-/** Reports failed allocations that won't be rescheduled. */
-function failedAllocIssue({ job, allocs, live }: JobView): Issue | undefined {
+/** Returns a job's failed allocations that won't be rescheduled, and that no later version has made up for. */
+export function unreplacedFailures({ job, allocs, live }: JobView): Allocation[] {
+  const versions = new Map<string, number>();
+  for (const { TaskGroup, Job: ran } of allocs)
+    versions.set(TaskGroup, Math.max(versions.get(TaskGroup) ?? 0, ran?.Version ?? 0));
+  const isSuperseded = ({ TaskGroup, Job: ran }: Allocation): boolean =>
+    job.Type !== 'service' && (ran?.Version ?? 0) !== versions.get(TaskGroup);
   const given = allocs.filter(
     ({ ClientStatus, DesiredStatus, NextAllocation, FollowupEvalID }) =>
       ClientStatus === 'failed' && DesiredStatus === 'run' && NextAllocation === '' && FollowupEvalID === '',
   );
-  const missing = isSystemLike(job.Type) ? given : given.filter((alloc) => isMissing(alloc, { job, live }));
+  return given.filter(
+    (alloc) => !isSuperseded(alloc) && (isSystemLike(job.Type) || isMissing(alloc, { job, live })),
+  );
+}
+
+/** Reports failed allocations that won't be rescheduled. */
+function failedAllocIssue(view: JobView): Issue | undefined {
+  const { job, live } = view;
+  const missing = unreplacedFailures(view);
   const [newest] = missing.toSorted((a, b) => b.ModifyTime - a.ModifyTime);
   if (!newest) return undefined;
   const failure = lastFailure(newest);

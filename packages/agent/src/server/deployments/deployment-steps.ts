@@ -156,7 +156,7 @@ export function failDeployment(
   }
   if (job) holdRolledBackJob(tx, job);
   upsertJob(tx, {
-    job: { ...back.to, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs },
+    job: { ...back.to, Stable: false, VersionTag: null, SubmitTime: stamp.nowNs, NomadTokenID: '' },
     submission: tx.jobSubmission(back.to.Namespace, back.to.ID, back.to.Version) ?? null,
     evals,
     trackedVersions: options.trackedVersions,

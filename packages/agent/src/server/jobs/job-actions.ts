@@ -14,7 +14,7 @@ import { namespaceOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireJobPermissions, submitterOf } from './job-permissions.ts';
+import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
 import { forceReschedule, jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints that evaluate a job, revert it and mark a version as stable. */
@@ -73,7 +73,14 @@ async function revert(
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
       : [];
     const job = upsertJob(tx, {
-      job: { ...target, Stable: false, Stop: false, VersionTag: null, SubmitTime: at.nowNs },
+      job: {
+        ...target,
+        Stable: false,
+        Stop: false,
+        VersionTag: null,
+        SubmitTime: at.nowNs,
+        NomadTokenID: tokenIdOf(submitter),
+      },
       submission: tx.jobSubmission(namespace, args.JobID, args.JobVersion) ?? null,
       evals,
       trackedVersions: context.options.jobTrackedVersions,

@@ -12,6 +12,7 @@ import {
 import type { Action } from '#acl';
 import type { Submitter } from '../admission/rule.ts';
 import type { AccessGuard } from '../authz/guard.ts';
+import { anonymousId } from '../authz/principal.ts';
 import { namespaceOf } from '../core/query.ts';
 
 /**
@@ -20,6 +21,11 @@ import { namespaceOf } from '../core/query.ts';
  */
 export function submitterOf({ caller }: Pick<AccessGuard, 'caller'>, overrides = false): Submitter {
   return { accessorId: caller.id, overrides };
+}
+
+/** Returns the `NomadTokenID` of a job version that the submitter creates. It is empty without a token. */
+export function tokenIdOf({ accessorId }: Submitter): string {
+  return accessorId === anonymousId ? '' : accessorId;
 }
 
 /** Requires the `sentinel-override` capability in a namespace. @throws AppError `denied` */

@@ -22,7 +22,7 @@ import { namespaceOf, queryMetaAt } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireJobPermissions, submitterOf } from './job-permissions.ts';
+import { requireJobPermissions, submitterOf, tokenIdOf } from './job-permissions.ts';
 
 /** Returns the RPC endpoints that register, validate and deregister jobs. */
 export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
@@ -35,9 +35,11 @@ export function jobWriteEndpoints(context: JobContext): readonly Endpoint[] {
     endpoint(Job_Validate, (args, { guard }) => validate(context, args, submitterOf(guard))),
     endpoint(Job_Deregister, (args, { guard }) => {
       if (args.Purge) guard.require(anyOf('submit-job', 'purge-job'));
-      return deregister(context, args);
+      return deregister(context, args, tokenIdOf(submitterOf(guard)));
     }),
-    endpoint(Job_BatchDeregister, (args) => batchDeregister(context, args)),
+    endpoint(Job_BatchDeregister, (args, { guard }) =>
+      batchDeregister(context, args, tokenIdOf(submitterOf(guard))),
+    ),
   ];
 }
 
@@ -68,7 +70,7 @@ async function register(
     registerJob(
       tx,
       {
-        job,
+        job: { ...job, NomadTokenID: tokenIdOf(submitter) },
         submission: submission.kept,
         origin: args.Origin,
         evalPriority: args.EvalPriority,
@@ -230,12 +232,13 @@ async function validate(
 async function deregister(
   context: JobContext,
   args: Args<typeof Job_Deregister>,
+  accessorId: string,
 ): Promise<Reply<typeof Job_Deregister>> {
   checkEvalPriority(args.EvalPriority);
   const namespace = namespaceOf(args);
   const stamp = stampFor(context);
   const { index, result: evals } = await context.writes.write('deregister job', (tx) =>
-    deregisterJob(context, tx, { args, namespace, stamp: stamp() }),
+    deregisterJob(context, tx, { args, namespace, accessorId, stamp: stamp() }),
   );
   return {
     EvalID: evals[0]?.ID ?? '',
@@ -251,9 +254,14 @@ async function deregister(
 function deregisterJob(
   context: JobContext,
   tx: Tx,
-  of: { readonly args: Args<typeof Job_Deregister>; readonly namespace: string; readonly stamp: Stamp },
+  of: {
+    readonly args: Args<typeof Job_Deregister>;
+    readonly namespace: string;
+    readonly accessorId: string;
+    readonly stamp: Stamp;
+  },
 ): Evaluation[] {
-  const { args, namespace, stamp } = of;
+  const { args, namespace, accessorId, stamp } = of;
   const jobId = args.JobID;
   const existing = tx.job(namespace, jobId);
   const evals = deregisterEvaluations(context, { ...of, job: existing });
@@ -261,7 +269,7 @@ function deregisterJob(
   if (existing && args.Purge) deleteJob(tx, { namespace, jobId, evals });
   else if (existing && !existing.Stop) {
     const { jobTrackedVersions: trackedVersions } = context.options;
-    stopJob(tx, { namespace, jobId, evals, nowNs: stamp.nowNs, trackedVersions });
+    stopJob(tx, { namespace, jobId, evals, accessorId, nowNs: stamp.nowNs, trackedVersions });
   } else upsertEvals(tx, evals);
   return evals;
 }
@@ -299,6 +307,7 @@ function skipShutdownDelay(tx: Tx, of: { namespace: string; jobId: string; nowNs
 async function batchDeregister(
   context: JobContext,
   args: Args<typeof Job_BatchDeregister>,
+  accessorId: string,
 ): Promise<Reply<typeof Job_BatchDeregister>> {
   const nowNs = context.clock.nowNs();
   const { jobTrackedVersions: trackedVersions } = context.options;
@@ -306,7 +315,8 @@ async function batchDeregister(
     for (const { Namespace, ID, Purge } of args.Jobs ?? []) {
       const job = tx.job(Namespace, ID);
       if (job && Purge) deleteJob(tx, { namespace: Namespace, jobId: ID });
-      else if (job && !job.Stop) stopJob(tx, { namespace: Namespace, jobId: ID, nowNs, trackedVersions });
+      else if (job && !job.Stop)
+        stopJob(tx, { namespace: Namespace, jobId: ID, accessorId, nowNs, trackedVersions });
     }
     upsertEvals(tx, args.Evals ?? []);
   });

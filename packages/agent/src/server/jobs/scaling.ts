@@ -32,7 +32,7 @@ import { namespaceOf, query } from '../core/query.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { jobEvaluation } from '../evals/evaluations.ts';
 import type { JobContext } from './context.ts';
-import { requireSentinelOverride, submitterOf } from './job-permissions.ts';
+import { requireSentinelOverride, submitterOf, tokenIdOf } from './job-permissions.ts';
 import { jobNeedsEvaluation, jobRegisterResponse } from './job-writes.ts';
 
 /** Returns the RPC endpoints for job scaling and scaling policies. */
@@ -90,6 +90,7 @@ async function scale(
   const { index, result } = await context.writes.write('scale job', (tx) =>
     scaleGroup(tx, args, {
       admit: (job) => admitDerivedJob(context, tx, { job, submitter }),
+      accessorId: tokenIdOf(submitter),
       trackedVersions,
       stamp: stamp(),
     }),
@@ -114,6 +115,7 @@ function checkArguments(args: Args<typeof Job_Scale>): void {
 interface ScaleOptions {
   /** Throws if the scaled job fails admission. */
   readonly admit: (job: Job) => void;
+  readonly accessorId: string;
   readonly trackedVersions: number;
   readonly stamp: Stamp;
 }
@@ -140,7 +142,7 @@ function scaleGroup(
       : [];
     evalId = evals[0]?.ID ?? '';
     stored = upsertJob(tx, {
-      job: { ...scaled, SubmitTime: stamp.nowNs },
+      job: { ...scaled, SubmitTime: stamp.nowNs, NomadTokenID: options.accessorId },
       submission: tx.jobSubmission(namespace, job.ID, job.Version) ?? null,
       evals,
       ...(args.JobModifyIndex ? { enforceIndex: args.JobModifyIndex } : {}),

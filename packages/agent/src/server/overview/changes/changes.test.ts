@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Job_Scale, make, RecentCall, Resources } from '@serai/api';
+import { type ACLTokenResponse, Job_Scale, make, RecentCall, Resources } from '@serai/api';
 import { type AuditedCall, noAuditor, RecentCalls } from '#audit';
-import { mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
+import { aclCluster, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { changeTimeline } from './changes.ts';
 
 test('one line of time: what differs from the version before, and who it was', async (t) => {
@@ -111,5 +111,38 @@ test('a version or scaling is credited to the closest call', async (t) => {
     'version 0: new by anna',
     'version 1: Count 1 → 2 by ben',
     'version 2: stopped by cleo',
+  ]);
+});
+
+test('simultaneous changes are credited to the tokens that made them', async (t) => {
+  const { cluster, root, value } = await aclCluster(t);
+  const calls: RecentCall[] = [];
+  const send = async (TokenName: string, Operation: string, line: string, body?: object): Promise<void> => {
+    const { SecretID, AccessorID } = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
+      Type: 'management',
+    });
+    await value(SecretID, line, body);
+    const Time = cluster.clock.nowIso();
+    calls.unshift(
+      make(RecentCall, { Time, Namespace: 'default', Object: 'web', Operation, TokenName, AccessorID }),
+    );
+  };
+  const Tasks = [{ Name: 't', Driver: 'exec', Config: { command: '/bin/true' } }];
+  const Job = { ID: 'web', Type: 'batch', NomadTokenID: 'forged', TaskGroups: [{ Name: 'g', Tasks }] };
+  const Target = { Group: 'g' };
+  await send('anna', 'job.register', 'PUT /v1/jobs', { Job });
+  await send('ben', 'scaling.scale-job', 'PUT /v1/job/web/scale', { Target, Count: 2 });
+  await send('cleo', 'scaling.scale-job', 'PUT /v1/job/web/scale', { Target, Message: 'no count' });
+  await send('dan', 'job.revert', 'PUT /v1/job/web/revert', { JobID: 'web', JobVersion: 0 });
+  await send('eve', 'job.deregister', 'DELETE /v1/job/web');
+  const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
+  assert.deepEqual(all.map(({ What, Who }) => `${What} by ${Who || 'unknown'}`).sort(), [
+    'group g by unknown',
+    'group g: 1 → 2 by ben',
+    'stopped by eve',
+    'version 0: new by anna',
+    'version 1: Count 1 → 2 by ben',
+    'version 2: Count 2 → 1 by dan',
+    'version 3: stopped by eve',
   ]);
 });

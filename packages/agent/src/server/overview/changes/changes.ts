@@ -51,18 +51,23 @@ function successfulCalls({ calls }: ChangesQuery, operations: readonly string[])
   return calls.filter(({ Operation, Error: error }) => error === '' && operations.includes(Operation));
 }
 
-/** Returns the call about a job that is closest in time to one of its changes, if any is close enough. */
+/**
+ * Returns the call that made a change to a job: the closest in time by the token that the version records. Without a
+ * recorded token, all nearby calls must have the same one, because time alone can't tell overlapping calls apart.
+ */
 function closestCall(
   calls: readonly RecentCall[],
-  job: Pick<Job, 'Namespace' | 'ID'>,
+  job: Pick<Job, 'Namespace' | 'ID' | 'NomadTokenID'>,
   atMs: number,
 ): RecentCall | undefined {
   const distanceMs = ({ Time }: RecentCall): number => Math.abs(Date.parse(Time) - atMs);
-  return calls
+  const nearby = calls
     .filter(
       (call) => call.Object === job.ID && call.Namespace === job.Namespace && distanceMs(call) < sameMomentMs,
     )
-    .sort((a, b) => distanceMs(a) - distanceMs(b))[0];
+    .sort((a, b) => distanceMs(a) - distanceMs(b));
+  if (job.NomadTokenID) return nearby.find(({ AccessorID }) => AccessorID === job.NomadTokenID);
+  return new Set(nearby.map(({ AccessorID }) => AccessorID)).size === 1 ? nearby[0] : undefined;
 }
 
 function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'> {
@@ -134,6 +139,23 @@ function changedFields(diff: JobDiff): string[] {
 
 const short = (text: string): string => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
 
+/** Returns the job version that a scaling event created, or the job's name without a token if that is not known. */
+function scaledVersion(
+  state: StateReader,
+  job: Pick<Job, 'Namespace' | 'ID'>,
+  event: { readonly group: string; readonly Count: number | null; readonly CreateIndex: number },
+): Pick<Job, 'Namespace' | 'ID' | 'NomadTokenID'> {
+  // The writes of one batch share an index.
+  const [version, other] = state
+    .jobVersions(job.Namespace, job.ID)
+    .filter(
+      ({ JobModifyIndex, TaskGroups }) =>
+        JobModifyIndex === event.CreateIndex &&
+        TaskGroups?.some(({ Name, Count }) => Name === event.group && Count === event.Count),
+    );
+  return version && !other ? version : { ...job, NomadTokenID: '' };
+}
+
 function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
   const candidates = successfulCalls(wanted, [scaleOperation]);
   return [...state.list('scalingEvents')]
@@ -142,7 +164,7 @@ function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
       Object.entries(ScalingEvents).flatMap(([group, events]) =>
         events
           .filter(({ Time }) => Time / 1e6 >= wanted.sinceMs)
-          .map(({ Time, Count, PreviousCount, Message, Error: failed }) => ({
+          .map(({ Time, Count, PreviousCount, Message, Error: failed, CreateIndex }) => ({
             Time: iso(Time / 1e6),
             Kind: 'scaling',
             Operation: 'job.scale',
@@ -153,7 +175,13 @@ function scalings(state: StateReader, wanted: ChangesQuery): Change[] {
                 ? `group ${group}${failed ? ': failed' : ''}`
                 : `group ${group}: ${PreviousCount} → ${Count}`,
             Why: Message,
-            ...author(closestCall(candidates, { Namespace, ID: JobID }, Time / 1e6)),
+            ...author(
+              closestCall(
+                candidates,
+                scaledVersion(state, { Namespace, ID: JobID }, { group, Count, CreateIndex }),
+                Time / 1e6,
+              ),
+            ),
           })),
       ),
     );

@@ -122,6 +122,8 @@ export interface StopJob {
   readonly namespace: string;
   readonly jobId: string;
   readonly evals?: readonly Evaluation[];
+  /** Accessor ID of the token that stops the job. */
+  readonly accessorId?: string;
   /** Unix nanoseconds, becomes the submit time of the stopped version */
   readonly nowNs: number;
   readonly trackedVersions?: number;
@@ -132,7 +134,7 @@ export function stopJob(tx: Tx, input: StopJob): Job {
   // No file or commit declares the stopped version.
   const { Origin: _, ...existing } = found(tx, input.namespace, input.jobId);
   return upsertJob(tx, {
-    job: { ...existing, Stop: true, SubmitTime: input.nowNs },
+    job: { ...existing, Stop: true, SubmitTime: input.nowNs, NomadTokenID: input.accessorId ?? '' },
     ...(input.evals ? { evals: input.evals } : {}),
     ...(input.trackedVersions === undefined ? {} : { trackedVersions: input.trackedVersions }),
   });

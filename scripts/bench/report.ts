@@ -3,7 +3,7 @@
 // tables and the one in the README.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Figure } from '../../packages/agent/test/bench/figures.ts';
@@ -20,6 +20,8 @@ const sizes = { SERAI_BENCH_NODES: '0' };
 const maxForeignCores = 0.2;
 /** Milliseconds per tick of the times in /proc/<pid>/stat. */
 const tickMs = 10;
+/** The parent process ID of kernel threads, whose work the benchmark causes. */
+const kernelThreadParent = '2';
 
 /** The programs that each benchmark needs. */
 const programs: Readonly<Record<string, readonly string[]>> = {
@@ -34,11 +36,22 @@ const programs: Readonly<Record<string, readonly string[]>> = {
 const isInstalled = (program: string): boolean =>
   spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin command -v "$1"', 'sh', program]).status === 0;
 
-/** The CPU time of the whole machine minus that of this process's finished descendants, in milliseconds. */
+/**
+ * The CPU time of all other programs and their finished children, in milliseconds. The machine's total can't be used:
+ * nobody is charged for the processes that end with a benchmark's namespace.
+ */
 function foreignCpuMs(): number {
-  const fields = readFileSync('/proc/self/stat', 'latin1').split(') ')[1]?.split(' ') ?? [];
-  const ownMs = (Number(fields[13]) + Number(fields[14])) * tickMs;
-  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0) - ownMs;
+  let ticks = 0;
+  for (const path of globSync('/proc/[0-9]*/stat')) {
+    if (path === `/proc/${process.pid}/stat`) continue;
+    try {
+      const fields = readFileSync(path, 'latin1').split(') ').at(-1)?.split(' ') ?? [];
+      if (fields[1] !== kernelThreadParent) for (const field of fields.slice(11, 15)) ticks += Number(field);
+    } catch {
+      // The process has ended.
+    }
+  }
+  return ticks * tickMs;
 }
 
 /** Returns undefined if the benchmark fails or reports nothing. */

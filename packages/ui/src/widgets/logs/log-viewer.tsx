@@ -101,7 +101,7 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
       )}
       {buffer.shown.length === 0 && state !== 'connecting' ? (
         <EmptyState title={buffer.length === 0 ? strings.empty : strings.noMatch}>
-          {buffer.length === 0 && state === 'open' ? strings.emptyHint : undefined}
+          {buffer.length === 0 && state === 'open' && !feed?.failures.length ? strings.emptyHint : undefined}
         </EmptyState>
       ) : (
         <LogLines

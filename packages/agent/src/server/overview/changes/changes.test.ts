@@ -146,3 +146,12 @@ test('simultaneous changes are credited to the tokens that made them', async (t)
     'version 3: stopped by eve',
   ]);
 });
+
+test("a version that no token created is not credited to a nearby token's call", async (t) => {
+  const cluster = await TestCluster.start(t);
+  const call = { Namespace: 'default', Object: 'web', Operation: 'job.register', AccessorID: 'a1' };
+  const calls = [make(RecentCall, { ...call, Time: cluster.clock.nowIso() })];
+  await cluster.run(mockJob({ ID: 'web' }));
+  const [version] = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
+  assert.deepEqual([version?.What, version?.Who], ['version 0: new', '']);
+});

@@ -76,6 +76,7 @@ function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'
 
 function versions(state: StateReader, wanted: ChangesQuery): Change[] {
   const candidates = successfulCalls(wanted, versionOperations);
+  const anonymous = candidates.filter(({ AccessorID }) => ['', 'anonymous'].includes(AccessorID));
   const found: { readonly job: Job; readonly atMs: number }[] = [];
   for (const { view: job } of state.list('jobVersions')) {
     const atMs = job.SubmitTime / 1e6;
@@ -87,7 +88,8 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
     .sort((a, b) => b.atMs - a.atMs)
     .slice(0, maxChanges)
     .map(({ job, atMs }) => {
-      const by = closestCall(candidates, job, atMs);
+      // A version without a token, such as an automatic rollback, was not created by a nearby token's call.
+      const by = closestCall(job.NomadTokenID ? candidates : anonymous, job, atMs);
       return {
         Time: iso(atMs),
         Kind: 'job',

@@ -118,10 +118,8 @@ function checkService(place: Place): void {
   }
   if (!isMeshName(service.Name) || service.Name.endsWith('-sidecar-proxy'))
     error(`a mesh service needs a lowercase name that does not end in "-sidecar-proxy"; ${allowedVariables}`);
-  if (service.Name.endsWith(`_ns_${job.Namespace}`))
-    error(
-      `a mesh service's name can't end in "_ns_${job.Namespace}": such names are aliases of other services`,
-    );
+  if (/._ns_[a-z0-9-]+$/.test(service.Name))
+    error(`a mesh service's name can't end in "_ns_<namespace>": such names are aliases of other services`);
   attempt(`meta ${meshAllowKey}`, error, () => {
     if (allowedCallers(service, job.Namespace).length > maxAllowedCallers)
       throw new AppError('limit', `more than ${maxAllowedCallers} callers; use namespace/* or intentions`);

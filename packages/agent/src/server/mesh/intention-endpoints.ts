@@ -25,6 +25,7 @@ import {
 } from '#mesh';
 import { intentionOfPair, putIntention, type StateReader, type Tx, type WatchSet } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
+import { parseServiceName } from '../consul/service-owners.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import { configuredTrustDomain, meshTrust } from './authority.ts';
@@ -179,7 +180,7 @@ function apply(tx: Tx, args: Args<typeof Mesh_ApplyIntentions>, writer: Writer):
   const { Mode: mode } = args;
   const given = args.Intentions ?? [];
   const put = (intention: MeshIntention, ID = writer.context.random.uuid()): MeshIntention =>
-    putIntention(tx, { ...validated(intention), ID });
+    putIntention(tx, { ...validated(tx, intention), ID });
   const upsert = (intention: MeshIntention): MeshIntention =>
     put(intention, intentionOfPair(tx, intention)?.ID);
   if (mode === 'create') return given.map((each) => put(authorized(each, writer)));
@@ -222,7 +223,12 @@ function authorized(given: MeshIntention, { context, permissions }: Writer): Mes
   return make(MeshIntention, { ...pair, Action, Description, Meta, UpdatedAt: context.clock.nowIso() });
 }
 
-function validated(intention: MeshIntention): MeshIntention {
+function validated(state: StateReader, intention: MeshIntention): MeshIntention {
+  for (const text of [intention.SourceName, intention.DestinationName]) {
+    const service = parseServiceName(state, text);
+    if (service.namespace !== '')
+      throw new AppError('invalid', `"${text}" is only a catalog alias: write "${meshKey(service)}"`);
+  }
   if (intention.Action !== 'allow' && intention.Action !== 'deny')
     throw new AppError('invalid', "Action must be set to 'allow' or 'deny'");
   if (JSON.stringify([intention.Description, intention.Meta]).length > maxIntentionTextLength)

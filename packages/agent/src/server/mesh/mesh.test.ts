@@ -195,6 +195,7 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
     ] as const)
       await assert.rejects(allow(token, 'blue/web', destination), denied, destination);
     await allow(consul, 'blue/web', 'db');
+    await assert.rejects(allow(root, 'web', 'api_ns_red'), /write "red\/api"/);
     const [stored] = (await allow(root, 'default/web', 'red/api')).Intentions ?? [];
     const moved = { ...must(stored, 'intention'), DestinationNS: 'blue' };
     for (const Mode of ['update', 'delete'])

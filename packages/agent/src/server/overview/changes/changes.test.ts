@@ -33,7 +33,8 @@ test('one line of time: what differs from the version before, and who it was', a
   const call = (fields: Partial<RecentCall>): RecentCall =>
     make(RecentCall, { Time: at, Namespace: 'default', TokenName: 'anna', AccessorID: 'a1', ...fields });
   const calls = [
-    call({ Operation: 'job.register', Object: 'web' }),
+    // Without ACLs, a version records no accessor ID.
+    call({ Operation: 'job.register', Object: 'web', AccessorID: '' }),
     call({ Operation: 'policy.put', Object: 'reader', TokenName: 'root' }),
     call({ Operation: 'policy.put', Object: 'other', Error: 'permission denied' }),
     call({ Operation: 'token.one-time' }),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Allocation, Deployment, make, zeroTime } from '@serai/api';
+import { type Allocation, Deployment, DeploymentState, make, zeroTime } from '@serai/api';
 import { mockAlloc, mockEval, mockEvalOf, mockJob, TestState } from '#testing';
 import { updateAllocsFromClient } from './alloc/alloc.ts';
 import { deleteJob, upsertJob } from './job/job.ts';
@@ -247,4 +247,17 @@ describe('deployments in plans', () => {
     });
     assert.equal(state.snapshot.deployment('d')?.Status, 'cancelled');
   });
+});
+
+test('a plan that changes a deployment keeps the health that was reported since its snapshot', () => {
+  const state = withJob();
+  const deployment = (fields: Partial<DeploymentState>): Deployment =>
+    make(Deployment, { ID: 'd1', JobID: 'web', TaskGroups: { web: make(DeploymentState, fields) } });
+  const reported = { PlacedAllocs: 2, HealthyAllocs: 1, UnhealthyAllocs: 1 };
+  apply(state, { deployment: deployment({ DesiredTotal: 2, ...reported }) });
+  apply(state, { deployment: deployment({ DesiredTotal: 3, PlacedAllocs: 2 }) });
+  assert.deepEqual(
+    state.snapshot.deployment('d1')?.TaskGroups,
+    deployment({ DesiredTotal: 3, ...reported }).TaskGroups,
+  );
 });

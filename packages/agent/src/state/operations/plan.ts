@@ -2,7 +2,7 @@
 // Applies the accepted part of a plan in one commit: stops, preemptions, placements, the deployment and follow-up
 // evaluations.
 
-import type { Allocation, Evaluation, Job } from '@serai/api';
+import type { Allocation, Deployment, Evaluation, Job } from '@serai/api';
 import { desiredStatus, isClientTerminal, isTerminal, type PlanResult } from '#model';
 import type { Tx } from '../tx.ts';
 import { AllocWriter } from './alloc/alloc-writer.ts';
@@ -33,7 +33,7 @@ export interface PlanResultInput {
 /** Stores a plan's deployment changes, stops, preemptions, placements and follow-up evaluations. */
 export function upsertPlanResults(tx: Tx, input: PlanResultInput): void {
   const { result, nowNs } = input;
-  if (result.deployment) upsertDeployment(tx, result.deployment);
+  if (result.deployment) upsertDeployment(tx, withStoredCounts(tx, result.deployment));
   for (const update of result.deploymentUpdates) writeDeploymentStatus(tx, update);
   const writer = new AllocWriter(tx, nowNs);
   for (const stopped of flat(result.nodeUpdate)) stopOne(tx, writer, stopped);
@@ -146,4 +146,15 @@ function linkPrevious(tx: Tx, placed: Allocation): void {
 function touchEval(tx: Tx, evalId: string): void {
   const evaluation = tx.evaluation(evalId);
   if (evaluation) tx.put('evals', { ...evaluation, ModifyIndex: tx.index });
+}
+
+/** A planned deployment has the counts of the scheduler's snapshot, which clients' reports may have changed since. */
+function withStoredCounts(tx: Tx, planned: Deployment): Deployment {
+  const stored = new Map(Object.entries(tx.deployment(planned.ID)?.TaskGroups ?? {}));
+  if (stored.size === 0) return planned;
+  const groups = Object.entries(planned.TaskGroups ?? {}).map(([name, group]) => {
+    const { PlacedAllocs, HealthyAllocs, UnhealthyAllocs } = stored.get(name) ?? group;
+    return [name, { ...group, PlacedAllocs, HealthyAllocs, UnhealthyAllocs }] as const;
+  });
+  return { ...planned, TaskGroups: Object.fromEntries(groups) };
 }

@@ -50,9 +50,7 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   const job = jobOf(tx, deployment);
   if (!job) return;
   const { stamp } = options;
-  const unhealthy = tx
-    .allocsByDeployment(deploymentId)
-    .filter((alloc) => alloc.DeploymentStatus?.Healthy === false);
+  const unhealthy = unhealthyAllocs(tx, deployment);
   if (unhealthy.some((alloc) => deadlineOf(deployment, alloc) === 0)) {
     failDeployment(tx, { deployment, description: failedByAllocation }, options);
     return;
@@ -66,6 +64,12 @@ export function advanceDeployment(tx: Tx, deploymentId: string, options: Deploym
   ];
   if (promoteIfReady(tx, deploymentId, { evals, nowNs: stamp.nowNs })) return;
   updateAllocDesiredTransition(tx, { transitions: replaceable(unhealthy), evals, nowNs: stamp.nowNs });
+}
+
+/** Checks the counts first: a new leader steps every active deployment, and would otherwise decode all their rows. */
+function unhealthyAllocs(state: StateReader, { ID, TaskGroups }: Deployment): Allocation[] {
+  if (Object.values(TaskGroups ?? {}).every(({ UnhealthyAllocs }) => UnhealthyAllocs === 0)) return [];
+  return state.allocsByDeployment(ID).filter((alloc) => alloc.DeploymentStatus?.Healthy === false);
 }
 
 function deadlineOf(deployment: Deployment, alloc: Allocation): number | undefined {

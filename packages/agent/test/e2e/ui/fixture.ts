@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { TestContext } from 'node:test';
-import type { BrowserContext, Page } from 'playwright-core';
+import type { BrowserContext, Locator, Page } from 'playwright-core';
 import type { TestAgent } from '../stage/stage.ts';
 import type { TestBrowser, Viewport } from './browser.ts';
 
@@ -106,4 +106,10 @@ export async function assertAccessible(page: Page, what: string): Promise<void> 
       `${id}: ${nodes.map(({ html, failureSummary }) => `${html} ${failureSummary}`).join('\n')}`,
   );
   assert.deepEqual(told, [], what);
+}
+
+/** Replaces an editor's text as a user does. `fill` selects in the DOM, and CodeMirror can restore its own selection. */
+export async function replaceText(editor: Locator, text: string): Promise<void> {
+  await editor.press('Control+a');
+  await editor.page().keyboard.insertText(text);
 }

@@ -9,6 +9,7 @@ import {
   assertAccessible,
   open,
   type PageVisit,
+  replaceText,
   signedInContext,
   type UiCheck,
   visit,
@@ -105,7 +106,7 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.getByText('denied', { exact: true }).waitFor();
       await assertAccessible(page, 'new policy');
       const rules = page.getByRole('textbox', { name: 'Rules' });
-      await rules.fill('namespace "default" {\n  policy = "write"\n}\n');
+      await replaceText(rules, 'namespace "default" {\n  policy = "write"\n}\n');
       await page.getByText('allowed', { exact: true }).waitFor();
       await page.getByRole('button', { name: 'Save' }).click();
       await page.getByRole('heading', { name: 'night-shift' }).waitFor();

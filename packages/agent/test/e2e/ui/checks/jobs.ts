@@ -8,6 +8,7 @@ import {
   assertAccessible,
   open,
   type PageVisit,
+  replaceText,
   type UiCheck,
   type UiFixture,
   visit,
@@ -66,11 +67,11 @@ export const jobChecks: readonly UiCheck[] = [
       const good =
         'job "fresh" {\n  group "a" {\n    count = 2\n    update {\n      min_healthy_time = "100ms"\n    }\n    task "t" {\n      driver = "raw_exec"\n      config {\n        command = "/bin/sleep"\n        args = ["600"]\n      }\n    }\n  }\n}\n';
       const more = '# more of it\n'.repeat(200);
-      await page.getByLabel('Job file').fill(good.replace('count = 2', 'count =') + more);
+      await replaceText(page.getByLabel('Job file'), good.replace('count = 2', 'count =') + more);
       await press(page, 'Plan');
       await page.getByRole('button', { name: /^3:/ }).waitFor();
       await page.locator('.cm-line.cm-wrong').getByText('count =').waitFor();
-      await page.getByLabel('Job file').fill(good);
+      await replaceText(page.getByLabel('Job file'), good);
       await press(page, 'Plan');
       await page.getByText('2 to create').waitFor();
       await assertAccessible(page, 'a plan');
@@ -193,7 +194,7 @@ export const jobChecks: readonly UiCheck[] = [
       const field = page.getByLabel('Job file');
       const text = jobs['web'] ?? '';
       await field.getByText('while true').waitFor();
-      await field.fill(text.replace('memory = 16', 'memory = 20'));
+      await replaceText(field, text.replace('memory = 16', 'memory = 20'));
       await press(page, 'Plan');
       await page.getByText('MemoryMB').waitFor();
       // Holding back the page's refresh shows that Run and Plan detect the change by themselves.

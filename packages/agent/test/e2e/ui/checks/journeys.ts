@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
-import { open, type UiCheck, type UiFixture } from '../fixture.ts';
+import { open, replaceText, type UiCheck, type UiFixture } from '../fixture.ts';
 
 /** A way to operate the page: keyboard or mouse. */
 interface InputDevice {
@@ -21,7 +21,7 @@ const thing = (page: Page, name: string): Locator =>
 
 const byMouse: InputDevice = {
   use: (page, name) => thing(page, name).click(),
-  write: (page, field, text) => page.getByLabel(field).fill(text),
+  write: (page, field, text) => replaceText(page.getByLabel(field), text),
   goHome: (page) => thing(page, 'Overview').click(),
 };
 

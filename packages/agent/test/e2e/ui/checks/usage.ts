@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import type { UsageHistory, UsageRanking } from '@serai/api';
-import { assertAccessible, open, type UiCheck, visit } from '../fixture.ts';
+import { assertAccessible, open, replaceText, type UiCheck, visit } from '../fixture.ts';
 import { fill, press, read, request, sees, setUpTenants } from './tenants.ts';
 
 /** Browser checks of usage charts and lists, and of the two ways to start without a job file. */
@@ -105,12 +105,12 @@ export const usageChecks: readonly UiCheck[] = [
       const Compose =
         'name: blog\nservices:\n  db:\n    image: 127.0.0.1:1/db:1\n    environment:\n      DB_PASSWORD: ${PW}\n';
       await visit(page, 'jobs/run');
-      await page.getByLabel('Job file').fill(Compose);
+      await replaceText(page.getByLabel('Job file'), Compose);
       await page.getByLabel('Namespace').selectOption('prod');
       await fill(page, 'Contents of .env', 'PW=swordfish');
       await press(page, 'Convert to a job');
       await sees(page, 'Run saves DB_PASSWORD in the variable nomad/jobs/blog');
-      await page.getByLabel('Job file').fill('job "news" {}');
+      await replaceText(page.getByLabel('Job file'), 'job "news" {}');
       await press(page, 'Plan');
       await sees(page, 'The job was renamed');
       await press(page, 'Back to the Compose file');

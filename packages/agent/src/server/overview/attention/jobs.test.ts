@@ -9,6 +9,7 @@ import { jobIssues } from './jobs.ts';
 
 test('crashes of an earlier version are no issue once a later version is healthy', () => {
   const job = mockJob({ Version: 1 });
+  const earlier = [job];
   const Events = [make(TaskEvent, { Type: 'Terminated', ExitCode: 3, Time: 1e9 })];
   const crashed = {
     ...mockAlloc(),
@@ -19,6 +20,7 @@ test('crashes of an earlier version are no issue once a later version is healthy
   };
   const state = {
     allocsByJob: () => [crashed],
+    jobVersions: () => earlier,
     evalsByJob: () => [],
     latestDeployment: () => undefined,
     deploymentsByJob: () => [],
@@ -28,6 +30,8 @@ test('crashes of an earlier version are no issue once a later version is healthy
   assert.deepEqual(kinds(1, true), ['task-crashing']);
   assert.deepEqual(kinds(2, false), ['task-crashing']);
   assert.deepEqual(kinds(2, true), []);
+  earlier.unshift({ ...job, Version: 2, Stable: true });
+  assert.deepEqual(kinds(3, false), [], 'the next update does not bring them back');
 });
 
 test('the first crash is an issue only if the group has no other running instance', () => {

@@ -89,7 +89,16 @@ function crashRestarts({ Restarts, Events }: TaskState): number {
   return requested > 0 ? known.length - requested : Restarts;
 }
 
-function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
+/** Whether a later version of the job became healthy, which ends the crashes of this one. */
+function hasStableSuccessor(state: StateReader, job: Job, version: number): boolean {
+  if (version >= job.Version) return false;
+  return (
+    job.Stable ||
+    state.jobVersions(job.Namespace, job.ID).some((each) => each.Stable && each.Version > version)
+  );
+}
+
+function crashIssue({ state, job, allocs, live }: JobView): Issue | undefined {
   const crashes: { readonly failure: TaskFailure; readonly restarts: number }[] = [];
   const firstExitsMs: number[] = [];
   let waits = false;
@@ -109,8 +118,7 @@ function crashIssue({ job, allocs, live }: JobView): Issue | undefined {
     ({ ClientStatus, NextAllocation, FollowupEvalID, Job: ran }) =>
       ClientStatus === 'failed' &&
       (NextAllocation !== '' || FollowupEvalID !== '') &&
-      // A later version that became healthy ends the crashes of earlier ones.
-      !(job.Stable && ran && ran.Version < job.Version),
+      !(ran && hasStableSuccessor(state, job, ran.Version)),
   );
   for (const alloc of replaced) {
     const failure = lastFailure(alloc);

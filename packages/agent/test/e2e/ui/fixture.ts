@@ -108,7 +108,7 @@ export async function assertAccessible(page: Page, what: string): Promise<void> 
   assert.deepEqual(told, [], what);
 }
 
-/** Replaces an editor's text as a user does. `fill` selects in the DOM, and CodeMirror can restore its own selection. */
+/** Replaces an editor's text as a user does. Inserting many lines can exceed the timeout of `fill` on a busy machine. */
 export async function replaceText(editor: Locator, text: string): Promise<void> {
   await editor.press('Control+a');
   await editor.page().keyboard.insertText(text);

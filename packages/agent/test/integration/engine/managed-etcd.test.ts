@@ -17,6 +17,7 @@ import {
   recordLostMembership,
 } from '#engine';
 import { TestCa } from '#testing';
+import { startTicksOf } from '../../../src/engine/etcd/managed/process-start.ts';
 import { freePorts, withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 
 const put = (key: string, text: string) => ({ key, value: Buffer.from(text) });
@@ -130,12 +131,16 @@ describe('managed etcd', { skip: withoutEtcd }, () => {
 
     const old = server.managed;
     const next = server.again();
-    await next.start({ kind: 'alone' });
-    assert.equal(server.pid(), second, 'still the same process');
-    assert.equal(await engine.committedIndex(), 2);
-    await next.stop();
-    assert.throws(() => process.kill(second, 0));
-    await old.stop();
+    try {
+      await next.start({ kind: 'alone' });
+      assert.equal(server.pid(), second, 'still the same process');
+      assert.equal(await engine.committedIndex(), 2);
+      await next.stop();
+      // It stays a zombie until this process, its parent, has reaped it.
+      assert.equal(startTicksOf(second), undefined);
+    } finally {
+      await old.stop();
+    }
   });
 
   test('an etcd that can’t be started for a while is started when it can be', async (t) => {

@@ -6,6 +6,7 @@ import {
   AppError,
   type Clock,
   decodeMsgpack,
+  isCanceled,
   type Logger,
   type Metrics,
   MsgpackError,
@@ -107,7 +108,8 @@ async function runCall(
     writeMsgpack(writer, route.method.reply, reply);
     return writer.finish();
   } catch (error) {
-    if (!(error instanceof AppError))
+    const isAbandoned = served.context.signal.aborted && isCanceled(error);
+    if (!(error instanceof AppError) && !isAbandoned)
       log.error('rpc handler failed', { method: header.ServiceMethod, error });
     metrics.incr('nomad.rpc.request_error');
     return failure(header, toWireText(AppError.from(error)));

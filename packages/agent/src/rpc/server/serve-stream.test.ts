@@ -38,6 +38,7 @@ class Peer {
   readonly metrics = new MetricsRegistry({ nowMs: () => 0 });
   readonly budget = new ByteBudget(1_000_000);
   readonly bound: string[] = [];
+  readonly errors: string[] = [];
   readonly done: Promise<'done' | 'unknown'>;
 
   constructor(
@@ -58,7 +59,7 @@ class Peer {
       {
         router: this.router,
         clock: this.clock,
-        log: nullLogger,
+        log: Object.assign(Object.create(nullLogger), { error: (text: string) => this.errors.push(text) }),
         metrics: this.metrics,
         running: options.running ?? new CallCounter(10),
       },
@@ -192,12 +193,13 @@ test('the handler is aborted when its caller goes', async () => {
     peer.router.handle(Job_List, async (_, context) => {
       started.resolve();
       await once(context.signal, 'abort');
-      return make(Job_List.reply, {});
+      throw context.signal.reason;
     });
     peer.request('Job.List', 1);
     await started.promise;
     leave(peer.wire);
     assert.equal(await peer.done, 'done');
+    assert.deepEqual(peer.errors, []);
   }
 });
 

@@ -5,6 +5,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpH
 import { type ClientHttp2Session, type ClientHttp2Stream, constants } from 'node:http2';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { AppError } from '#base';
+import { isWebUiRoute } from '../routes/web-ui.ts';
 import { type Backend, ConnectFailure } from './backend.ts';
 import { type Exchange, type LocalResponse, respondLocally } from './exchange.ts';
 import { endToEndHeaders } from './headers.ts';
@@ -88,7 +89,9 @@ export class Forwarding {
       else
         this.#fail({
           status: 503,
-          text: 'this service has no healthy instance',
+          text: isWebUiRoute(this.#route.spec)
+            ? 'this node does not serve the web UI: set ui.address in its agent configuration, or point this name at a node that has it'
+            : 'this service has no healthy instance',
           headers: { 'retry-after': '1' },
         });
       return;

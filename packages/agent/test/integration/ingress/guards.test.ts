@@ -34,3 +34,10 @@ test('a guard covers every spelling that a backend may take for its path', async
   assert.equal((await ingress.get('/Admin', { authorization: `Basic ${btoa('ann:secret')}` })).body, 'none');
   assert.match(await ingress.raw('http', ['GET /Admin HTTP/1.1', 'Host: shop.test']), /^HTTP\/1.1 308/);
 });
+
+test('a node without a web UI listener names the missing setting', async (t) => {
+  const routes = routesOf('host=shop.test', []).map((route) => ({ ...route, Namespace: '' }));
+  const { status, body } = await (await TestIngress.start(t, routes)).get('/');
+  assert.equal(status, 503);
+  assert.match(body, /set ui\.address/);
+});

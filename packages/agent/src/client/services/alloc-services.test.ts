@@ -121,12 +121,31 @@ test("a rolling restart of one task drains another task's published service unti
   await services.destroy();
 });
 
-test('outside a rolling restart, a task waits for a published service only if that stops too', async () => {
+test('outside a planned restart, a task waits for a published service only if that stops too', async () => {
   const { services, drained, registered } = serve(withProxy(), [view('proxy'), view('app')]);
   const { signal } = new AbortController();
   await services.withdrawTask('app', signal);
   assert.deepEqual([registered(), drained.length], [['site', 'stats'], 0]);
   await Promise.all([services.withdrawTask('app', signal), services.withdrawTask('proxy', signal)]);
   assert.equal(drained.filter(({ ServiceName }) => ServiceName === 'site').length, 2);
+  await services.destroy();
+});
+
+test("a main task's planned restart drains another task's published service, but a sidecar's doesn't", async () => {
+  const app = { ...view('app'), plannedRestart: { keepsGroupServices: false } };
+  const tasks = [view('proxy'), view('app')];
+  const { services, drained, registered } = serve(withProxy(), tasks);
+  tasks[1] = app;
+  await services.withdrawTask('app', new AbortController().signal);
+  assert.deepEqual([registered(), drained.length], [['stats'], 1]);
+  for (const other of [
+    view('app'),
+    view('app', 'pending'),
+    { ...app, phase: 'prestart', sidecar: true } as const,
+  ]) {
+    tasks[1] = other;
+    services.evaluate();
+    assert.deepEqual(registered(), ['site', 'stats']);
+  }
   await services.destroy();
 });

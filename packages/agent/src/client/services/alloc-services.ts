@@ -199,7 +199,7 @@ export class AllocServices {
               task: each.task,
               stopping: this.#stopping,
               isRestarting,
-              needsAllTasks: isRestarting && publicationOf(each) !== undefined,
+              isPublished: publicationOf(each) !== undefined,
             }),
         );
     this.#ready = ready;

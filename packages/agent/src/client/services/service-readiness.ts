@@ -15,9 +15,13 @@ export interface ReadinessInput {
   readonly stopping: ReadonlySet<string>;
   /** Whether it is the allocation's turn in a rolling restart. A group's service then needs all long-running tasks. */
   readonly isRestarting?: boolean;
-  /** Whether a task's service also needs the other long-running tasks, as a proxy needs the application behind it. */
-  readonly needsAllTasks?: boolean;
+  /** Whether the ingress publishes the service. Its requests may pass through other tasks, as from a proxy to an application. */
+  readonly isPublished?: boolean;
 }
+
+/** Whether a task's restart takes its allocation out of the ingress. A crash or a sidecar must not take a site offline. */
+const drainsIngress = ({ phase, state, plannedRestart }: TaskView): boolean =>
+  phase === 'main' && state !== 'dead' && plannedRestart?.keepsGroupServices === false;
 
 /**
  * Whether a service should be registered. A task's service is while the task runs, but not between restarts. A group's
@@ -29,11 +33,16 @@ export function isServiceReady({
   task,
   stopping,
   isRestarting,
-  needsAllTasks,
+  isPublished,
 }: ReadinessInput): boolean {
   const lasting = tasks.filter(({ phase, sidecar }) => phase === 'main' || (phase !== 'poststop' && sidecar));
+  if (isPublished && tasks.some(drainsIngress)) return false;
   if (task !== undefined) {
-    if (needsAllTasks && lasting.some(({ name, state }) => state === 'pending' || stopping.has(name)))
+    if (
+      isPublished &&
+      isRestarting &&
+      lasting.some(({ name, state }) => state === 'pending' || stopping.has(name))
+    )
       return false;
     const own = tasks.find((each) => each.name === task);
     return own !== undefined && own.state === 'running' && !own.killed && !stopping.has(task);
@@ -44,9 +53,9 @@ export function isServiceReady({
     lasting.length > 0 &&
     lasting.every(({ started, killed }) => started && !killed) &&
     lasting.some(
-      ({ name, phase, state, keepsGroupServices }) =>
+      ({ name, phase, state, plannedRestart }) =>
         phase === 'main' &&
-        (keepsGroupServices ? state !== 'dead' : state === 'running' && !stopping.has(name)),
+        (plannedRestart?.keepsGroupServices ? state !== 'dead' : state === 'running' && !stopping.has(name)),
     )
   );
 }

@@ -138,7 +138,7 @@ export class TaskLoop {
       return await this.#startFailed(error);
     }
     machine.run({ event: taskEvents.started() });
-    requests.keepsGroupServices = false;
+    requests.plannedRestart = undefined;
     this.#startRunningHooks({ recovered: false });
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);
     await machine.changed({ urgent: true });
@@ -155,7 +155,7 @@ export class TaskLoop {
 
   async #startFailed(error: unknown): Promise<StartResult> {
     const { machine, requests, log } = this.#deps;
-    requests.keepsGroupServices = false;
+    requests.plannedRestart = undefined;
     if (requests.detached) return { kind: 'killed' };
     const failure = AppError.from(error);
     if (requests.kill && failure.code === 'canceled') return { kind: 'killed' };

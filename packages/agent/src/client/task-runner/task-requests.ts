@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import type { TaskEventDraft } from '../task/task-events.ts';
+import type { PlannedRestart } from '../task/task-view.ts';
 
 /** A request to stop a task permanently. */
 export interface KillRequest {
@@ -19,8 +20,8 @@ export class TaskRequests {
   kill: KillRequest | undefined;
   /** Set if the task must restart. With `failure`, the restart counts against the restart policy. */
   restart: { readonly failure: boolean } | undefined;
-  /** Set from a restart that leaves the group's services registered until the next start has succeeded or failed. */
-  keepsGroupServices = false;
+  /** Set from a restart that no failure caused until the next start has succeeded or failed. */
+  plannedRestart: PlannedRestart | undefined;
   /** False if the task may be running on another machine. It then waits until the servers accept this agent as its node. */
   isConfirmed: boolean;
   #released = false;

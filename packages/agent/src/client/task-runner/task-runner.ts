@@ -90,7 +90,7 @@ export class TaskRunner {
       started: this.#machine.startedInRound,
       released: this.#requests.released,
       killed: this.#requests.kill !== undefined,
-      keepsGroupServices: this.#requests.keepsGroupServices,
+      plannedRestart: this.#requests.plannedRestart,
     };
   }
   get isRunning(): boolean {
@@ -148,7 +148,7 @@ export class TaskRunner {
     this.#process.assertRunning();
     if (this.#requests.kill) return;
     this.#requests.restart = { failure };
-    this.#requests.keepsGroupServices = keepsGroupServices;
+    this.#requests.plannedRestart = failure ? undefined : { keepsGroupServices };
     this.#machine.publish(taskEvents.restartSignaled(reason));
     this.#stopProcess();
   }

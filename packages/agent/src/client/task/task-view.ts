@@ -24,8 +24,13 @@ export interface TaskView {
   readonly released: boolean;
   /** Has been asked to stop permanently. */
   readonly killed: boolean;
-  /** Is in a restart during which its group's services stay registered. */
-  readonly keepsGroupServices?: boolean;
+  readonly plannedRestart?: PlannedRestart | undefined;
+}
+
+/** A task restart in progress that a user, a template or a secret requested. */
+export interface PlannedRestart {
+  /** Whether the group's services stay registered meanwhile. */
+  readonly keepsGroupServices: boolean;
 }
 
 /** Returns the phase and sidecar flag from a task's `lifecycle` block. */

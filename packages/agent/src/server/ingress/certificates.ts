@@ -5,6 +5,7 @@ import type { IngressKeyPair, IngressRoute } from '@serai/api';
 import {
   fallbackIngressHost,
   type IngressCertificateSource,
+  ingressRoutesOfJob,
   inspectIngressCertificate,
   isPrivateHost,
   twoThirdsOfLifetime,
@@ -75,6 +76,28 @@ export function secureHosts(
     });
   }
   return hosts;
+}
+
+/**
+ * Returns the hosts in `active`, and those of stopped jobs whose certificate is still valid. Such a certificate is not
+ * renewed, but the ingress presents it, so that clients get an HTTP error instead of a name mismatch.
+ */
+export function withStoppedHosts(
+  state: StateReader,
+  active: ReadonlyMap<string, SecureHost>,
+  nowMs: number,
+): Map<string, SecureHost> {
+  const routes = state
+    .byIndex('jobs', 'ingress', 'yes')
+    .filter(({ Stop }) => Stop)
+    .flatMap(ingressRoutesOfJob)
+    .filter(({ Host, Namespace }) => state.get('ingressHosts', Host)?.Namespace === Namespace)
+    .filter(({ Host }) => !active.has(Host) && !active.has(wildcardOfHost(Host)))
+    .map((route) => ({ ...route, Backends: [], Problem: '' }));
+  const stopped = [...secureHosts(state, routes, nowMs)].filter(
+    ([name, host]) => (servedCertificate(state, name, host)?.NotAfterMs ?? 0) > nowMs,
+  );
+  return new Map([...active, ...stopped]);
 }
 
 /** Returns the certificate that the ingress presents for a host. */

@@ -16,6 +16,7 @@ import {
   type SecureHost,
   sealedCertificate,
   secureHosts,
+  withStoppedHosts,
 } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 import { activeIngressNodes } from './nodes.ts';
@@ -108,7 +109,7 @@ export class IngressController {
         this.#start(isDueOrder ? orderIngressCertificate : checkIngressRenewal, { row, host });
     }
     for (const names of local.values()) await this.#issueLocally(names.slice(0, maxLocalPerRound));
-    await this.#removeUnused(state, hosts);
+    await this.#removeUnused(state, withStoppedHosts(state, hosts, nowMs));
     return nextMs;
   }
 

@@ -395,6 +395,11 @@ test('keys go only to allowed ingress nodes, and survive a root key rotation and
   await cluster.server.context.keyring.rotate({ full: true });
   await cluster.restart();
   assert.deepEqual((await view()).KeyPairs, before);
+  await cluster.stopJob('app');
+  await cluster.advance(1_000, 100);
+  assert.deepEqual((await view()).KeyPairs, before, 'a stopped job keeps its certificate');
+  await cluster.stopJob('app', { purge: true });
+  assert.equal((await view()).KeyPairs?.Items?.length, 1);
   const plain = await cluster.addNode();
   await assert.rejects(view(plain.id), /has not registered as an ingress node/);
   await configure({ Nodes: plain.id });

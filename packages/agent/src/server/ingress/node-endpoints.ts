@@ -19,7 +19,7 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { digestOf, digestQuery, maxBlockMs, queryMetaAt } from '../core/query.ts';
 import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
-import { secureHosts, servedCertificate } from './certificates.ts';
+import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { ingressRoutes } from './routes.ts';
@@ -86,7 +86,8 @@ function nodeView(
         (each) => each.Problem === '' && (each.NodeID === NodeID || !isLoopbackBackend(each)),
       ),
     }));
-  const certificates = [...secureHosts(state, Routes, clock.nowMs())].flatMap(([name, host]) => {
+  const hosts = withStoppedHosts(state, secureHosts(state, Routes, clock.nowMs()), clock.nowMs());
+  const certificates = [...hosts].flatMap(([name, host]) => {
     const row = servedCertificate(state, name, host);
     return row ? [[name, row] as const] : [];
   });

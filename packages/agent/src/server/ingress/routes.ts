@@ -22,6 +22,7 @@ import { isTerminal } from '#model';
 import { type IngressHostRow, ingressPortKey, ingressSettingsRow, type StateReader, WatchSet } from '#state';
 import { withServiceHealth } from '../services/service-instances.ts';
 import { ingressCanaries } from './canaries.ts';
+import { awaitsFirstInstance, promotedIngressRoutes, withLimitsOf } from './rollouts.ts';
 
 /** Maximum size in bytes of one namespace's ingress routes with their backends. Further ones are left out and reported. */
 const maxNamespaceRouteBytes = 2 * 1024 * 1024;
@@ -140,7 +141,7 @@ function deriveRoutes(state: StateReader, watch: WatchSet): IngressRoute[] {
     return created;
   };
   for (const job of ingressJobs(state))
-    if (!job.Stop) for (const route of ingressRoutesOfJob(job)) routeOf(route);
+    if (!job.Stop) for (const route of promotedIngressRoutes(state, job, watch)) routeOf(route);
   const running = new Set<Job | null | undefined>();
   /** What the instances of other job versions make of a route whose redirect has changed. */
   const earlier = new Map<GrowingRoute, GrowingRoute>();
@@ -191,7 +192,7 @@ function movedBackend(
 }
 
 /**
- * A route that an update adds takes requests from a wider route of the same job. Until it has a healthy instance, this
+ * A new route takes requests from a wider route of its namespace. Until it has a healthy instance, this
  * gives it the instances that have served those requests so far, with their access restrictions.
  */
 function serveNewRoutes(
@@ -207,13 +208,19 @@ function serveNewRoutes(
 ): void {
   const usable = routes.filter(({ Problem }) => Problem === '').sort((a, b) => a.Path.length - b.Path.length);
   const hosts = Map.groupBy(usable, ({ Host }) => Host);
+  /** The routes that are served by another job's instances. */
+  const borrowing = new Set<GrowingRoute>();
   for (const route of usable) {
     if (route.RedirectTo !== '' || isServed(route)) continue;
     const { Namespace, JobID } = route;
     const [key, job, wider] = [ingressRouteKey(route), state.job(Namespace, JobID), widerRoute(route, hosts)];
-    if (wider?.Namespace !== Namespace || wider.JobID !== JobID) continue;
+    if (wider?.Namespace !== Namespace) continue;
     if (!job || job.Stop || !regularIngressRoutes(job).has(key)) continue;
-    const Policy = withRestrictionsOf(wider.Policy, route.Policy);
+    const isOtherJob = wider.JobID !== JobID || borrowing.has(wider);
+    if (isOtherJob && !awaitsFirstInstance(state, job, route)) continue;
+    const Policy = isOtherJob
+      ? withRestrictionsOf(route.Policy, wider.Policy)
+      : withLimitsOf(wider.Policy, withRestrictionsOf(wider.Policy, route.Policy));
     const backends = wider.Backends.filter((backend) => {
       const version = state.alloc(backend.AllocID)?.Job;
       if (backend.Problem !== '' || !version) return false;
@@ -222,7 +229,10 @@ function serveNewRoutes(
       return service === undefined || registered.has(instanceKey(backend, service));
     });
     if (backends.length === 0 || !fits(Namespace, backends.length * entryBytes + listBytes(Policy))) continue;
-    route.Policy = Policy;
+    // A new host's certificate is issued now, so it must come from the CA that the route asks for.
+    route.Policy =
+      route.Host !== wider.Host && route.Policy.TLS !== 'off' ? { ...Policy, TLS: route.Policy.TLS } : Policy;
+    if (isOtherJob) borrowing.add(route);
     for (const backend of backends) route.Backends.push(movedBackend(backend, wider, route));
   }
 }
@@ -241,7 +251,7 @@ function widerRoute(
 }
 
 /**
- * Returns a function that gives a route of an instance's job the options of the last job version that declared it. An
+ * Returns a function that gives a route of an instance's job the guards of the last job version that declared it. An
  * update that renames a route must not undo a guard that an update before it added.
  */
 function lastPolicies(
@@ -256,7 +266,8 @@ function lastPolicies(
   return (route, job) => {
     if (!job) return route;
     if (!known.has(job)) known.set(job, collect(job));
-    return { ...route, Policy: known.get(job)?.get(ingressRouteKey(route)) ?? route.Policy };
+    const last = known.get(job)?.get(ingressRouteKey(route));
+    return last ? { ...route, Policy: withLimitsOf(route.Policy, last) } : route;
   };
 }
 

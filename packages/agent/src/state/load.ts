@@ -9,7 +9,15 @@ import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
 import { changeRow, emptyTables, type MutableTableSet, type TableSet } from './table-set.ts';
 import { encodeAlloc, isCompactAlloc } from './tables/alloc-codec.ts';
-import { decodeAlloc, decodeRow, parseJson, parseStoredKey, tableIndexesKey } from './tables/codec.ts';
+import {
+  decodeAlloc,
+  decodeRow,
+  type FindJobVersion,
+  parseJson,
+  parseStoredKey,
+  tableIndexesKey,
+} from './tables/codec.ts';
+import { ObjectMemo } from './tables/object-memo.ts';
 import { type JobVersion, type TableName, type TableRows, tableNames } from './tables/rows.ts';
 import { type Edit, newEdit } from './tree/tree.ts';
 
@@ -68,10 +76,12 @@ class Loader {
     const tables = this.#tables;
     const count = this.#blocks.length * allocsPerBlock + this.#allocs.length;
     if (this.#allocs.length > 0) this.#blocks.push(new AllocBlock(this.#allocs));
+    const versions = new ObjectMemo(this.#version);
+    const find: FindJobVersion = (key) => versions.of(key);
     for (const [at, block] of this.#blocks.entries()) {
       if (count > tables.allocs.limits.written)
-        tables.allocs = tables.allocs.withBlock(block, this.#version, this.#edit);
-      else for (const row of block.link(this.#version)) this.#put('allocs', row.ID, row.decode());
+        tables.allocs = tables.allocs.withBlock(block, find, this.#edit);
+      else for (const row of block.link(find)) this.#put('allocs', row.ID, row.decode());
       if ((at + 1) % blocksPerTurn === 0) yield;
     }
     return { tables, tableIndexes: this.#tableIndexes };

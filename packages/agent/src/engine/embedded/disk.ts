@@ -125,8 +125,8 @@ export async function* chunksOf(
   }
 }
 
-/** Bytes per read. Larger: fewer calls, more memory. */
-const readBytes = 1024 * 1024;
+/** Bytes per read. From 1 MiB, the allocator would map new pages for each chunk (see the launcher). */
+const readBytes = 768 * 1024;
 
 /** Atomically replaces a small text file in the directory of a server's embedded storage engine. */
 export function replaceFile(disk: Disk, directory: string, name: string, text: string): Promise<void> {

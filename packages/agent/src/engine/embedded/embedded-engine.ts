@@ -28,6 +28,7 @@ import { DirectoryLock } from './directory-lock.ts';
 import { type Disk, type DiskFile, nodeDisk, replaceFile } from './disk.ts';
 import { LogFile } from './log-file.ts';
 import { type LogScan, scanLog } from './log-scan.ts';
+import { LogSurvey } from './log-survey.ts';
 import { openView, type ViewFiles, writeStream } from './state-view.ts';
 
 /** The directory and checkpoint threshold of the embedded engine. */
@@ -101,8 +102,10 @@ export class EmbeddedEngine implements Engine {
   open(): Promise<RowsAt> {
     return this.#serialized(async () => {
       if (this.#ended.signal.aborted) throw closedError();
-      this.#opened ??= await this.#openFiles();
-      return openView(this.#disk, this.#files(this.#opened));
+      if (this.#opened) return openView(this.#disk, this.#files(this.#opened));
+      const survey = new LogSurvey();
+      this.#opened = await this.#openFiles(survey);
+      return openView(this.#disk, this.#files(this.#opened), survey);
     });
   }
 
@@ -212,19 +215,19 @@ export class EmbeddedEngine implements Engine {
     return result;
   }
 
-  async #openFiles(): Promise<Opened> {
+  async #openFiles(survey: LogSurvey): Promise<Opened> {
     let lock: Opened['lock'] | undefined;
     try {
       await this.#disk.makeDirectory(this.#directory);
       lock = await this.#lock(this.#disk, this.#directory);
-      return await this.#openLocked(lock);
+      return await this.#openLocked(lock, survey);
     } catch (error) {
       lock?.release();
       throw error instanceof AppError ? error : unusable(this.#directory, error as Error);
     }
   }
 
-  async #openLocked(lock: Opened['lock']): Promise<Opened> {
+  async #openLocked(lock: Opened['lock'], survey: LogSurvey): Promise<Opened> {
     await checkFormat(this.#disk, this.#directory);
     const files = await findDataFiles(this.#disk, this.#directory);
     if (files.isNew) {
@@ -232,7 +235,7 @@ export class EmbeddedEngine implements Engine {
       await replaceFile(this.#disk, this.#directory, formatFile, formatFileContents);
       return { lock, feed: new BatchFeed(0, feedBytes), checkpoint: undefined, closedLogs: [], log };
     }
-    const { closedLogs, log } = await this.#openLogs(await this.#withoutEmpty(files.logs));
+    const { closedLogs, log } = await this.#openLogs(await this.#withoutEmpty(files.logs), survey);
     for (const name of files.leftovers) await this.#disk.remove(this.#path(name));
     const checkpoint = files.checkpoint === undefined ? undefined : await this.#sizeOf(files.checkpoint);
     return { lock, feed: new BatchFeed(log.index, feedBytes), checkpoint, closedLogs, log };
@@ -248,13 +251,16 @@ export class EmbeddedEngine implements Engine {
   }
 
   /** Opens the logs, checking that each starts where the previous one ends. */
-  async #openLogs(starts: readonly number[]): Promise<{ closedLogs: ClosedLog[]; log: LogFile }> {
+  async #openLogs(
+    starts: readonly number[],
+    survey: LogSurvey,
+  ): Promise<{ closedLogs: ClosedLog[]; log: LogFile }> {
     const closedLogs: ClosedLog[] = [];
     for (const [at, from] of starts.entries()) {
       const path = this.#path(logName(from));
       const file = await this.#disk.open(path, 'write', 'through');
       try {
-        const scan = await scanLog(file, { path, from });
+        const scan = await scanLog(file, { path, from, visit: ({ changes }) => survey.add(changes) });
         const next = starts[at + 1];
         if (next === undefined || (await this.#wasNeverUsed(next, scan.index))) {
           return { closedLogs, log: await this.#goOn(file, { path, from }, scan) };

@@ -8,6 +8,7 @@ import { FrameReader, frameKind } from '../frame.ts';
 import { decodeRowStream } from '../row-stream.ts';
 import { corruptFileError } from './data-directory.ts';
 import { chunksOf, type Disk, type DiskFile } from './disk.ts';
+import { LogSurvey } from './log-survey.ts';
 
 /** The embedded storage engine's checkpoint and write-ahead log files that together hold all rows at one index. */
 export interface ViewFiles {
@@ -25,10 +26,12 @@ interface OpenLog {
 /**
  * Opens the embedded storage engine's checkpoint and logs to read all rows at one index. The files close when iteration
  * ends. Call `discard` if the rows are never read.
+ * @param survey of exactly these logs, if they were just read. It saves one pass, and can't be used again.
  */
 export async function openView(
   disk: Disk,
   files: ViewFiles,
+  survey?: LogSurvey,
 ): Promise<RowsAt & { discard: () => Promise<void> }> {
   const opened: DiskFile[] = [];
   const openFile = async (path: string): Promise<DiskFile> => {
@@ -45,7 +48,7 @@ export async function openView(
     for (const { path, end } of files.logs) logs.push({ path, end, file: await openFile(path) });
     return {
       index: files.index,
-      rows: rowsOf({ ...files, file: checkpoint, opened: logs }, discard),
+      rows: rowsOf({ ...files, file: checkpoint, opened: logs, survey }, discard),
       discard,
     };
   } catch (error) {
@@ -57,11 +60,12 @@ export async function openView(
 interface Opened extends ViewFiles {
   readonly file: DiskFile | undefined;
   readonly opened: readonly OpenLog[];
+  readonly survey: LogSurvey | undefined;
 }
 
 async function* rowsOf(view: Opened, discard: () => Promise<void>): AsyncGenerator<Row> {
   try {
-    const { newest, obsolete } = await surveyLogs(view.opened);
+    const { newest, obsolete } = view.survey ?? (await surveyLogs(view.opened));
     if (view.file && view.checkpoint !== undefined) {
       for await (const row of await checkpointRows(view.file, view.checkpoint)) {
         if (!newest.has(row.key)) yield row;
@@ -79,23 +83,10 @@ async function* rowsOf(view: Opened, discard: () => Promise<void>): AsyncGenerat
   }
 }
 
-/** Numbers the changes in the logs. Returns each key's last change, and for each change whether a later one replaces it. */
-async function surveyLogs(
-  logs: readonly OpenLog[],
-): Promise<{ newest: Map<string, number>; obsolete: boolean[] }> {
-  const newest = new Map<string, number>();
-  const obsolete: boolean[] = [];
-  for (const log of logs) {
-    for await (const changes of batchesOf(log)) {
-      for (const { key } of changes) {
-        const earlier = newest.get(key);
-        if (earlier !== undefined) obsolete[earlier] = true;
-        newest.set(key, obsolete.length);
-        obsolete.push(false);
-      }
-    }
-  }
-  return { newest, obsolete };
+async function surveyLogs(logs: readonly OpenLog[]): Promise<LogSurvey> {
+  const survey = new LogSurvey();
+  for (const log of logs) for await (const changes of batchesOf(log)) survey.add(changes);
+  return survey;
 }
 
 async function checkpointRows(file: DiskFile, path: string): Promise<AsyncIterable<Row>> {

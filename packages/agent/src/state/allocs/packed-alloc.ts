@@ -96,7 +96,9 @@ export class PackedAlloc implements AllocOutline {
     return this.#resources;
   }
   get DesiredTransition(): AllocOutline['DesiredTransition'] {
-    return this.#parsed().json.includes('"Restart":') ? this.decode().DesiredTransition : noRestart;
+    const { json, end } = this.#parsed();
+    // Without its opening quote, the name starts with a rare character, which is much faster to search for.
+    return json.includes('Restart":{', end) ? this.decode().DesiredTransition : noRestart;
   }
 
   /** Returns the whole allocation as a new object. */

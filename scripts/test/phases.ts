@@ -76,7 +76,12 @@ const phases: readonly Phase[] = [
   },
   {
     name: 'unit',
-    globs: [`${tests}/golden/**/*.test.ts`, 'packages/*/src/**/*.test.ts'],
+    // The slowest first, so that both cores are busy until the end.
+    globs: [
+      'packages/agent/src/{server,state}/**/*.test.ts',
+      `${tests}/golden/**/*.test.ts`,
+      'packages/*/src/**/*.test.ts',
+    ],
     kind: 'compute',
     filesPerProcess: 120,
     programs: 'optional',

@@ -3,6 +3,7 @@
 // must not depend on Node or the DOM.
 
 export * from './client/index.ts';
+export * from './consul-names.ts';
 export * from './decode.ts';
 export * from './duration.ts';
 export * from './exact-json.ts';

@@ -2,13 +2,12 @@
 // Caches tokens' catalog permissions from the servers, for requests that an agent serves itself. Entries are
 // short-lived, so changes take effect quickly.
 
-import { CatalogACL_Rights } from '@serai/api';
+import { CatalogACL_Rights, consulAnonymousTokenId } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
 import { CacheRefresher, isOutage } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
 import { compileAuthorizer } from './compile-permissions.ts';
-import { anonymousId } from './require-permission.ts';
 import type { ConsulRuleSet } from './rule.ts';
 
 /** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
@@ -96,7 +95,7 @@ export class AuthorizerCache {
 
   /** Like `of`, but the default policy, the anonymous token and disabled catalog ACLs grant nothing. */
   async explicitOf(token: string): Promise<Authorizer> {
-    if (token === '' || token === 'anonymous') return { ...denyAll, accessorId: anonymousId };
+    if (token === '' || token === 'anonymous') return { ...denyAll, accessorId: consulAnonymousTokenId };
     await this.of(token);
     return this.#known.get(token)?.explicit ?? denyAll;
   }

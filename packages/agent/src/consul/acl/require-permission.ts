@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // Permission checks with Consul's denial messages, which name the token and the missing permission.
 
+import { consulAnonymousTokenId } from '@serai/api';
 import { AppError } from '#base';
 import { type AccessLevel, type Authorizer, allows } from './authorizer.ts';
 
 /** A Consul ACL permission as resource and access level, such as `service:write`. */
 export type ConsulPermission =
   `${Exclude<keyof Authorizer, 'accessorId' | 'jobNamespaces'>}:${Exclude<AccessLevel, 'deny'>}`;
-
-/** Accessor ID of Consul's anonymous ACL token, which applies to requests without a token. */
-export const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 /**
  * Whether a Consul ACL token grants a permission, such as `service:write`. `name` is the resource's name, if it has
@@ -31,7 +29,7 @@ export function requirePermission(permissions: Authorizer, right: ConsulPermissi
 
 /** Formats Consul's "Permission denied" message for a missing permission. */
 export function denialMessage({ accessorId = '' }: Authorizer, right: ConsulPermission, name = ''): string {
-  const isAnonymous = accessorId === anonymousId;
+  const isAnonymous = accessorId === consulAnonymousTokenId;
   const who = accessorId === '' ? 'provided token' : `token with AccessorID '${accessorId}'`;
   const what = `${isAnonymous ? 'anonymous token' : who} lacks permission '${right.replace('Prefix', '')}'`;
   const where = name === '' ? '' : ` on ${JSON.stringify(name)}`;

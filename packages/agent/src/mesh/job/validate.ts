@@ -3,6 +3,7 @@
 
 import { isIP } from 'node:net';
 import type { ConsulUpstream, Job, Port, Service, TaskGroup } from '@serai/api';
+import { splitQualifiedServiceName } from '@serai/api';
 import { AppError } from '#base';
 import { isMeshName, meshKey, parseMeshIdentity } from '../identity.ts';
 import { exposedPathsOf, isEnvoyMetricsPath, sidecarLocalPort, upstreamsByVariable } from './alloc-plan.ts';
@@ -118,7 +119,7 @@ function checkService(place: Place): void {
   }
   if (!isMeshName(service.Name) || service.Name.endsWith('-sidecar-proxy'))
     error(`a mesh service needs a lowercase name that does not end in "-sidecar-proxy"; ${allowedVariables}`);
-  if (/._ns_[a-z0-9-]+$/.test(service.Name))
+  if (splitQualifiedServiceName(service.Name))
     error(`a mesh service's name can't end in "_ns_<namespace>": such names are aliases of other services`);
   attempt(`meta ${meshAllowKey}`, error, () => {
     if (allowedCallers(service, job.Namespace).length > maxAllowedCallers)

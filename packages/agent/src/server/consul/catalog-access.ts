@@ -4,16 +4,12 @@
 // docs/adr/0015-task-catalog-access.md and docs/adr/0016-service-names.md.
 
 import type { CatalogCheck, CatalogInstance, CatalogNode, CatalogService, KvPair } from '@serai/api';
+import { qualifiedServiceName } from '@serai/api';
 import { AppError } from '#base';
 import { hasPermission, requirePermission } from '#consul';
 import { catalogNodeKey, outsideJobs, type StateReader } from '#state';
 import type { CatalogPermissions } from './acl/token-resolver.ts';
-import {
-  instanceNamespace,
-  instancesByNamespace,
-  namespacesUsing,
-  qualifiedServiceName,
-} from './service-owners.ts';
+import { instanceNamespace, instancesByNamespace, namespacesUsing } from './service-owners.ts';
 import { type DeniedResource, namespaceDenial, ruleDenial } from './task-denials.ts';
 
 /**

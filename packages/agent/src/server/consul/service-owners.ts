@@ -3,6 +3,7 @@
 // docs/adr/0016-service-names.md.
 
 import type { CatalogInstance, CatalogService } from '@serai/api';
+import { splitQualifiedServiceName } from '@serai/api';
 import { catalogKey, outsideJobs, type StateReader, serviceNamespace } from '#state';
 
 type Instances = readonly CatalogInstance[];
@@ -59,12 +60,6 @@ export function namespacesUsing(state: StateReader, name: string): readonly stri
 }
 
 /**
- * Returns `<name>_ns_<namespace>`, the name under which the Consul catalog lists a job's service when the plain name
- * refers to a service of another namespace or outside jobs. It has no dot, which consul-template would read as a tag.
- */
-export const qualifiedServiceName = (name: string, namespace: string): string => `${name}_ns_${namespace}`;
-
-/**
  * Splits a namespace-qualified Consul catalog service name, `<name>_ns_<namespace>`, into its name and namespace. Any
  * other name, or one that was registered literally rather than by a job, is returned whole with the namespace ''.
  */
@@ -72,10 +67,8 @@ export function parseServiceName(
   state: StateReader,
   text: string,
 ): { readonly name: string; readonly namespace: string } {
-  const [, name, namespace] = /^(.+)_ns_([a-zA-Z0-9-]+)$/.exec(text) ?? [];
-  return name === undefined || namespace === undefined || namespacesUsing(state, text)[0] === outsideJobs
-    ? { name: text, namespace: '' }
-    : { name, namespace };
+  const parts = splitQualifiedServiceName(text);
+  return parts && namespacesUsing(state, text)[0] !== outsideJobs ? parts : { name: text, namespace: '' };
 }
 
 /**

@@ -2,7 +2,13 @@
 // The RPCs with which a client feeds its mesh proxy. A node gets certificates, rules and endpoints only for its own
 // allocations.
 
-import { Mesh_GetNodeView, Mesh_SignAlloc, type MeshNodeView, type Service } from '@serai/api';
+import {
+  Mesh_GetNodeView,
+  Mesh_SignAlloc,
+  type MeshNodeView,
+  qualifiedServiceName,
+  type Service,
+} from '@serai/api';
 import { AppError } from '#base';
 import { meshVirtualAddress } from '#consul';
 import {
@@ -18,7 +24,6 @@ import {
 } from '#mesh';
 import { isClientTerminal } from '#model';
 import type { StateReader, WatchSet } from '#state';
-import { qualifiedServiceName } from '../consul/service-owners.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { digestOf, digestQuery } from '../core/query.ts';
 import { issueMeshLeaf, meshTrust } from './authority.ts';

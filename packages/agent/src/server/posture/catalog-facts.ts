@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The state of the catalog's access control, for the posture checks.
 
+import { consulAnonymousTokenId } from '@serai/api';
 import { allows, privilegesOf } from '#consul';
 import type { CatalogFacts } from '#posture';
 import {
@@ -10,7 +11,6 @@ import {
   type StateReader,
   secretHash,
 } from '#state';
-import { anonymousId } from '../consul/acl/built-in.ts';
 import type { CatalogTokenResolver } from '../consul/acl/token-resolver.ts';
 
 /**
@@ -30,13 +30,14 @@ export function catalogFacts(
   };
   const bootstrap = catalogGrant(state, 'bootstrap', '');
   const first = tokens.find(
-    ({ CreateIndex, AccessorID }) => CreateIndex === bootstrap?.ResetIndex && AccessorID !== anonymousId,
+    ({ CreateIndex, AccessorID }) =>
+      CreateIndex === bootstrap?.ResetIndex && AccessorID !== consulAnonymousTokenId,
   );
   // Older releases did not record who bootstrapped, but a token from the configuration is the operator's.
   const isConfigured =
     initialManagement !== null && first?.SecretHash === secretHash(initialManagement.reveal());
   const isOpen = bootstrap !== undefined && !bootstrap.Authorized && !isConfigured;
-  const anonymous = tokens.find(({ AccessorID }) => AccessorID === anonymousId);
+  const anonymous = tokens.find(({ AccessorID }) => AccessorID === consulAnonymousTokenId);
   return {
     anonymousPrivileges: anonymous ? privilegesOf(resolver.ofToken(state, anonymous).ruleSets) : [],
     openBootstrap: isOpen ? { accessorId: first?.AccessorID } : undefined,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl token …`, `consul acl bootstrap` and `consul acl set-agent-token`
 
+import { consulAnonymousTokenId } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { formatDuration } from '../../output/format.ts';
@@ -157,7 +158,7 @@ export const clone = consulCommand({
   flags: { ...place, ...description, ...formatFlags },
   run: async (call) => {
     const { api, flags } = call;
-    const id = flags.text('id') === 'anonymous' ? anonymousId : await tokenId(api, flags);
+    const id = flags.text('id') === 'anonymous' ? consulAnonymousTokenId : await tokenId(api, flags);
     const body = { Description: flags.text('description') };
     printFormatted(
       call,
@@ -167,8 +168,6 @@ export const clone = consulCommand({
     return 0;
   },
 });
-
-const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 /** The `serai consul acl token delete` command. */
 export const remove = consulCommand({

@@ -2,6 +2,7 @@
 // The catalog's built-in ACL policies and its anonymous token.
 
 import type { CatalogPolicy } from '@serai/api';
+import { consulAnonymousTokenId } from '@serai/api';
 import {
   type CatalogTokenRow,
   catalogGrant,
@@ -14,8 +15,6 @@ import { contentHash } from '../../core/content-hash.ts';
 
 /** The ID of Consul's built-in `global-management` policy. */
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
-/** The accessor ID of Consul's anonymous token. */
-export const anonymousId = '00000000-0000-0000-0000-000000000002';
 /** The secret of Consul's anonymous token. */
 export const anonymousSecret = 'anonymous';
 
@@ -61,12 +60,12 @@ export const builtInPolicy = (id: string): CatalogPolicy | undefined =>
   builtInPolicies.find(({ ID }) => ID === id);
 
 const anonymousToken: CatalogTokenRow = {
-  AccessorID: anonymousId,
+  AccessorID: consulAnonymousTokenId,
   SecretHash: secretHash(anonymousSecret),
   Description: 'Anonymous Token',
   Local: false,
   CreateTime: new Date(0).toISOString(),
-  Hash: contentHash({ AccessorID: anonymousId }),
+  Hash: contentHash({ AccessorID: consulAnonymousTokenId }),
   CreateIndex: 1,
   ModifyIndex: 1,
 };
@@ -81,4 +80,4 @@ export const policyByName = (state: StateReader, name: string): CatalogPolicy | 
 
 /** Looks up a Consul ACL token by accessor ID, including the implicit anonymous token. */
 export const tokenById = (state: StateReader, id: string): CatalogTokenRow | undefined =>
-  catalogToken(state, id) ?? (id === anonymousId ? anonymousToken : undefined);
+  catalogToken(state, id) ?? (id === consulAnonymousTokenId ? anonymousToken : undefined);

@@ -6,6 +6,7 @@ import {
   CatalogACL_List,
   CatalogACL_Read,
   type CatalogLink,
+  consulAnonymousTokenId,
   type ReplyOf,
   type RequestOf,
 } from '@serai/api';
@@ -122,7 +123,7 @@ function listed(
     id === '' || (given ?? []).some(({ ID }) => ID === id);
   switch (kind) {
     case 'token': {
-      const anonymous = tokenById(state, '00000000-0000-0000-0000-000000000002');
+      const anonymous = tokenById(state, consulAnonymousTokenId);
       const rows = new Map(
         [...(anonymous ? [anonymous] : []), ...state.list('catalogTokens')].map((each) => [
           each.AccessorID,

@@ -3,6 +3,7 @@
 // a change takes effect with its commit.
 
 import type { CatalogPolicy, CatalogRole } from '@serai/api';
+import { consulAnonymousTokenId } from '@serai/api';
 import { denyAll as noRegionAccess } from '#acl';
 import { AppError, type Clock, type Secret } from '#base';
 import {
@@ -29,14 +30,7 @@ import {
 import type { RegionAuthorizer } from '../../authz/authorizer.ts';
 import { anonymousCaller, type Principal } from '../../authz/principal.ts';
 import { attachedPolicyNames, impliedRules, withJobKeys } from './attached-rules.ts';
-import {
-  anonymousId,
-  anonymousSecret,
-  managementPolicyId,
-  policyById,
-  policyByName,
-  tokenById,
-} from './built-in.ts';
+import { anonymousSecret, managementPolicyId, policyById, policyByName, tokenById } from './built-in.ts';
 
 /** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
 export const maxCachedCatalogCallers = 10_000;
@@ -232,7 +226,7 @@ export class CatalogTokenResolver {
     const hash = secretHash(isAnonymous ? anonymousSecret : token);
     const known = this.#known.get(hash);
     if (known) return known;
-    const row = isAnonymous ? tokenById(state, anonymousId) : catalogTokenByHash(state, hash);
+    const row = isAnonymous ? tokenById(state, consulAnonymousTokenId) : catalogTokenByHash(state, hash);
     return row && this.#keep(hash, this.ofToken(state, row));
   }
 
@@ -260,7 +254,12 @@ export class CatalogTokenResolver {
     const management = policies.has(managementPolicyId);
     const principal: Principal = {
       ...this.#deps.authorizer.resolve(''),
-      ...{ kind: id === anonymousId ? 'anonymous' : 'catalog-token', id, name, managesCatalog: management },
+      ...{
+        kind: id === consulAnonymousTokenId ? 'anonymous' : 'catalog-token',
+        id,
+        name,
+        managesCatalog: management,
+      },
       expiresMs: expires ? Date.parse(expires) : undefined,
     };
     const authorizer = management ? unrestricted.authorizer : { ...this.#compile(ruleSets), accessorId: id };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Creates, updates, clones and deletes Consul ACL tokens.
 
-import { type CatalogToken, parseDuration } from '@serai/api';
+import { type CatalogToken, consulAnonymousTokenId, parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import {
   bootstrapCatalogAcl,
@@ -15,7 +15,7 @@ import {
 } from '#state';
 import { contentHash } from '../../core/content-hash.ts';
 import type { CatalogContext } from '../context.ts';
-import { anonymousId, managementPolicy, tokenById } from './built-in.ts';
+import { managementPolicy, tokenById } from './built-in.ts';
 import { invalidRequest, uuid, validateGrants } from './validate.ts';
 
 /** Minimum lifetime in milliseconds of an expiring Consul ACL token. Shorter ones are rejected. */
@@ -141,7 +141,7 @@ export function readableSecret(
   { options, keyring }: Pick<Context, 'options' | 'keyring'>,
   { AccessorID, SealedSecret }: CatalogTokenRow,
 ): string {
-  if (AccessorID === anonymousId) return 'anonymous';
+  if (AccessorID === consulAnonymousTokenId) return 'anonymous';
   if (!options.acl.readableSecrets || SealedSecret === undefined) return hiddenSecret;
   return keyring.open(SealedSecret, secretPurpose(AccessorID));
 }
@@ -169,7 +169,7 @@ export async function removeToken(
   callerId: string,
 ): Promise<{ readonly index: number }> {
   if (!uuid.test(accessorId)) throw invalidRequest('Accessor ID is missing or an invalid UUID');
-  if (accessorId === anonymousId)
+  if (accessorId === consulAnonymousTokenId)
     throw invalidRequest('Delete operation not permitted on the anonymous token');
   if (accessorId === callerId)
     throw invalidRequest("Deletion of the request's authorization token is not permitted");

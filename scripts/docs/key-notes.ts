@@ -340,6 +340,10 @@ export const keyNotes: Readonly<Record<string, string>> = {
     'Allow symbolic links in artifacts to point outside the allocation directory.',
   'client.artifact.set_environment_variables':
     "Comma-separated names of the agent's environment variables to pass to downloads, such as proxy settings and credentials.",
+  'client.common_plugin_dir':
+    'Its `secrets/` directory holds [secret provider plugins](../guides/secret-plugins.md). Default: `common_plugins/` in `data_dir`.',
+  'client.secret_plugin.<name>.allowed_namespaces': 'Namespaces whose jobs may use the plugin. `*`: all.',
+  'client.secret_plugin.<name>.allowed_env': 'Variables that the `env` of a `secret` block may set.',
   'client.host_volumes_dir':
     'Directory for dynamic host volumes. Default: `host_volumes/` next to `alloc_dir`.',
   'client.host_volume_plugin_dir':

@@ -73,6 +73,11 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxEvaluatorHeapBytes',
   ],
   'Variables and Vault': [
+    'secretFetchTimeoutMs',
+    'maxSecretPluginBytes',
+    'maxSecretPluginRuns',
+    'maxSecretPluginPath',
+    'maxSecretPluginEnvBytes',
     'maxVariableBytes',
     'maxLockTtlMs',
     'maxRootKeys',

@@ -38,6 +38,7 @@ import { Registration, type RegistrationStatus } from './node/registration.ts';
 import type { ClientDependencies, ClientOptions } from './options.ts';
 import { OrphanReaper } from './orphans.ts';
 import type { ClientParts as Parts } from './parts.ts';
+import { openSecretPlugins, type SecretPlugins } from './secrets/secret-plugins.ts';
 import { RegistrationSync } from './services/registration-sync.ts';
 import { buildStats } from './stats/build-stats.ts';
 import { AllocStore } from './store/alloc-store.ts';
@@ -67,6 +68,7 @@ export class Client {
   readonly #network: ClientNetworks;
   readonly #vaults: ClientVaultConfig;
   readonly #mesh: NodeMesh;
+  readonly #secretPlugins: SecretPlugins | undefined;
   #parts: Parts | undefined;
   #node: Node | undefined;
   #startedMs = 0;
@@ -86,6 +88,7 @@ export class Client {
     this.#work = new TaskSet(this.#log);
     this.#orphans = new OrphanReaper({ supervisor: dependencies.supervisor, log: this.#log });
     this.#vaults = new ClientVaultConfig(options.vaults);
+    this.#secretPlugins = openSecretPlugins(options.secretPlugins, dependencies);
     this.#network = buildNetworks(options, dependencies, this.#log.child('network'));
     this.#mesh = new NodeMesh(options, {
       ...dependencies,
@@ -308,11 +311,12 @@ export class Client {
   #buildFingerprints(): FingerprintManager {
     const { clock, drivers } = this.#deps;
     const log = this.#log.child('fingerprint_mgr');
+    const extra = this.#network.fingerprinters.concat(this.#secretPlugins ?? []);
     return new FingerprintManager(this.#options, {
       clock,
       log,
       host: this.#host,
-      fingerprinters: [...clientFingerprinters(this.#vaults, this.#deps), ...this.#network.fingerprinters],
+      fingerprinters: [...clientFingerprinters(this.#vaults, this.#deps), ...extra],
       drivers: new DriverFingerprints(this.#driverAllowed, { drivers, clock, log }),
       onChange: (how) => this.#nodeChanged(how),
       onDriverChange: ({ driver, description, healthy }) =>
@@ -343,25 +347,19 @@ export class Client {
     return new Allocs(
       { region, allocDir, stateDir, maxKillTimeoutMs, taskStateDir: this.#taskStateDir },
       {
-        clock,
-        random,
-        metrics,
-        log,
-        drivers,
+        ...{ clock, random, metrics, log, drivers },
         driverAllowed: this.#driverAllowed,
         node,
         allocHooks: allocHooks({ region, node, drivers, networks, csi, mesh: this.#mesh }),
         hooks: taskHooks({
-          clock,
-          random,
-          rpc,
+          ...this.#deps,
+          secretPlugins: this.#secretPlugins,
           nodeSecret: () => this.node.SecretID,
           options,
           host: this.#host,
           csi,
           artifacts: this.#deps.artifacts,
           networks,
-          resolvers: this.#deps.resolvers,
           devices: this.#deps.devices,
           taskApi: this.#taskApi,
           mesh: this.#mesh,

@@ -15,6 +15,7 @@ import type { ClientConsul } from './consul/build-consul.ts';
 import type { HostReader } from './host/host-reader.ts';
 import type { ClientIngressOptions, WebUiPort } from './ingress/options.ts';
 import type { TaskLogOptions } from './logs/task-logs.ts';
+import type { SecretPluginOptions } from './secrets/secret-plugins.ts';
 import type { NodeHttpRequest } from './task/disk-reader.ts';
 import type { TaskResolvers } from './task/task-resolvers.ts';
 import { defaultTemplateSettings, type TemplateSettings } from './templates/settings.ts';
@@ -99,6 +100,7 @@ export interface ClientOptions extends TaskLogOptions {
   readonly hostVolumesDir: string;
   /** Absolute path of the host volume plugins. Empty for a sibling of `allocDir`. */
   readonly hostVolumePluginDir: string;
+  readonly secretPlugins?: SecretPluginOptions;
   readonly minDynamicPort: number;
   readonly maxDynamicPort: number;
   readonly networks: Omit<NetworkOptions, 'stateDir'>;

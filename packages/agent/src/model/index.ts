@@ -71,6 +71,7 @@ export * from './plan.ts';
 export * from './quota.ts';
 export * from './resources.ts';
 export * from './rollout.ts';
+export * from './secret-plugins.ts';
 export { secretReferences } from './secret-references.ts';
 export * from './service-health.ts';
 export { hasTaskEnded } from './task-ended.ts';

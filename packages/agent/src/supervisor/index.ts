@@ -20,6 +20,7 @@ export {
   type NomadProcess,
   superviseAdoptedTasks,
 } from './migrate/adopter.ts';
+export { type PluginCall, type PluginResult, runPlugin } from './run-plugin.ts';
 export * from './session.ts';
 export * from './spec.ts';
 export * from './supervised-task.ts';

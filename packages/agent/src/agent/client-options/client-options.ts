@@ -58,8 +58,7 @@ export function clientOptions(
         { path: volume.path, readOnly: volume.readOnly },
       ]),
     ),
-    hostVolumesDir: client.hostVolumesDir && resolve(client.hostVolumesDir),
-    hostVolumePluginDir: client.hostVolumePluginDir && resolve(client.hostVolumePluginDir),
+    ...pluginOptions(client, of.dataDir),
     minDynamicPort: client.minDynamicPort,
     maxDynamicPort: client.maxDynamicPort,
     networks: {
@@ -106,6 +105,22 @@ function placementOptions(client: CompiledConfig['client']) {
     preferredAddressFamily,
     nodeMaxAllocs,
     defaultIneligible,
+  };
+}
+
+function pluginOptions(client: CompiledConfig['client'], dataDir: string) {
+  return {
+    hostVolumesDir: client.hostVolumesDir && resolve(client.hostVolumesDir),
+    hostVolumePluginDir: client.hostVolumePluginDir && resolve(client.hostVolumePluginDir),
+    secretPlugins: {
+      directory: resolve(client.commonPluginDir || join(dataDir, 'common_plugins'), 'secrets'),
+      policies: new Map(
+        Object.entries(client.secretPlugin).map(([name, { allowedNamespaces, allowedEnv }]) => [
+          name,
+          { allowedNamespaces, allowedEnv },
+        ]),
+      ),
+    },
   };
 }
 

@@ -29,7 +29,6 @@ const groups: readonly (readonly [string, readonly string[]])[] = [
       ),
     ],
   ],
-  ['secret blocks have the providers "nomad" and "vault"', ['client.common_plugin_dir']],
   [
     'the state is not stored in Raft',
     [

@@ -101,6 +101,8 @@ export const client = {
   host_volumes_dir: text(''),
   host_volume_plugin_dir: text(''),
   common_plugin_dir: text(''),
+  /** Not in Nomad: which jobs may use a secret provider plugin, and which variables they may set. */
+  secret_plugin: named({ allowed_namespaces: stringList(['default'], 'replace'), allowed_env: stringList() }),
   node_class: text(''),
   node_pool: text('default'),
   meta: stringMap(),

@@ -2,6 +2,7 @@
 // Adds the constraints that a job implies without stating them. Pure.
 
 import type { Constraint, Job, TaskGroup } from '@serai/api';
+import { isSecretPlugin, secretPluginAttribute } from '../secret-plugins.ts';
 
 /** Constraint that selects nodes whose client supports services with the `nomad` provider. */
 export const serviceDiscoveryConstraint: Constraint = {
@@ -26,19 +27,23 @@ export function isVaultConstraintText(text: string): boolean {
   return /^\$\{attr\.vault\.([^}]+\.)?version\} semver >= 0\.6\.1$/.test(text);
 }
 
-/** Returns the job with the constraints that each group's services and Vault blocks imply, without duplicates. */
+/** Returns the job with the constraints that each group's services, Vault and secret blocks imply, without duplicates. */
 export function withImpliedConstraints(job: Job): Job {
   const groups = job.TaskGroups ?? [];
-  const changed = groups.map((group) => withVaults(withServiceDiscovery(group)));
+  const changed = groups.map((group) => withSecretSources(withServiceDiscovery(group)));
   return changed.every((group, i) => group === groups[i]) ? job : { ...job, TaskGroups: changed };
 }
 
-function withVaults(group: TaskGroup): TaskGroup {
-  const names = new Set((group.Tasks ?? []).flatMap(({ Vault }) => (Vault ? [Vault.Cluster ?? ''] : [])));
+function withSecretSources(group: TaskGroup): TaskGroup {
+  const tasks = group.Tasks ?? [];
+  const vaults = new Set(tasks.flatMap(({ Vault }) => (Vault ? [Vault.Cluster ?? ''] : [])));
+  const providers = new Set(tasks.flatMap(({ Secrets }) => Secrets ?? []).map(({ Provider }) => Provider));
   const constraints = group.Constraints ?? [];
-  const missing = [...names]
-    .map(vaultConstraint)
-    .filter((each) => !constraints.some((known) => isSame(known, each)));
+  const known = new Set(constraints.map(keyOf));
+  const missing = [
+    ...[...vaults].map(vaultConstraint),
+    ...[...providers].filter(isSecretPlugin).map(secretPluginConstraint),
+  ].filter((each) => !known.has(keyOf(each)));
   return missing.length === 0 ? group : { ...group, Constraints: [...constraints, ...missing] };
 }
 
@@ -49,13 +54,19 @@ function withServiceDiscovery(group: TaskGroup): TaskGroup {
   ];
   const constraints = group.Constraints ?? [];
   const needed = services.some(({ Provider }) => Provider === 'nomad');
-  return needed && !constraints.some((each) => isSame(each, serviceDiscoveryConstraint))
+  return needed && !constraints.some((each) => keyOf(each) === keyOf(serviceDiscoveryConstraint))
     ? { ...group, Constraints: [...constraints, serviceDiscoveryConstraint] }
     : group;
 }
 
-const isSame = (one: Constraint, other: Constraint): boolean =>
-  one.LTarget === other.LTarget && one.RTarget === other.RTarget && one.Operand === other.Operand;
+const secretPluginConstraint = (name: string): Constraint => ({
+  LTarget: `\${attr.${secretPluginAttribute(name)}}`,
+  RTarget: '',
+  Operand: 'is_set',
+});
+
+const keyOf = ({ LTarget, Operand, RTarget }: Constraint): string =>
+  JSON.stringify([LTarget, Operand, RTarget]);
 
 /** The constraints that Nomad's servers add to groups for the features that they use, as `attribute operator value`. */
 const nomadConstraints: readonly RegExp[] = [

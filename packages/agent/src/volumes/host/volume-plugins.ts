@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import type { NodeVolumeOrder, Static } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { isVolumePluginName } from '#model';
-import type { Supervisor } from '#supervisor';
+import { runPlugin, type Supervisor } from '#supervisor';
 
 /** The servers' request to create or register a dynamic host volume on a node. */
 export type HostVolumeRequest = Static<typeof NodeVolumeOrder>;
@@ -42,14 +42,13 @@ const operationTimeoutMs = 60_000;
 /** Timeout in milliseconds for a host volume plugin to report its version. After it, the fingerprint fails. */
 const fingerprintTimeoutMs = 5_000;
 /**
- * Approximate number of bytes kept of a host volume plugin's standard output, and of its standard error. The rest is
+ * Maximum number of bytes kept of a host volume plugin's standard output, and of its standard error. The rest is
  * dropped.
  */
 const maxAnswerBytes = 64 * 1024;
 /** The name of the built-in host volume plugin, which creates a directory. */
 export const mkdirPlugin = 'mkdir';
 const builtInVersion = '0.0.1';
-const programPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Discovers and runs dynamic host volume plugins. */
 export class HostVolumePlugins {
@@ -193,37 +192,25 @@ export class HostVolumePlugins {
       throw new AppError('not-found', `there is no volume plugin ${JSON.stringify(name)} on this node`);
     const path = join(this.#options.pluginDir, name);
     const { operation, env } = call;
-    const session = await supervisor.open({
-      label: name,
-      command: path,
-      args: [path, operation],
-      env: { PATH: programPath, DHV_OPERATION: operation, ...env },
-      workDir: this.#options.pluginDir,
-    });
     const timeoutMs = operation === 'fingerprint' ? fingerprintTimeoutMs : operationTimeoutMs;
-    let isLate = false;
-    const timer = clock.after(timeoutMs, () => {
-      isLate = true;
-      session.kill();
-    });
-    try {
-      session.stdin.end();
-      const [output, errorOutput, { exitCode }] = await Promise.all([
-        textOf(session.stdout),
-        textOf(session.stderr),
-        session.wait(),
-      ]);
-      if (isLate)
-        throw new AppError('timeout', `volume plugin ${name} took longer than ${timeoutMs / 1000} s`);
-      if (exitCode === 0) return output;
-      const lastLines = errorOutput.trim().split('\n').slice(-3).join('; ');
-      throw new AppError(
-        'unavailable',
-        `volume plugin ${name} exited with code ${exitCode}${lastLines === '' ? '' : `: ${lastLines}`}`,
-      );
-    } finally {
-      timer.cancel();
-    }
+    const { stdout, stderr, exitCode, timedOut } = await runPlugin(
+      {
+        path,
+        args: [operation],
+        env: { DHV_OPERATION: operation, ...env },
+        timeoutMs,
+        maxBytes: maxAnswerBytes,
+      },
+      { supervisor, clock },
+    );
+    if (timedOut)
+      throw new AppError('timeout', `volume plugin ${name} took longer than ${timeoutMs / 1000} s`);
+    if (exitCode === 0) return stdout;
+    const lastLines = stderr.trim().split('\n').slice(-3).join('; ');
+    throw new AppError(
+      'unavailable',
+      `volume plugin ${name} exited with code ${exitCode}${lastLines === '' ? '' : `: ${lastLines}`}`,
+    );
   }
 }
 
@@ -255,15 +242,4 @@ function parseAnswer(name: string, output: string): object {
     // Reported below.
   }
   throw new AppError('internal', `volume plugin ${name} must print JSON, not ${output.trim().slice(0, 200)}`);
-}
-
-/** Drains a stream so that the plugin never blocks, and returns its first bytes as a string. */
-async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
-  const pieces: Buffer[] = [];
-  let length = 0;
-  for await (const piece of stream) {
-    if (length < maxAnswerBytes) pieces.push(piece);
-    length += piece.length;
-  }
-  return Buffer.concat(pieces).toString('utf8');
 }

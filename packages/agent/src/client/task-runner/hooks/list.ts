@@ -22,7 +22,7 @@ import { envReferencesHook } from './env-references.ts';
 import { identityHook } from './identity.ts';
 import { networkHook } from './network.ts';
 import { type ResolverHookDependencies, resolverHook } from './resolver.ts';
-import { secretsHook } from './secrets.ts';
+import { type SecretsHookDependencies, secretsHook } from './secrets.ts';
 import { taskApiHook } from './task-api.ts';
 import { taskDirHook } from './task-dir.ts';
 import { taskUserHook } from './task-user.ts';
@@ -40,6 +40,7 @@ export interface TaskHookDependencies
   extends ArtifactHookDependencies,
     ConnectNativeDependencies,
     JobDependencyHookDependencies,
+    SecretsHookDependencies,
     TemplateDependencies,
     ResolverHookDependencies {
   readonly random: Random;

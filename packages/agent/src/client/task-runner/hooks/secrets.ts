@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Task hook for `secret` blocks. They are read before each start from the same sources as templates, and not watched.
+// Task hook for `secret` blocks. They are read before each start from a plugin or the sources of templates, and not watched.
 
 import type { Task, Variable } from '@serai/api';
 import { AppError, type JitteredBackoff, jitteredBackoffMs } from '#base';
 import { secretReferences } from '#model';
 import type { Dependency, TemplateSource, VaultSecret } from '#template';
+import type { SecretPlugins } from '../../secrets/secret-plugins.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TemplateDependencies } from '../../templates/task-templates.ts';
@@ -12,7 +13,12 @@ import type { TaskContext, TaskHook } from '../task-hook.ts';
 
 type TaskSecret = NonNullable<Task['Secrets']>[number];
 
-type Dependencies = Pick<TemplateDependencies, 'clock' | 'random' | 'sources'>;
+/** The plugins that the task hook for `secret` blocks can run. */
+export interface SecretsHookDependencies {
+  readonly secretPlugins?: Pick<SecretPlugins, 'read'> | undefined;
+}
+
+type Dependencies = SecretsHookDependencies & Pick<TemplateDependencies, 'clock' | 'random' | 'sources'>;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Delay before a secret that is missing or unavailable is read again. */
@@ -30,12 +36,9 @@ export const secretsHook = (deps: Dependencies): TaskHook => ({
       const block = taskEnv(setup.env, context).replace(given);
       const source =
         block.Provider === 'nomad' || block.Provider === 'vault' ? deps.sources[block.Provider] : undefined;
-      if (!source)
-        throw invalid(
-          block,
-          `provider ${JSON.stringify(block.Provider)} is not supported: use "nomad" or "vault"`,
-        );
-      const fields = await waitFor(block, source(context, setup), context, deps);
+      const fields = source
+        ? await waitFor(block, source(context, setup), context, deps)
+        : await fromPlugin(block, context, deps);
       for (const { name, key } of references)
         if (name === block.Name) secrets[`secret.${name}.${key}`] = valueAt(fields, key, block);
     }
@@ -46,6 +49,20 @@ export const secretsHook = (deps: Dependencies): TaskHook => ({
 
 const invalid = ({ Name }: TaskSecret, reason: string): AppError =>
   new AppError('invalid', `secret ${JSON.stringify(Name)}: ${reason}`);
+
+async function fromPlugin(
+  block: TaskSecret,
+  { alloc, signal }: TaskContext,
+  { secretPlugins }: Dependencies,
+): Promise<Fields> {
+  if (!secretPlugins) throw invalid(block, 'this client cannot run secret provider plugins');
+  try {
+    return await secretPlugins.read(block, alloc, signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    throw invalid(block, AppError.from(error).message);
+  }
+}
 
 function valueAt(fields: Fields, key: string, block: TaskSecret): string {
   const value = Object.hasOwn(fields, key) ? fields[key] : undefined;

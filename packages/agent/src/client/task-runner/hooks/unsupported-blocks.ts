@@ -2,14 +2,13 @@
 // Task hook that fails tasks with blocks that this client does not support yet. They would otherwise start without
 // their files or secrets, and a failure is visible to the user.
 
-import type { Task, TaskGroup } from '@serai/api';
+import type { TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import type { TaskHook } from '../task-hook.ts';
 
-/** Returns the names of the unsupported job file blocks that a task uses. */
-export function unsupportedBlocks(task: Task, group: TaskGroup): string[] {
+/** Returns the names of the unsupported job file blocks that a group uses. */
+export function unsupportedBlocks(group: TaskGroup): string[] {
   const asked: readonly (readonly [string, boolean])[] = [
-    ['secret', (task.Secrets ?? []).some(({ Provider }) => Provider !== 'nomad' && Provider !== 'vault')],
     ['gateway', (group.Services ?? []).some((service) => service.Connect?.Gateway)],
   ];
   return asked.filter(([, is]) => is).map(([name]) => name);
@@ -21,8 +20,8 @@ export function unsupportedBlocks(task: Task, group: TaskGroup): string[] {
  */
 export const unsupportedBlocksHook: TaskHook = {
   name: 'missing_parts',
-  prestart: async ({ task, group }) => {
-    const parts = unsupportedBlocks(task, group);
+  prestart: async ({ group }) => {
+    const parts = unsupportedBlocks(group);
     if (parts.length === 0) return {};
     throw new AppError(
       'unsupported',

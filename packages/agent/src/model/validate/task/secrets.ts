@@ -2,12 +2,13 @@
 // Validates a task's `secret` blocks and the references to them.
 
 import type { Task } from '@serai/api';
+import { isSecretPlugin, secretPluginProblems } from '../../secret-plugins.ts';
 import { secretReferences } from '../../secret-references.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 
 type TaskSecret = NonNullable<Task['Secrets']>[number];
 
-/** The `config` key of each secret provider. */
+/** The `config` key of each built-in secret provider. */
 const configKeys: ReadonlyMap<string, string> = new Map([
   ['nomad', 'namespace'],
   ['vault', 'engine'],
@@ -26,7 +27,9 @@ export function validateSecrets(task: Task, errors: ErrorList): void {
       `${what} has provider "vault" but no vault block: add vault {} to the task`,
     );
     names.add(secret.Name);
-    validateProvider(secret, what, errors);
+    if (isSecretPlugin(secret.Provider))
+      for (const problem of secretPluginProblems(secret)) errors.add(`${what}: ${problem}`);
+    else validateProvider(secret, what, errors);
   }
   if (names.size === 0) return;
   for (const name of new Set(secretReferences(task).map((each) => each.name)))
@@ -53,7 +56,7 @@ function validateProvider({ Provider, Config, Env }: TaskSecret, what: string, e
   errors.addIf(Provider === '', `${what} needs a provider`);
   errors.addIf(
     Provider !== '' && !known,
-    `${what}: provider ${quote(Provider)} is not supported; use "nomad" or "vault"`,
+    `${what}: provider ${quote(Provider)} is invalid; use "nomad", "vault" or the file name of a plugin`,
   );
   if (!known) return;
   errors.addIf(Object.keys(Env ?? {}).length > 0, `${what}: ${Provider} provider cannot use the env block`);

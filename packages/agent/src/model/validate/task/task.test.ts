@@ -223,7 +223,11 @@ test('actions and secrets', () => {
   assert.deepEqual(errorsOf({ Secrets: [secret], Env: reference('a') }), []);
   check({ Secrets: [secret], Env: reference('b') }, 'secret "b", which has no secret block');
   check({ Secrets: [secret], Meta: reference('a') }, 'only in env, config and artifact blocks');
-  check({ Secrets: [{ ...secret, Provider: 'aws' }] }, 'provider "aws" is not supported');
+  const plugin = { ...secret, Provider: 'aws', Env: { AWS_REGION: 'x' } };
+  assert.deepEqual(errorsOf({ Secrets: [plugin] }), []);
+  check({ Secrets: [{ ...plugin, Provider: '../aws' }] }, 'provider "../aws" is invalid');
+  check({ Secrets: [{ ...plugin, Config: { a: 1 } }] }, 'a plugin cannot use the config block');
+  check({ Secrets: [{ ...plugin, Env: { NOMAD_NAMESPACE: 'x' } }] }, 'env cannot set NOMAD_NAMESPACE');
   check({ Secrets: [{ ...secret, Provider: 'vault' }] }, 'has provider "vault" but no vault block');
   check({ Secrets: [{ ...secret, Env: { A: 'b' } }] }, 'nomad provider cannot use the env block');
   check({ Secrets: [{ ...secret, Config: { engine: 'kv' } }] }, 'unknown config key "engine"');

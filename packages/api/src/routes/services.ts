@@ -42,7 +42,7 @@ export const serviceRoutes = {
     name: 'services.list',
     by: ServiceRegistration_List,
     path: '/v1/services',
-    query: view,
+    query: { ...view, declared: bareFlag },
     response: json(list(ServiceRegistrationListStub)),
   }),
   get: route({

@@ -61,7 +61,12 @@ export const ServiceRegistration_List = method(
   'ServiceRegistration.List',
   readsWithTasks(readsWithClients(lists('read-job'))),
   {
-    request: struct('ServiceRegistrationListRequest', { ...serviceView, ...queryOptions }),
+    request: struct('ServiceRegistrationListRequest', {
+      /** Serai extension: also lists services that should have instances but have none. */
+      Declared: opt(bool),
+      ...serviceView,
+      ...queryOptions,
+    }),
     reply: struct('ServiceRegistrationListResponse', {
       Services: list(ServiceRegistrationListStub),
       ...queryMeta,

@@ -18,7 +18,7 @@ import { found, listed } from './found.ts';
 /** HTTP handlers for service discovery. */
 export const serviceHandlers: HandlersOf<typeof routes.services> = {
   list: async (call) => {
-    const args = { ...call.read(), ...viewOf(call.query) };
+    const args = { ...call.read(), ...viewOf(call.query), ...(call.query.declared && { Declared: true }) };
     const reply = await call.services.rpc.call(ServiceRegistration_List, args, call);
     return listed(reply.Services, reply);
   },

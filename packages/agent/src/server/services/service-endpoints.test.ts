@@ -7,7 +7,9 @@ import {
   Alloc_GetServiceRegistrations,
   type Allocation,
   Job_GetServiceRegistrations,
+  make,
   Node_UpdateStatus,
+  Service,
   type ServiceRegistration,
   ServiceRegistration_DeleteByID,
   ServiceRegistration_DeleteByNodeID,
@@ -156,4 +158,25 @@ test('they survive a restart of the server', async (t) => {
   const before = await get(cluster);
   await cluster.restart();
   assert.deepEqual(await get(cluster), before);
+});
+
+test('a declared service is listed without instances until its job stops', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  const Services = ['api', 'api-${NOMAD_ALLOC_INDEX}'].map((Name) =>
+    make(Service, { Name, Provider: 'nomad' }),
+  );
+  await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count: 1, Services })] }));
+  const counts = async (Namespace = '*') =>
+    (
+      await cluster.call(ServiceRegistration_List, { Namespace, Health: true, Declared: true })
+    ).Services?.flatMap((each) => each.Services ?? []).map(
+      ({ ServiceName, Instances }) => `${ServiceName} ${Instances}`,
+    );
+  assert.deepEqual(await counts(), ['api 0']);
+  assert.deepEqual([await counts('other'), await list(cluster)], [[], []]);
+  await upsert(cluster, mockRegistration(must(cluster.live('web')[0], 'alloc')));
+  assert.deepEqual(await counts(), ['api 1']);
+  await cluster.stopJob('web');
+  assert.deepEqual(await counts(), []);
 });

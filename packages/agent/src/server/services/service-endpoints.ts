@@ -28,7 +28,7 @@ import { namespaceOf, query, ReplyCache } from '../core/query.ts';
 import { chooseInstances, parseChoice } from './service-choice.ts';
 import { checkRegistrations } from './service-input.ts';
 import { serviceHealthTables, serviceInstances, withServiceHealth } from './service-instances.ts';
-import { providerFilter, serviceListStubs } from './service-list.ts';
+import { declaredServices, providerFilter, serviceListStubs } from './service-list.ts';
 
 /** Returns the RPC endpoints that register, deregister and look up services. */
 export function serviceEndpoints(context: CoreContext): readonly Endpoint[] {
@@ -102,7 +102,11 @@ function indexOf(snapshot: StateSnapshot, withHealth: boolean | undefined): numb
 }
 
 function serviceReads(context: CoreContext): readonly Endpoint[] {
-  const caches = { plain: new ReplyCache(['services']), health: new ReplyCache(serviceHealthTables) };
+  const caches = {
+    plain: new ReplyCache(['services']),
+    health: new ReplyCache(serviceHealthTables),
+    declared: new ReplyCache([...serviceHealthTables, 'jobs']),
+  };
   return [
     endpoint(ServiceRegistration_List, (args, rpc) => {
       const isWanted = providerFilter(args.Provider);
@@ -110,17 +114,23 @@ function serviceReads(context: CoreContext): readonly Endpoint[] {
         if (args.Namespace === '*') watch.table('services');
         else watch.index('services', 'namespace', namespaceOf(args));
         if (args.Health) watch.table('serviceChecks', 'catalogChecks', 'nodes');
+        if (args.Declared) watch.table('jobs');
         const { guard } = rpc;
         const include = guard.listFilter();
-        const cache = args.Health ? caches.health : caches.plain;
-        const value = cache.get(snapshot, `${args.Provider ?? ''}/${guard.cacheKey}`, () => {
+        const cache = args.Declared ? caches.declared : args.Health ? caches.health : caches.plain;
+        const value = cache.get(snapshot, `${args.Provider ?? ''}/${args.Health}/${guard.cacheKey}`, () => {
           const all =
             args.Namespace === '*' ? snapshot.services() : snapshot.servicesInNamespace(namespaceOf(args));
           const found = [...all].filter((service) => include(service) && isWanted(service));
           const shown = args.Health ? found.map((each) => withServiceHealth(snapshot, each)) : found;
-          return { Services: serviceListStubs(shown) };
+          const jobs = args.Declared ? [...snapshot.list('jobs')] : [];
+          const declared = jobs.filter(include).flatMap(declaredServices);
+          return { Services: serviceListStubs(shown, declared.filter(isWanted)) };
         });
-        return { index: indexOf(snapshot, args.Health), value };
+        return {
+          index: Math.max(indexOf(snapshot, args.Health), args.Declared ? snapshot.tableIndex('jobs') : 0),
+          value,
+        };
       });
     }),
     endpoint(ServiceRegistration_GetService, (args, rpc) => {

@@ -47,6 +47,8 @@ export interface AuditedCall extends AuditedSubject {
   readonly job?: string;
   /** The Git commit that a Git source applied with this call. */
   readonly commit?: string;
+  /** Set if the call purges a job instead of only stopping it. */
+  readonly purge?: true;
   /** HTTP method, or RPC */
   readonly verb: string;
   /** The path without its query, or the RPC method. */

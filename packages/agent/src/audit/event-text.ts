@@ -44,7 +44,8 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
     `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}}`;
   const action =
     `"action":{"name":${quoted(call.operation)},"entry":"${call.entry}"` +
-    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}`;
+    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}` +
+    (call.purge ? ',"purge":true' : '');
   return { id, middle: `${auth}},${request}},${action}}` };
 }
 

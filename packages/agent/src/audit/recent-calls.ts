@@ -94,6 +94,7 @@ export class RecentCalls implements Auditor {
       namespace: of.subject.namespace,
       job: call.job ?? '',
       program: call.program ?? '',
+      ...(call.purge && { purge: call.purge }),
       ...resultOf(of.outcome),
     };
     this.#calls.push(added);

@@ -52,7 +52,7 @@ export const Attention = struct('Attention', {
   Items: list(AttentionItem),
   /** Total counts by severity. */
   Totals: map(int),
-  /** The last known failure, or the zero time if there is none. */
+  /** The last known failure, or the zero time. Later issues that left no record, such as failed checks, don't count. */
   QuietSince: time,
   /** What the caller is not permitted to see. */
   Hidden: list(AttentionGap),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Recent writes, denials and secret reads, with their caller and time. Not in Nomad.
 
-import { int, list, type Static, str, struct, time } from '../schema.ts';
+import { bool, int, list, opt, type Static, str, struct, time } from '../schema.ts';
 
 /** A recent API call, as recorded in the audit log. */
 export const RecentCall = struct('RecentCall', {
@@ -9,6 +9,8 @@ export const RecentCall = struct('RecentCall', {
   Time: time,
   /** `job.register` */
   Operation: str,
+  /** Set if a `job.deregister` call purged the job. */
+  Purge: opt(bool),
   Object: str,
   Namespace: str,
   AccessorID: str,

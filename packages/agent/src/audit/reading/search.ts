@@ -23,6 +23,8 @@ export interface LoggedCall {
   readonly program: string;
   /** The commit that a Git source applied with this call. */
   readonly commit?: string;
+  /** Set if the call purges a job instead of only stopping it. */
+  readonly purge?: true;
   readonly namespace: string;
   /** 0 while the call is not complete */
   readonly status: number;
@@ -94,6 +96,7 @@ export function readCall(line: string): LoggedCall | undefined {
     job: textOf(action['job']),
     program: textOf(action['program']),
     ...(action['commit'] === undefined ? {} : { commit: textOf(action['commit']) }),
+    ...(action['purge'] !== undefined && { purge: true }),
     namespace: textOf(request.namespace?.id),
     status: Number(response['status_code'] ?? 0),
     error: textOf(response['error']),

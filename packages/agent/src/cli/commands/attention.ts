@@ -6,7 +6,7 @@ import type { Command, CommandContext } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
-import { formatAge, formatTime, formatUntil } from '../output/format.ts';
+import { formatAge, formatUntil } from '../output/format.ts';
 import { type Color, paint } from '../output/ui.ts';
 
 const severities = ['high', 'medium', 'low'];
@@ -48,8 +48,7 @@ function print({ ui, clock }: CommandContext, attention: Attention): void {
   const nowMs = clock.nowMs();
   const items = attention.Items ?? [];
   const total = severities.reduce((sum, severity) => sum + (attention.Totals?.[severity] ?? 0), 0);
-  const quiet = formatTime(Date.parse(attention.QuietSince));
-  if (total === 0) ui.output(`No issues${quiet === '' ? '' : ` since ${quiet}`}.`);
+  if (total === 0) ui.output('No issues.');
   else {
     const counts = severities
       .filter((severity) => (attention.Totals?.[severity] ?? 0) > 0)

@@ -149,6 +149,7 @@ export class Pipeline {
         request,
         route,
         path: target.path,
+        search,
         params,
         namespace: api.dialect.namespace(request.headers, search),
         peer: exchange.peer,

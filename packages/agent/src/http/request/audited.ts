@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Describes an HTTP request for the audit log. Of its query, body and headers, only the names of the object
-// and the user agent are kept.
+// Describes an HTTP request for the audit log. Of its query, body and headers, only the names of the object,
+// a job's purge flag and the user agent are kept.
 
 import type { IncomingMessage } from 'node:http';
 import { needsOf, type Route, requirementText } from '@serai/api';
@@ -8,12 +8,14 @@ import { type AuditedCall, type AuditedSubject, operationName } from '#audit';
 import type { PeerIdentity } from '#pki';
 import type { Identity } from '../dependencies.ts';
 import type { Outcome } from '../response/outcome.ts';
+import { isTrueText } from './parameters.ts';
 
 /** The parts of an HTTP request from which its audit record is built. */
 export interface AuditedRequest {
   readonly request: IncomingMessage;
   readonly route: Route;
   readonly path: string;
+  readonly search: URLSearchParams;
   readonly params: Readonly<Record<string, string>>;
   readonly namespace: string;
   readonly peer: PeerIdentity | undefined;
@@ -30,6 +32,7 @@ export function auditedCall(parts: AuditedRequest, identity: Identity): AuditedC
     capability: requirementText(needsOf(route)),
     object: Object.values(params)[0] ?? '',
     namespace,
+    ...(route.name === 'jobs.deregister' && isTrueText(parts.search.get('purge') ?? '') && { purge: true }),
     verb: request.method ?? '',
     endpoint: path,
     caller: {

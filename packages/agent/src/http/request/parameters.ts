@@ -81,3 +81,6 @@ function unparsable(name: string, value: string, kind: string): AppError {
     `Failed to parse value of ${quoted(name)} (${value.slice(0, 100)}) as ${kind}`,
   );
 }
+
+/** Whether a query parameter's value means true. Unlike `parseBool`, it accepts any string. */
+export const isTrueText = (value: string): boolean => trueTexts.has(value);

@@ -90,6 +90,7 @@ function auditedCall(
     capability: requirementText(method.access.capability),
     object: objectOf(args),
     ...programOf(args),
+    ...((args as { readonly Purge?: unknown }).Purge === true && { purge: true }),
     ...(alloc && { job: alloc.JobID }),
     namespace: alloc?.Namespace ?? (namespace || 'default'),
     verb: 'RPC',

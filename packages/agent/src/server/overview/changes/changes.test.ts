@@ -108,7 +108,6 @@ test('a version or scaling is credited to the closest call', async (t) => {
   const texts = all.filter(({ Kind }) => Kind !== 'node').map(({ What, Who }) => `${What} by ${Who}`);
   assert.deepEqual(texts.sort(), [
     'group g: 1 → 2 by ben',
-    'stopped by cleo',
     'version 0: new by anna',
     'version 1: Count 1 → 2 by ben',
     'version 2: stopped by cleo',
@@ -140,7 +139,6 @@ test('simultaneous changes are credited to the tokens that made them', async (t)
   assert.deepEqual(all.map(({ What, Who }) => `${What} by ${Who || 'unknown'}`).sort(), [
     'group g by unknown',
     'group g: 1 → 2 by ben',
-    'stopped by eve',
     'version 0: new by anna',
     'version 1: Count 1 → 2 by ben',
     'version 2: Count 2 → 1 by dan',
@@ -155,4 +153,16 @@ test("a version that no token created is not credited to a nearby token's call",
   await cluster.run(mockJob({ ID: 'web' }));
   const [version] = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
   assert.deepEqual([version?.What, version?.Who], ['version 0: new', '']);
+});
+
+test('a purge is listed as one, without the versions of the purged job', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  await cluster.run(mockJob({ ID: 'web' }));
+  await cluster.stopJob('web', { purge: true });
+  const call = { Namespace: 'default', Object: 'web', Operation: 'job.deregister', Purge: true };
+  const calls = [make(RecentCall, { ...call, Time: cluster.clock.nowIso() })];
+  await cluster.run(mockJob({ ID: 'web' }));
+  const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
+  assert.deepEqual(all.map(({ What }) => What).sort(), ['purged', 'version 0: new']);
 });

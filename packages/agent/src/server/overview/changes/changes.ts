@@ -27,7 +27,10 @@ interface ChangesQuery {
 /** Returns the cluster overview's timeline of recent changes, newest first. */
 export function changeTimeline(state: StateReader, wanted: ChangesQuery): readonly Change[] {
   const ofTables = wanted.jobId === '' ? nodeEvents(state, wanted) : [];
-  return [...versions(state, wanted), ...scalings(state, wanted), ...calls(state, wanted), ...ofTables]
+  const ofVersions = versions(state, wanted);
+  const listed = new Set(ofVersions.map(({ call }) => call));
+  const ofCalls = calls(state, { ...wanted, calls: wanted.calls.filter((call) => !listed.has(call)) });
+  return [...ofVersions.map(({ change }) => change), ...scalings(state, wanted), ...ofCalls, ...ofTables]
     .sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0))
     .slice(0, maxChanges);
 }
@@ -74,15 +77,21 @@ function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'
   return { Who: call ? who(call) : '', AccessorID: call?.AccessorID ?? '' };
 }
 
-function versions(state: StateReader, wanted: ChangesQuery): Change[] {
-  const candidates = successfulCalls(wanted, versionOperations);
+/** Returns a change for each job version, with the call that created it if that is known. */
+function versions(
+  state: StateReader,
+  wanted: ChangesQuery,
+): { change: Change; call: RecentCall | undefined }[] {
+  const candidates = successfulCalls(wanted, versionOperations).filter(({ Purge }) => !Purge);
   const anonymous = candidates.filter(({ AccessorID }) => ['', 'anonymous'].includes(AccessorID));
   const found: { readonly job: Job; readonly atMs: number }[] = [];
   for (const { view: job } of state.list('jobVersions')) {
     const atMs = job.SubmitTime / 1e6;
     // Child jobs from periodic launches and dispatches don't count as changes.
     const isOwn = job.ParentID === '' && isWanted(wanted, { Namespace: job.Namespace, JobID: job.ID });
-    if (isOwn && atMs >= wanted.sinceMs) found.push({ job, atMs });
+    if (!isOwn || atMs < wanted.sinceMs) continue;
+    // Versions of a purged job stay in the table while allocations refer to them.
+    if (state.job(job.Namespace, job.ID)?.CreateIndex === job.CreateIndex) found.push({ job, atMs });
   }
   return found
     .sort((a, b) => b.atMs - a.atMs)
@@ -90,7 +99,7 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
     .map(({ job, atMs }) => {
       // A version without a token, such as an automatic rollback, was not created by a nearby token's call.
       const by = closestCall(job.NomadTokenID ? candidates : anonymous, job, atMs);
-      return {
+      const change = {
         Time: iso(atMs),
         Kind: 'job',
         Operation: by?.Operation ?? 'job.register',
@@ -100,6 +109,7 @@ function versions(state: StateReader, wanted: ChangesQuery): Change[] {
         Why: job.VersionTag?.Description ?? '',
         ...author(by),
       };
+      return { change, call: by };
     });
 }
 
@@ -231,6 +241,7 @@ const verbs: Readonly<Record<string, string>> = {
   'delete-intention': 'intention deleted',
   register: 'registered',
   deregister: 'stopped',
+  purge: 'purged',
   restart: 'restarted',
   stop: 'stopped',
   dispatch: 'dispatched',
@@ -263,13 +274,13 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
         (wanted.jobId === '' ? true : Operation.startsWith('job.') && isWanted(wanted, { Namespace, JobID })),
     )
     .map((call) => {
-      const [kind, deed] = partsOf(call.Operation);
+      const [kind, deed] = partsOf(call.Purge ? 'job.purge' : call.Operation);
       return {
         Time: call.Time,
         Kind: kind,
         Operation: call.Operation,
         Namespace: call.Namespace,
-        Object: nameOf(state, kind, call.Object),
+        Object: nameOf(state, kind, call),
         What:
           (deed === 'deregister' && kind !== 'job' ? 'deregistered' : verbs[deed]) ??
           deed.replaceAll('-', ' '),
@@ -280,8 +291,10 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
     });
 }
 
-/** Returns a token's, role's or host volume's name if it still exists, and otherwise the ID. */
-function nameOf(state: StateReader, kind: string, id: string): string {
+/** Returns the name of a token, role, host volume or deployment if it still exists, and otherwise the ID. */
+function nameOf(state: StateReader, kind: string, { Object: id, Namespace: namespace }: RecentCall): string {
+  const deployment = kind === 'deployment' ? state.get('deployments', id) : undefined;
+  if (deployment?.Namespace === namespace) return `${deployment.JobID} version ${deployment.JobVersion}`;
   if (kind === 'volume') return state.get('hostVolumes', id)?.Name || id;
   const found =
     kind === 'token' ? state.get('aclTokens', id) : kind === 'role' ? state.get('aclRoles', id) : undefined;

@@ -18,6 +18,7 @@ function toApiCall(call: LoggedCall, agent: string): RecentCall {
     ID: call.id,
     Time: call.time,
     Operation: call.operation,
+    ...(call.purge && { Purge: true }),
     Object: call.operation === 'alloc.exec' ? objectText(call) : call.object,
     Namespace: call.namespace,
     AccessorID: call.accessorId,

@@ -27,7 +27,7 @@ export async function change<T>(live: LiveCache, run: () => Promise<T>, done: st
 }
 
 /** Whether a request was denied for lack of a session, rather than of a permission. */
-async function wasSignedOut(error: unknown): Promise<boolean> {
+export async function wasSignedOut(error: unknown): Promise<boolean> {
   if (!(error instanceof ApiError) || (error.status !== 401 && error.status !== 403)) return false;
   return (await fetchCurrentUser().catch(() => undefined))?.kind === 'nobody';
 }

@@ -4,17 +4,24 @@
 import { routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import { Button, Dialog, EmptyState, LinkButton, Loading } from '../design/index.ts';
+import { Button, Dialog, EmptyState, LinkButton, Loading, Notice } from '../design/index.ts';
 import { LiveCache, LiveContext } from '../live/index.ts';
 import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
 import { FrameContext, useTitle } from './context.ts';
-import { discardDrafts } from './drafts.ts';
+import { discardDrafts, hasDrafts } from './drafts.ts';
 import { AppFrame } from './frame.tsx';
 import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
-import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
+import {
+  type CurrentUser,
+  client,
+  fetchCurrentUser,
+  hasSessionEnded,
+  onSessionExpired,
+  signOut,
+} from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
 import type { InitialSession } from './session/start.ts';
 
@@ -56,26 +63,23 @@ function SignedInApp(props: {
   readonly onLeave: () => void;
 }): JSX.Element {
   const { pages, user } = props;
-  const [asking, setAsking] = useState<'ended' | 'wanted'>();
+  const [asking, setAsking] = useState(false);
   const { path, query } = useLocation();
   const live = useMemo(
     () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }),
     [user.id],
   );
   useEffect(() => live.start(), [live]);
-  useEffect(
-    () => (user.kind === 'user' ? onSessionExpired(() => setAsking('ended')) : undefined),
-    [user.kind],
-  );
+  useEffect(() => (user.kind === 'user' ? onSessionExpired(() => setAsking(true)) : undefined), [user.kind]);
   const match = useMemo(() => findPage(pages, path), [pages, path]);
   return (
     <LiveContext.Provider value={live}>
-      <FrameContext.Provider value={{ user, signIn: () => setAsking('wanted') }}>
+      <FrameContext.Provider value={{ user, signIn: () => setAsking(true) }}>
         <AppFrame
           pages={pages}
           current={match?.page}
           user={user}
-          onSignIn={() => setAsking('wanted')}
+          onSignIn={() => setAsking(true)}
           onSignOut={props.onLeave}
         >
           {match ? (
@@ -86,10 +90,10 @@ function SignedInApp(props: {
         </AppFrame>
         {asking && (
           <SignInDialog
-            hasExpired={asking === 'ended'}
-            onClose={() => setAsking(undefined)}
+            hasExpired={hasSessionEnded()}
+            onClose={() => setAsking(false)}
             onDone={(found) => {
-              setAsking(undefined);
+              setAsking(false);
               if (found.id === user.id) live.refresh();
               else props.onUserChange(found);
             }}
@@ -122,12 +126,12 @@ function SignInDialog({
   }, [onDone]);
   return (
     <Dialog title={strings.signIn} onClose={onClose}>
-      <SignInForm reason={hasExpired ? signInStrings.expired : undefined} onDone={onDone} />
-      {hasExpired && (
-        <a href={to('')} target="_blank" rel="noopener">
-          {signInStrings.inNewTab}
-        </a>
+      {hasExpired && hasDrafts() && (
+        <Notice tone="warn" title={signInStrings.unsaved}>
+          {signInStrings.unsavedHint}
+        </Notice>
       )}
+      <SignInForm reason={hasExpired ? signInStrings.expired : undefined} onDone={onDone} />
     </Dialog>
   );
 }

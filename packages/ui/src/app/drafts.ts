@@ -7,8 +7,11 @@ import { region } from './location.ts';
 
 const drafts = new Map<string, unknown>();
 
+/** Whether any web UI form has unsaved input. */
+export const hasDrafts = (): boolean => drafts.size > 0;
+
 const askBeforeUnload = (event: BeforeUnloadEvent): void => {
-  if (drafts.size > 0) event.preventDefault();
+  if (hasDrafts()) event.preventDefault();
 };
 
 /** Discards the unsaved input of all web UI forms. */

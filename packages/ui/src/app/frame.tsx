@@ -4,7 +4,7 @@
 import { routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { Icon, Notice, nowMs, Select, StatusIcon, Time, Toasts, type Tone } from '../design/index.ts';
+import { Icon, Notice, Select, StatusIcon, Time, Toasts, type Tone, useNow } from '../design/index.ts';
 import { useLive, useStreamState } from '../live/index.ts';
 import { frameStrings as strings } from '../strings/frame.ts';
 import { EnvironmentLabel } from './environment-label.tsx';
@@ -12,7 +12,7 @@ import { focusAdjacentRow, type Shortcuts, useFocusAfterNavigation, useShortcuts
 import { navigate, region, to, useLocation } from './location.ts';
 import type { PageEntry } from './page.ts';
 import { SearchPalette } from './search/palette.tsx';
-import type { CurrentUser } from './session/session.ts';
+import { type CurrentUser, hasSessionEnded } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
 import { ShortcutsDialog } from './shortcuts-dialog.tsx';
 
@@ -182,22 +182,28 @@ function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.El
           <Icon name="settings" />
         </button>
       </div>
-      {user.expiresAt !== undefined && user.expiresAt - nowMs() < soonMs && (
-        <span>
-          {strings.tokenExpires} <Time at={user.expiresAt} />
-        </span>
-      )}
+      {user.expiresAt !== undefined && <TokenExpiry at={user.expiresAt} />}
       {user.kind === 'user' && (
         <button type="button" class="text-button" onClick={onSignOut}>
           {strings.signOut}
         </button>
       )}
-      {user.kind === 'nobody' && (
+      {(user.kind === 'nobody' || hasSessionEnded()) && (
         <button type="button" class="text-button" onClick={onSignIn}>
           {strings.signIn}
         </button>
       )}
     </div>
+  );
+}
+
+function TokenExpiry({ at }: { readonly at: number }): JSX.Element | null {
+  const leftMs = at - useNow();
+  if (leftMs >= soonMs) return null;
+  return (
+    <span>
+      {leftMs > 0 ? strings.tokenExpires : strings.tokenExpired} <Time at={at} />
+    </span>
   );
 }
 

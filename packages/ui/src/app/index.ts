@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The application shell: URLs, session, navigation, search and keyboard shortcuts. Imports no page.
 
-export { findExisting, useClusterActions } from './action.ts';
+export { findExisting, useClusterActions, wasSignedOut } from './action.ts';
 export { useFrame, useTitle } from './context.ts';
 export { DiscardDraft } from './draft-status.tsx';
 export { type Draft, useDraft } from './drafts.ts';

@@ -64,10 +64,15 @@ export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEv
   return id === undefined || event.key === id || event.keys.includes(id);
 }
 
-/** Routes whose responses depend on health checks, which cause no events. */
-const withChecks: ReadonlySet<string> = new Set(['overview.attention', 'overview.jobs', 'services.get']);
-const checksPollMs = 5_000;
+/** Routes whose responses depend on health checks, namespaces or roles, which no subscribed event covers. */
+const polled: ReadonlySet<string> = new Set([
+  'overview.attention',
+  'overview.jobs',
+  'services.get',
+  'namespaces.list',
+  'acl-roles.list',
+]);
+const pollMs = 5_000;
 
 /** Returns the interval in milliseconds at which the web UI refetches an API route without an event, if it does. */
-export const pollIntervalFor = (name: string): number | undefined =>
-  withChecks.has(name) ? checksPollMs : undefined;
+export const pollIntervalFor = (name: string): number | undefined => (polled.has(name) ? pollMs : undefined);

@@ -4,10 +4,9 @@
 import type { Change } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo } from '../app/index.ts';
-import { parseTimestamp, StatusIcon, Time, type Tone } from '../design/index.ts';
+import { parseTimestamp, StatusIcon, Time } from '../design/index.ts';
 import { changeStrings as strings } from '../strings/objects.ts';
-
-const tones: Readonly<Record<string, Tone>> = { job: 'busy', scaling: 'busy', node: 'off', variable: 'warn' };
+import { changeTone } from './state.ts';
 
 /**
  * Whether a kind of object in the change history or audit log, such as `job`, belongs to a namespace. The web UI needs
@@ -26,7 +25,7 @@ export function ChangeLine({ change }: { readonly change: Change }): JSX.Element
   const isJob = Kind === 'job' || Kind === 'scaling';
   return (
     <li>
-      <StatusIcon tone={tones[Kind] ?? 'good'} />
+      <StatusIcon tone={changeTone(change)} />
       <div>
         <p>
           <span class="muted">{Kind}</span>{' '}

@@ -49,6 +49,7 @@ export const evaluationColumns: readonly Column<Evaluation>[] = [
     key: 'changed',
     title: listStrings.modified,
     sort: 'changed',
+    wide: true,
     end: true,
     cell: ({ ModifyTime }) => <Time at={nanosecondsToMs(ModifyTime)} />,
   },

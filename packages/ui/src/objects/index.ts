@@ -14,12 +14,15 @@ export { StopJob } from './job-actions/stop.tsx';
 export type { JobTarget } from './job-actions/target.ts';
 export { JobDiffView } from './job-diff.tsx';
 export { Loaded } from './loaded.tsx';
+export { NamespaceFilter } from './namespace-filter.tsx';
 export { ServiceInstances, type ShownInstance } from './service-instances.tsx';
 export {
   allocationState,
+  changeTone,
   deploymentState,
   jobSegments,
   jobState,
   lastFailedExit,
   nodeState,
+  taskState,
 } from './state.ts';

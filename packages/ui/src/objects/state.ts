@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Maps Nomad's statuses to a label and a tone, consistently for all pages.
 
-import type { AllocListStub, JobOverview, NodeListStub } from '@serai/api';
+import type { AllocListStub, Change, JobOverview, NodeListStub, TaskState } from '@serai/api';
 import type { BarSegment, Tone } from '../design/index.ts';
 import { allocationStrings, jobStateStrings, stateStrings as strings } from '../strings/objects.ts';
 
@@ -121,3 +121,20 @@ export const deploymentState = (status: string): StatusDisplay => ({
   tone: deploymentTones[status] ?? 'busy',
   label: strings.deployments[status] ?? status,
 });
+
+/** Returns a task's label and color. A lost or disconnected node can't update its tasks, so their last state is stale. */
+export function taskState(
+  { State, Failed }: Pick<TaskState, 'State' | 'Failed'>,
+  allocationStatus: string,
+): StatusDisplay {
+  const isStale = State !== 'dead' && ['lost', 'unknown'].includes(allocationStatus);
+  const label = isStale ? allocationStatus : State;
+  return { tone: Failed ? 'bad' : (allocationTones[label] ?? 'off'), label };
+}
+
+/** Returns the color of an entry in the change history. None is green, because a change says nothing about health. */
+export function changeTone({ Kind, Operation }: Pick<Change, 'Kind' | 'Operation'>): Tone {
+  if (Operation.endsWith('.fail')) return 'bad';
+  if (Kind === 'variable') return 'warn';
+  return ['job', 'scaling'].includes(Kind) && Operation !== 'job.deregister' ? 'busy' : 'off';
+}

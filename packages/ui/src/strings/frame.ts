@@ -67,6 +67,7 @@ export const frameStrings = {
   },
   region: 'Region',
   thisRegion: 'This region',
+  tokenExpired: 'Your token expired',
   tokenExpires: 'Your token expires',
 } as const;
 
@@ -80,7 +81,9 @@ export const signInStrings = {
   with: (provider: string): string => `Sign in with ${provider}`,
   invalidSecret: 'This secret ID is invalid, or the token has expired.',
   expired: 'Your session has ended. Sign in again to continue.',
-  inNewTab: 'To keep unsaved changes with single sign-on, sign in from a new tab and return here.',
+  unsaved: 'You have unsaved changes',
+  unsavedHint:
+    'Signing in with another token or with single sign-on discards them. To keep a copy, close this dialog first.',
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
   providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
   notStartedHere: 'The sign-in was not started in this tab. Start it again here.',

@@ -9,7 +9,6 @@ export const homeStrings = {
   title: pageTitles.home,
   healthy: 'Everything is healthy',
   unready: (count: number): string => `${pluralize(count, 'job is', 'jobs are')} not fully healthy yet`,
-  healthySince: 'No issues since',
   /** `soon`: none of the issues is urgent. */
   issuesNeedAttention: (count: number, soon: boolean): string =>
     soon

@@ -242,6 +242,12 @@ export const jobEditorStrings = {
   submitted: (job: string): string => `Submitted ${job}`,
   warnings: 'Warnings',
   unplaced: (group: string): string => `“${group}” can’t be placed`,
+  scaled: (group: string, count: number, inFile: number): string =>
+    `“${group}” was scaled to ${count}, but this file was submitted with a count of ${inFile}`,
+  scaledHint: (count: number): string =>
+    `Running the file applies its count. Set it to ${count} to keep the current size.`,
+  noEffects: 'no allocation changes',
+  // The scheduler's `Ignore` count is left out: it includes stopped allocations and later batches of a rolling update.
   effects: {
     Place: (count: number): string => pluralize(count, 'to create', 'to create'),
     Stop: (count: number): string => pluralize(count, 'to stop', 'to stop'),
@@ -251,7 +257,6 @@ export const jobEditorStrings = {
     Canary: (count: number): string => pluralize(count, 'canary', 'canaries'),
     Surge: (count: number): string => pluralize(count, 'surge replacement'),
     Preemptions: (count: number): string => pluralize(count, 'preemption'),
-    Ignore: (count: number): string => pluralize(count, 'unchanged', 'unchanged'),
   },
   nodes: (count: number): string => pluralize(count, 'node'),
   exhausted: (what: string): string => `${what} exhausted`,

@@ -85,7 +85,7 @@ export const accessStrings = {
   deleteTokenHint: 'Requests with this token will be denied immediately.',
   deleteRole: (name: string): string => `Delete role ${name}?`,
   roleConflict: (name: string): string =>
-    `Someone else changed role ${name}. Close this dialog and edit it again.`,
+    `Someone else changed role ${name}. Discard your changes, then reopen this dialog.`,
   deleteRoleHint: 'Tokens with this role lose its permissions.',
   deletePolicy: (name: string): string => `Delete policy ${name}?`,
   deletePolicyHint: 'Tokens and roles with this policy lose its permissions.',

@@ -21,6 +21,11 @@ export interface CurrentUser {
 const nobody: CurrentUser = { kind: 'nobody', name: '', id: '', management: false, expiresAt: undefined };
 const denials = new EventTarget();
 
+let hasEnded = false;
+
+/** Whether this tab's session has ended, and no sign-in has replaced it yet. */
+export const hasSessionEnded = (): boolean => hasEnded;
+
 const transport = fetchTransport(apiRoot, (status) => {
   if (status === 401 || status === 403) denials.dispatchEvent(new Event('refused'));
 });
@@ -41,6 +46,7 @@ export async function fetchCurrentUser(): Promise<CurrentUser> {
     const token = await client().value(routes.aclTokens.self, {});
     const ends = Date.parse(token.ExpirationTime ?? '');
     if (token.AccessorID === '' || token.AccessorID === 'anonymous') return nobody;
+    hasEnded = false;
     return {
       kind: 'user',
       name: token.Name || token.AccessorID,
@@ -84,10 +90,12 @@ export async function signOut(): Promise<void> {
 export function onSessionExpired(ended: () => void): () => void {
   let isAsking = false;
   const look = async (): Promise<void> => {
-    if (isAsking) return;
+    // Reported once, so that polling doesn't reopen a sign-in dialog that the user closed.
+    if (isAsking || hasEnded) return;
     isAsking = true;
     try {
-      if ((await fetchCurrentUser()).kind === 'nobody') ended();
+      hasEnded = (await fetchCurrentUser()).kind === 'nobody';
+      if (hasEnded) ended();
     } catch {
       // No response: the next denied request checks again.
     } finally {

@@ -4,10 +4,49 @@
 import { ACLRole, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { client, ProblemNotice, to, useClusterActions, usePermissions } from '../../app/index.ts';
-import { Button, Checkbox, ConfirmDialog, EmptyState, Field, Loading, Table } from '../../design/index.ts';
+import {
+  client,
+  DiscardDraft,
+  ProblemNotice,
+  to,
+  useClusterActions,
+  useDraft,
+  usePermissions,
+} from '../../app/index.ts';
+import {
+  Button,
+  Checkbox,
+  type Column,
+  ConfirmDialog,
+  EmptyState,
+  Field,
+  Loading,
+  Table,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { accessStrings as strings } from '../../strings/security.ts';
+
+const detailColumns: readonly Column<ACLRole>[] = [
+  {
+    key: 'policies',
+    title: strings.columns.policies,
+    cell: ({ Policies }) => (
+      <span class="tags">
+        {(Policies ?? []).map(({ Name }) => (
+          <a key={Name} class="tag" href={to(`access-control/policies/${encodeURIComponent(Name)}`)}>
+            {Name}
+          </a>
+        ))}
+      </span>
+    ),
+  },
+  {
+    key: 'description',
+    title: strings.columns.description,
+    cell: ({ Description }) => Description,
+    wide: true,
+  },
+];
 
 /** Lists ACL roles, with dialogs to create, edit and delete them. */
 export function Roles(): JSX.Element {
@@ -16,6 +55,7 @@ export function Roles(): JSX.Element {
   const [edited, setEdited] = useState<ACLRole | undefined>();
   const [pending, setPending] = useState<ACLRole | undefined>();
   const { change } = useClusterActions();
+  const revisionOf = (role: ACLRole): number => value?.find(({ ID }) => ID === role.ID)?.ModifyIndex ?? 0;
   return (
     <>
       <div class="row">
@@ -45,29 +85,7 @@ export function Roles(): JSX.Element {
                 </button>
               ),
             },
-            {
-              key: 'policies',
-              title: strings.columns.policies,
-              cell: ({ Policies }) => (
-                <span class="tags">
-                  {(Policies ?? []).map(({ Name }) => (
-                    <a
-                      key={Name}
-                      class="tag"
-                      href={to(`access-control/policies/${encodeURIComponent(Name)}`)}
-                    >
-                      {Name}
-                    </a>
-                  ))}
-                </span>
-              ),
-            },
-            {
-              key: 'description',
-              title: strings.columns.description,
-              cell: ({ Description }) => Description,
-              wide: true,
-            },
+            ...detailColumns,
             {
               key: 'delete',
               title: '',
@@ -87,12 +105,20 @@ export function Roles(): JSX.Element {
           empty={<EmptyState title={strings.noRoles}>{strings.noRolesHint}</EmptyState>}
         />
       )}
-      {edited && <EditRole role={edited} onClose={() => setEdited(undefined)} onDone={retry} />}
+      {edited && (
+        <EditRole
+          role={edited}
+          revision={revisionOf(edited)}
+          onClose={() => setEdited(undefined)}
+          onDone={retry}
+        />
+      )}
       {pending && (
         <ConfirmDialog
           title={strings.deleteRole(pending.Name)}
           action={strings.delete}
           danger
+          revision={revisionOf(pending)}
           onClose={() => setPending(undefined)}
           run={async () => {
             const params = { id: pending.ID };
@@ -112,43 +138,55 @@ export function Roles(): JSX.Element {
 
 function EditRole(props: {
   readonly role: ACLRole;
+  readonly revision: number;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }): JSX.Element {
   const { role, onClose, onDone } = props;
-  const [name, setName] = useState(role.Name);
-  const [description, setDescription] = useState(role.Description);
-  const [chosen, setChosen] = useState<readonly string[]>((role.Policies ?? []).map(({ Name }) => Name));
+  // The draft keeps the modify index that the edit began with.
+  const draft = useDraft<ACLRole>(`role ${role.ID}`);
+  const form = draft.value ?? role;
+  const chosen = (form.Policies ?? []).map(({ Name }) => Name);
+  const setChosen = (names: readonly string[]): void =>
+    draft.set({ ...form, Policies: names.map((Name) => ({ Name })) });
   const stored = useLive(routes.aclPolicies.list, {}).value ?? [];
   // A role can still name a policy that was deleted.
-  const policies = [...new Set([...stored, ...(role.Policies ?? [])].map(({ Name }) => Name))];
+  const policies = [
+    ...new Set([...stored, ...(role.Policies ?? []), ...(form.Policies ?? [])].map(({ Name }) => Name)),
+  ];
   const { change } = useClusterActions();
   const run = async (): Promise<void> => {
-    const body = {
-      ...role,
-      Name: name.trim(),
-      Description: description,
-      Policies: chosen.map((each) => ({ Name: each })),
-    };
+    const body = { ...form, Name: form.Name.trim() };
     const save = async (): Promise<unknown> => {
       if (role.ID === '') return await client().value(routes.aclRoles.create, { body });
       const params = { id: role.ID };
       const current = await client().value(routes.aclRoles.get, { params });
-      if (current.ModifyIndex !== role.ModifyIndex) throw new Error(strings.roleConflict(role.Name));
+      if (current.ModifyIndex !== form.ModifyIndex) throw new Error(strings.roleConflict(role.Name));
       return await client().value(routes.aclRoles.put, { params, body });
     };
-    await change(save, strings.saved(name));
+    await change(save, strings.saved(body.Name));
+    draft.discard();
     onDone();
   };
   return (
     <ConfirmDialog
       title={role.ID === '' ? strings.newRole : role.Name}
       action={strings.save}
+      revision={props.revision}
       run={run}
       onClose={onClose}
     >
-      <Field label={strings.name} value={name} onChange={setName} required />
-      <Field label={strings.description} value={description} onChange={setDescription} />
+      <Field
+        label={strings.name}
+        value={form.Name}
+        onChange={(Name) => draft.set({ ...form, Name })}
+        required
+      />
+      <Field
+        label={strings.description}
+        value={form.Description}
+        onChange={(Description) => draft.set({ ...form, Description })}
+      />
       <fieldset class="choices">
         <legend>{strings.policies}</legend>
         {policies.map((Name) => (
@@ -160,6 +198,7 @@ function EditRole(props: {
           />
         ))}
       </fieldset>
+      <DiscardDraft draft={draft} />
     </ConfirmDialog>
   );
 }

@@ -16,6 +16,7 @@ import {
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
+import { taskState } from '../../objects/index.ts';
 import { allocationPageStrings as strings } from '../../strings/allocations.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { describeExit } from './events.tsx';
@@ -29,8 +30,6 @@ interface Task {
   readonly memory: number | undefined;
   readonly cpu: number | undefined;
 }
-
-const taskStates = { running: 'good', pending: 'busy', dead: 'off' } as const;
 
 function lastEvent({ state }: Task): string {
   // These follow a failure without saying what it was.
@@ -54,7 +53,11 @@ export function Tasks({ alloc }: { readonly alloc: Allocation }): JSX.Element {
   });
   const columns: readonly Column<Task>[] = [
     { key: 'name', title: strings.task.name, cell: ({ name }) => name },
-    { key: 'state', title: strings.task.state, cell: ({ state }) => <TaskBadge state={state} /> },
+    {
+      key: 'state',
+      title: strings.task.state,
+      cell: ({ state }) => <Badge plain {...taskState(state, alloc.ClientStatus)} />,
+    },
     { key: 'last', title: strings.task.lastEvent, cell: lastEvent, wide: true },
     {
       key: 'restarts',
@@ -141,11 +144,6 @@ function RestartTask({
       {strings.restartTaskHint}
     </ConfirmDialog>
   );
-}
-
-function TaskBadge({ state }: { readonly state: TaskState }): JSX.Element {
-  const tone = state.Failed ? 'bad' : (taskStates[state.State as keyof typeof taskStates] ?? 'off');
-  return <Badge plain tone={tone} label={state.State} />;
 }
 
 /** Memory usage as the kernel counts it against the limit, or else the RSS. */

@@ -15,7 +15,6 @@ import {
   parseTimestamp,
   Section,
   StackedBar,
-  Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ChangeLine, changeKey, jobState } from '../../objects/index.ts';
@@ -49,16 +48,9 @@ export function Page(): JSX.Element {
   };
   const headline = summary();
   useTitle(total === 0 ? strings.title : `(${total}) ${strings.title}`);
-  const quiet = parseTimestamp(attention?.QuietSince);
   return (
     <>
-      <PageHeader title={headline}>
-        {headline === strings.healthy && quiet !== undefined && (
-          <>
-            {strings.healthySince} <Time at={quiet} exact />
-          </>
-        )}
-      </PageHeader>
+      <PageHeader title={headline} />
       {error !== undefined && <ProblemNotice error={error} retry={retry} />}
       {first && <Loading lines={6} />}
       {attention && total > 0 && <Items attention={attention} total={total} />}

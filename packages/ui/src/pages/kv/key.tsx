@@ -39,7 +39,7 @@ export function Page({ query }: PageProps): JSX.Element {
   const key = query.get('key') ?? '';
   useTitle(key || strings.create, strings.title);
   const result = useLive(routes.catalog.getKey, isAddressable(key) ? { params: { key } } : undefined, {
-    everyMs: 10_000,
+    everyMs: 2_000,
   });
   if (key === '') return <KeyForm pair={make(KvPair, { Key: query.get('prefix') ?? '' })} />;
   if (!isAddressable(key)) return <EmptyState title={strings.invalidKey} />;

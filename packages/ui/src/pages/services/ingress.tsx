@@ -19,9 +19,9 @@ import {
   type Tone,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { Loaded, NamespaceFilter } from '../../objects/index.ts';
 import { ingressStrings as strings } from '../../strings/ingress.ts';
-import { NamespaceFilter, ServicesHeader } from './tabs.tsx';
+import { ServicesHeader } from './tabs.tsx';
 
 function State({
   tone,

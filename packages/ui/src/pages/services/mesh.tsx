@@ -7,11 +7,11 @@ import { useState } from 'preact/hooks';
 import { client, GuardedButton, type PageProps, useClusterActions } from '../../app/index.ts';
 import { Badge, ConfirmDialog, EmptyState, Notice, Section, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { Loaded, NamespaceFilter } from '../../objects/index.ts';
 import { designStrings } from '../../strings/design.ts';
 import { meshStrings as strings } from '../../strings/mesh.ts';
 import { edgeTone, MeshDrawing } from './mesh-graph.tsx';
-import { NamespaceFilter, ServicesHeader } from './tabs.tsx';
+import { ServicesHeader } from './tabs.tsx';
 
 /** Polling interval in milliseconds. The mesh causes no events. */
 const everyMs = 5_000;

@@ -6,9 +6,9 @@ import type { JSX } from 'preact';
 import { linkTo, type PageProps, ProblemNotice, setQuery, to, useTitle } from '../../app/index.ts';
 import { Badge, type Column, EmptyState, Field, PageHeader, Table } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded, ServiceInstances, type ShownInstance } from '../../objects/index.ts';
+import { Loaded, NamespaceFilter, ServiceInstances, type ShownInstance } from '../../objects/index.ts';
 import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';
-import { NamespaceFilter, ServicesHeader } from './tabs.tsx';
+import { ServicesHeader } from './tabs.tsx';
 
 /** Polling interval in milliseconds. Health checks cause no events. */
 const everyMs = 5_000;
@@ -27,7 +27,7 @@ const columns: readonly Column<Service>[] = [
       <Badge
         plain
         tone={Passing === 0 ? 'bad' : Passing < Instances ? 'warn' : 'good'}
-        label={strings.passing(Passing, Instances)}
+        label={Instances === 0 ? strings.noInstances : strings.passing(Passing, Instances)}
       />
     ),
   },
@@ -65,7 +65,7 @@ export function Page({ query }: PageProps): JSX.Element {
 function All({ namespace, find }: { readonly namespace: string; readonly find: string }): JSX.Element {
   const ofJobs = useLive(
     routes.services.list,
-    { query: { provider: 'all', health: true }, options: { namespace: namespace || '*' } },
+    { query: { provider: 'all', health: true, declared: true }, options: { namespace: namespace || '*' } },
     { everyMs },
   );
   const outside = useLive(routes.catalog.services, namespace === '' ? {} : undefined, { everyMs });

@@ -24,6 +24,7 @@ import {
   Time,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
+import { NamespaceFilter } from '../../objects/index.ts';
 import { variableStrings as strings } from '../../strings/security.ts';
 
 const rowsPerPage = 50;
@@ -33,10 +34,11 @@ const listAny = 'list on any variable of any namespace';
 export function Page({ query }: PageProps): JSX.Element {
   useTitle(strings.title);
   const prefix = query.get('prefix') ?? '';
+  const namespace = query.get('namespace') ?? '';
   const after = query.get('after') ?? '';
   const { value, error, retry, nextToken } = useLive(
     routes.variables.list,
-    { options: { namespace: '*', prefix, perPage: rowsPerPage, nextToken: after } },
+    { options: { namespace: namespace || '*', prefix, perPage: rowsPerPage, nextToken: after } },
     { everyMs: 10_000 },
   );
   const denied = usePermissions([listAny]).deniedReason(listAny);
@@ -65,6 +67,7 @@ export function Page({ query }: PageProps): JSX.Element {
           value={prefix}
           onChange={(text) => setQuery({ prefix: text, after: '' })}
         />
+        <NamespaceFilter value={namespace} />
       </div>
       {value === undefined &&
         (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />)}
@@ -92,7 +95,7 @@ export function Page({ query }: PageProps): JSX.Element {
             },
           ]}
           namespaceOf={({ Namespace }) => Namespace}
-          list={`${prefix} ${after}`}
+          list={`${namespace} ${prefix} ${after}`}
           empty={prefix === '' ? none : <EmptyState title={strings.noMatch} />}
         />
       )}

@@ -95,9 +95,14 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByText('Scaled “a” to 3').waitFor();
       assert.equal((await jobOf(stage, 'fresh')).TaskGroups[0]?.Count, 3);
 
+      await page.getByRole('link', { name: 'Edit', exact: true }).click();
+      await page.getByText('“a” was scaled to 3, but this file was submitted with a count of 2').waitFor();
+      await page.goBack();
+
       await page.getByRole('link', { name: 'Versions' }).click();
       await page.getByText('Count 2 → 3').waitFor();
-      await press(page, 'Roll back');
+      // During a deployment, the header has this button too.
+      await page.getByRole('button', { name: 'Roll back', exact: true }).last().click();
       await page.getByText('This creates version 2.').waitFor();
       await confirm(page, 'Roll back to v0');
       await page.getByText(/^Version 2, submitted/).waitFor();
@@ -118,6 +123,8 @@ export const jobChecks: readonly UiCheck[] = [
       await page.getByLabel(/Type “fresh”/).fill('fresh');
       await confirm(page, 'Stop and purge');
       await page.getByText('This job does not exist').waitFor();
+      await visit(page, 'changes');
+      await page.getByText('fresh default purged').waitFor();
     },
   },
   {

@@ -99,6 +99,9 @@ async function signInAgain(page: Page, secret: string): Promise<void> {
   await page.context().clearCookies();
   const signIn = page.getByLabel('Secret ID of a token');
   while (!(await signIn.isVisible())) await page.getByRole('button', { name: 'Plan' }).dispatchEvent('click');
+  await sees(page, 'You have unsaved changes');
+  await press(page.getByRole('dialog'), 'Close');
+  await press(page, 'Sign in');
   await signIn.fill(secret);
   await press(page.getByRole('dialog'), 'Sign in');
   await signIn.waitFor({ state: 'detached' });
@@ -172,6 +175,8 @@ export const tenantChecks: readonly UiCheck[] = [
         ['tenancy', 'Allowed task drivers'],
         ['kv', 'Permission denied'],
       ]);
+      await page.context().clearCookies();
+      await visitPages(page, [['jobs/billing@default', 'You are signed out']]);
       await context.close();
     },
   },
@@ -193,6 +198,15 @@ export const tenantChecks: readonly UiCheck[] = [
       );
       await visit(page, 'access-control/policies/workload');
       await sees(page, 'attached to group api of job none in namespace default');
+
+      await visit(page, 'access-control/roles');
+      await press(page, 'New role');
+      await fill(page, /^Name/, 'auditors');
+      await page.getByRole('dialog').getByLabel('reader', { exact: true }).check();
+      await page.keyboard.press('Escape');
+      await press(page, 'New role');
+      await press(page, 'Save');
+      await page.getByRole('row', { name: /auditors reader/ }).waitFor();
 
       await visit(page, 'tenancy');
       await press(page, 'New namespace');

@@ -33,8 +33,13 @@ export function JobActions({
   const runs = (overview?.Running ?? 0) + (overview?.Crashing ?? 0) + (overview?.Unhealthy ?? 0) > 0;
   return (
     <>
-      {isUnhealthy && job.Version > 0 && (
-        <Button kind="main" icon="revert" disabledReason={submit} onClick={() => setOpen('revert')}>
+      {(isUnhealthy || overview?.State === 'deploying') && job.Version > 0 && (
+        <Button
+          kind={isUnhealthy ? 'main' : 'plain'}
+          icon="revert"
+          disabledReason={submit}
+          onClick={() => setOpen('revert')}
+        >
           {actionStrings.revert}
         </Button>
       )}

@@ -35,7 +35,7 @@ export function JobDetails({ job }: { readonly job: Job }): JSX.Element {
             periodic
               ? [strings.overlap, periodic.ProhibitOverlap ? strings.prohibited : strings.allowed]
               : undefined,
-            [strings.variables, <a href={to('variables', { prefix })}>{prefix}</a>],
+            [strings.variables, <a href={to('variables', { prefix, namespace: job.Namespace })}>{prefix}</a>],
           ]}
         />
       </Section>
@@ -70,7 +70,11 @@ function Volumes({ job }: { readonly job: Job }): JSX.Element | null {
           { key: 'name', title: strings.volume, cell: ({ name }) => name },
           { key: 'group', title: jobOverviewStrings.group, cell: ({ group }) => group, wide: true },
           { key: 'type', title: strings.type, cell: ({ volume }) => volume?.Type },
-          { key: 'source', title: strings.source, cell: ({ volume }) => volume?.Source },
+          {
+            key: 'source',
+            title: strings.source,
+            cell: ({ volume }) => <span class="long">{volume?.Source}</span>,
+          },
           {
             key: 'access',
             title: strings.access,

@@ -5,17 +5,9 @@ import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton } from '../../../app/index.ts';
-import {
-  capitalize,
-  nowMs,
-  parseTimestamp,
-  Section,
-  StatusIcon,
-  Time,
-  type Tone,
-} from '../../../design/index.ts';
+import { capitalize, nowMs, parseTimestamp, Section, StatusIcon, Time } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { RevertJob } from '../../../objects/index.ts';
+import { changeTone, RevertJob } from '../../../objects/index.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
 
@@ -24,8 +16,6 @@ const shown = 12;
 const backMs = 90 * 86_400_000;
 /** The start time is rounded to this many milliseconds, so that the query stays cached. */
 const stepMs = 3_600_000;
-
-const toneOf = ({ Operation }: Change): Tone => (/deregister|fail|stop/.test(Operation) ? 'off' : 'busy');
 
 /** Lists a job's recent changes, newest first, with a rollback button. */
 export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
@@ -68,7 +58,7 @@ function Line({ change }: { readonly change: Change }): JSX.Element {
   const { What, Why, Who } = change;
   return (
     <li>
-      <StatusIcon tone={toneOf(change)} />
+      <StatusIcon tone={changeTone(change)} />
       <div>
         <p>
           <strong>{capitalize(What)}</strong>

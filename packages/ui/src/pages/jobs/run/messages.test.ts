@@ -38,9 +38,15 @@ test('errors of JSON have theirs, as each browser tells it', () => {
 test('a plan is told in words', () => {
   const updates = make(DesiredUpdates, { Place: 3, DestructiveUpdate: 2 });
   const plan = make(JobPlanResult, {
-    Annotations: { DesiredTGUpdates: { web: updates }, PreemptedAllocs: null },
+    Annotations: {
+      DesiredTGUpdates: { web: updates, idle: make(DesiredUpdates, { Ignore: 2 }) },
+      PreemptedAllocs: null,
+    },
   });
-  assert.deepEqual(summarizePlan(plan), [['web', '3 to create, 2 to replace']]);
+  assert.deepEqual(summarizePlan(plan), [
+    ['web', '3 to create, 2 to replace'],
+    ['idle', 'no allocation changes'],
+  ]);
   const metric = make(AllocMetric, {
     NodesEvaluated: 21,
     DimensionExhausted: { memory: 12 },

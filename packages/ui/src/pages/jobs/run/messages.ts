@@ -57,7 +57,7 @@ export function summarizePlan(plan: JobPlanResult): readonly (readonly [group: s
       const count = updates[name as keyof typeof updates] ?? 0;
       return count > 0 ? [say(count)] : [];
     });
-    return [group, summary.join(', ')] as const;
+    return [group, summary.join(', ') || strings.noEffects] as const;
   });
 }
 

@@ -17,11 +17,13 @@ import {
   useDraft,
   useHomeNamespace,
   useTitle,
+  wasSignedOut,
 } from '../../../app/index.ts';
 import { Button, Field, LinkButton, Loading, Notice, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { jobStrings, jobEditorStrings as strings } from '../../../strings/jobs.ts';
+import { problemStrings } from '../../../strings/problems.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
 import { ComposeConverter, ComposeNotes, isComposeFile } from './compose.tsx';
 import { containsSecret, type JobErrors, jsonSyntaxErrors, parseJobErrors } from './messages.ts';
@@ -110,7 +112,11 @@ function useSubmission(draft: JobDraft, onSubmitted: () => void): Submission {
     try {
       await run();
     } catch (error) {
-      setErrors(errorsFor(draft, error));
+      setErrors(
+        (await wasSignedOut(error))
+          ? { ...nothing, other: problemStrings.signedOut }
+          : errorsFor(draft, error),
+      );
       setPlanned(undefined);
     } finally {
       setBusy(undefined);
@@ -162,6 +168,18 @@ function JobChanged(props: { readonly job: PlannedJob['target']; readonly onKeep
   );
 }
 
+function ScaledNotices({ draft }: { readonly draft: JobDraft }): JSX.Element {
+  return (
+    <>
+      {draft.scaled?.map(({ name, count, inFile }) => (
+        <Notice key={name} tone="warn" title={strings.scaled(name, count, inFile)}>
+          {strings.scaledHint(count)}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
 function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX.Element {
   const unsaved = useDraft<JobDraft>(draftName);
   const { value: draft = given, set: setDraft } = unsaved;
@@ -207,6 +225,7 @@ function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX
       {job && newer !== undefined && (
         <JobChanged job={job} onKeep={() => setDraft({ ...draft, baseIndex: newer })} />
       )}
+      <ScaledNotices draft={given} />
       {errors.other !== '' && <PolicyFailures tone="bad" text={errors.other} />}
       <PolicyOverride draft={draft} failure={errors.other} onChange={setDraft} />
       {planned && !isPlanned && <Notice tone="off" title={strings.edited} />}

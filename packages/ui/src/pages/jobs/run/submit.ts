@@ -16,6 +16,13 @@ import { client, findExisting } from '../../../app/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { composeStrings, firstAppStrings } from '../../../strings/first-app.ts';
 
+/** A task group whose current count differs from that in its job file. */
+interface ScaledGroup {
+  readonly name: string;
+  readonly count: number;
+  readonly inFile: number;
+}
+
 /** The contents of the job editor: the job file and its variable values. */
 export interface JobDraft {
   readonly source: string;
@@ -24,6 +31,8 @@ export interface JobDraft {
   readonly namespace: string;
   /** The job's modify index when its file was loaded, or when the user chose to overwrite a later change. */
   readonly baseIndex?: number;
+  /** The groups that were scaled after the file was submitted. */
+  readonly scaled?: readonly ScaledGroup[];
   /** Whether to override soft-mandatory Sentinel policies. */
   readonly override?: boolean;
   /** The `-var` flags that the edited version was submitted with. */
@@ -62,13 +71,26 @@ export async function loadDraft(
     ? Versions?.find(({ Version, Stop }) => Version < found.Version && !Stop)
     : undefined;
   const kept = (await fileOf(found)) ?? (lastRun && (await fileOf(lastRun)));
-  return {
+  const draft = {
     source: kept?.Source ?? JSON.stringify({ ...found, Stop: false }, undefined, 2),
     variables: kept?.Variables ?? '',
     flags: kept?.VariableFlags ?? null,
     namespace: job.Namespace,
     baseIndex: job.JobModifyIndex,
   };
+  return found.Version > 0 && found.Version === job.Version
+    ? { ...draft, scaled: await scaledGroups(draft, found) }
+    : draft;
+}
+
+async function scaledGroups(draft: JobDraft, job: Job): Promise<ScaledGroup[]> {
+  // A file that can't be parsed must still open. Planning it reports the error.
+  const parsed = await parse(draft).catch(() => undefined);
+  return (job.TaskGroups ?? []).flatMap(({ Name: name, Count: count }) => {
+    const group = parsed?.TaskGroups?.find((each) => each?.Name === name);
+    const inFile = group?.Count ?? group?.Scaling?.Min ?? 1;
+    return group && inFile !== count ? [{ name, count, inFile }] : [];
+  });
 }
 
 /** Whether the source is JSON, as `job inspect` prints it, rather than HCL. */

@@ -171,7 +171,21 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'consul.ssl': 'Use HTTPS if `address` has no scheme.',
   'consul.tags': "Additional tags of the agent's services.",
   'consul.timeout': 'Timeout of a request to Consul.',
-  'consul.token': 'ACL token for registrations and for the templates of all tasks.',
+  'consul.token':
+    'ACL token of the agent, and of services and templates that do not [log in](../guides/consul-login.md).',
+  'consul.require_login':
+    'On clients: never use `token` to register a service of a job or to render a template.',
+  'consul.service_auth_method': 'On clients: the auth method that services log in to.',
+  'consul.task_auth_method': 'On clients: the auth method that tasks log in to.',
+  'consul.service_identity.aud': 'On servers: gives each Consul service an identity with this audience.',
+  'consul.service_identity.ttl': "Lifetime of a service's identity.",
+  'consul.task_identity.aud':
+    'On servers: gives each task with a `consul` block an identity with this audience.',
+  'consul.task_identity.ttl': "Lifetime of a task's identity.",
+  'consul.task_identity.env': 'Also provide the identity in `NOMAD_TOKEN_consul_default`.',
+  'consul.task_identity.file': 'Also provide the identity in `secrets/nomad_consul_default.jwt`.',
+  'client.template.use_client_consul_token':
+    'Templates of a task without a Consul login read with `consul.token`.',
   'consul.verify_ssl': "Verify Consul's certificate.",
   'catalog.ui':
     "Serve a read-only page with the services, nodes and checks at `/ui/` of the catalog's HTTP ports.",

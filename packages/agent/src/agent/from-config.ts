@@ -23,7 +23,11 @@ import {
 import { auditOptions } from './audit-trail.ts';
 import { artifactOptions } from './client-options/artifact-options.ts';
 import { clientOptions } from './client-options/client-options.ts';
-import { clientConsulOptions, usesExternalConsul } from './client-options/consul-options.ts';
+import {
+  clientConsulOptions,
+  consulIdentities,
+  usesExternalConsul,
+} from './client-options/consul-options.ts';
 import { discoveryOptions } from './client-options/discovery-options.ts';
 import { keyringOptions } from './keyring/keyring-options.ts';
 import type { AgentOptions } from './options.ts';
@@ -233,6 +237,7 @@ function serverOptions(
     yamux: yamuxLimits(config),
     keyring: keyringOptions(config, from.dataDir),
     vaults: serverVaults(config),
+    consulIdentities: consulIdentities(config),
     gossipKeyRotationMs: server.gossipKeyRotationThresholdMs,
     ...ownCa(from.tls, { dataDir: from.dataDir, vaultPath: config.tls.vaultPki }),
   };

@@ -3,7 +3,7 @@
 
 import type { LogLevel } from '#base';
 import type { TlsOptions } from '#certs';
-import type { ClientConsulOptions, ClientOptions } from '#client';
+import type { ClientOptions, ExternalConsulOptions } from '#client';
 import type { CatalogOptions } from '#consul';
 import type { DriverRegistryOptions } from '#drivers';
 import type { EngineOptions } from '#engine';
@@ -62,7 +62,7 @@ export interface AgentOptions {
   /** The Consul-compatible API and DNS. Disabled if omitted. */
   readonly catalog?: CatalogOptions | undefined;
   /** An external Consul agent on this machine, if any. */
-  readonly consul?: ClientConsulOptions | undefined;
+  readonly consul?: ExternalConsulOptions | undefined;
   /** How the agent registers itself with that Consul, and finds servers there. */
   readonly discovery?: DiscoveryOptions | undefined;
   readonly tls: TlsOptions;

@@ -1027,6 +1027,11 @@ const commands: readonly CommandEntry[] = [
     async () => (await import('./commands/service/list.ts')).command,
   ),
   entry(
+    'setup consul',
+    'Configure an external Consul for workload identity',
+    async () => (await import('./consul/acl/setup.ts')).command,
+  ),
+  entry(
     'setup vault',
     'Configure Vault for workload identity',
     async () => (await import('./commands/vault/nomad-setup.ts')).command,

@@ -8,7 +8,7 @@
 // Some components that only talk to the servers are exported for the cluster simulation. They use no disk or process.
 export { type HealthPolicy, healthPolicyOf, healthVerdict } from './alloc-runner/health-verdict.ts';
 export { Client } from './client.ts';
-export { buildConsul } from './consul/build-consul.ts';
+export { buildConsul, type ExternalConsulOptions } from './consul/build-consul.ts';
 export { type ClientConsulOptions, ConsulAgent } from './consul/consul-agent.ts';
 export { mustStop } from './disconnect-stop.ts';
 export { coreMhzOf, parseCpuInfo } from './fingerprint/detectors/cpu.ts';

@@ -7,7 +7,7 @@ import type { ClientNetworks } from './networks/build-networks.ts';
 import type { ClientDependencies } from './options.ts';
 import type { OrphanReaper } from './orphans.ts';
 
-interface Swept extends Pick<ClientDependencies, 'drivers' | 'resolvers'> {
+interface Swept extends Pick<ClientDependencies, 'drivers' | 'resolvers' | 'consul'> {
   readonly taskStateDir: string;
   readonly orphans: OrphanReaper;
   readonly network: ClientNetworks;
@@ -16,12 +16,13 @@ interface Swept extends Pick<ClientDependencies, 'drivers' | 'resolvers'> {
 }
 
 /**
- * Removes what allocations that a client no longer knows have left on its node: task processes, networks, DNS resolvers
- * and service mesh listeners.
+ * Removes what allocations that a client no longer knows have left on its node: task processes, networks, DNS resolvers,
+ * Consul tokens and service mesh listeners.
  */
 export async function sweepLeftovers(allocs: Allocs, of: Swept): Promise<void> {
   const isKnown = (allocId: string): boolean => allocs.isLocal(allocId);
   const isRecorded = (allocId: string, taskId: string): boolean => allocs.isRecorded(allocId, taskId);
+  of.consul?.logins.keepWhile((allocId) => allocs.isAlive(allocId));
   await of.orphans.sweep(of.taskStateDir, isKnown);
   const runs = (allocId: string): boolean => isKnown(allocId) && !allocs.get(allocId).isOver;
   await Promise.all([of.network.networks?.sweep(runs), of.resolvers?.sweep(runs)]);

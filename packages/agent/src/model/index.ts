@@ -14,7 +14,7 @@ export {
 } from './canonicalize/implied-constraints.ts';
 export * from './canonicalize/job.ts';
 export { defaultReschedulePolicy, defaultRestartPolicy, defaultUpdate } from './canonicalize/policies.ts';
-export { requestsConsulToken } from './consul-token.ts';
+export * from './consul-token.ts';
 export * from './cron/cron.ts';
 export * from './csi-claims.ts';
 export { annotateDiff } from './diff/annotate.ts';

@@ -353,7 +353,8 @@ async function startClient(
   const { rpc, reverse, tls, late } = of;
   const { server, remote } = late;
   const log = hub.logger('client');
-  const consul = options.consul && buildConsul(options.consul, { clock, log: hub.logger('consul') });
+  const ofConsul = { clock, rpc, log: hub.logger('consul'), secretId: (): string => client.node.SecretID };
+  const consul = options.consul && buildConsul(options.consul, options.client, ofConsul);
   if (consul) await lifecycle.start('consul', consul);
   const entry = fileURLToPath(installPaths.worker('agent/build/template-evaluator'));
   const templateEvaluator = new EvaluatorPool({ entry }, { clock });

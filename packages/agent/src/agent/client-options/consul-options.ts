@@ -3,14 +3,15 @@
 
 import { readFileSync } from 'node:fs';
 import { AppError } from '#base';
-import type { ClientConsulOptions } from '#client';
+import type { ExternalConsulOptions } from '#client';
 import type { CompiledConfig } from '#config';
+import type { ConsulIdentities } from '#model';
 
 /**
  * Returns the client's options for an external Consul, or undefined without a `consul` block, in which case `consul`
  * services go to the built-in catalog.
  */
-export function clientConsulOptions(config: CompiledConfig): ClientConsulOptions | undefined {
+export function clientConsulOptions(config: CompiledConfig): ExternalConsulOptions | undefined {
   if (!usesExternalConsul(config)) return undefined;
   const { consul } = config;
   const address = consul.address.trim();
@@ -30,6 +31,23 @@ export function clientConsulOptions(config: CompiledConfig): ClientConsulOptions
     token: consul.token,
     auth: consul.auth,
     timeoutMs: consul.timeoutMs,
+    logins: {
+      authMethods: { service: consul.serviceAuthMethod, task: consul.taskAuthMethod },
+      isRequired: consul.requireLogin,
+      templatesUseAgentToken: config.client.template.useClientConsulToken,
+    },
+  };
+}
+
+/** Returns the identities that servers add to jobs, or undefined without an external Consul. */
+export function consulIdentities(config: CompiledConfig): ConsulIdentities | undefined {
+  if (!usesExternalConsul(config)) return undefined;
+  const { serviceIdentity, taskIdentity } = config.consul;
+  const identity = ({ aud, ttlMs }: typeof taskIdentity, exposure: { Env: boolean; File: boolean }) =>
+    aud.length > 0 ? { Audience: [...aud], TTL: ttlMs * 1e6, ...exposure } : undefined;
+  return {
+    service: identity(serviceIdentity, { Env: false, File: false }),
+    task: identity(taskIdentity, { Env: taskIdentity.env, File: taskIdentity.file }),
   };
 }
 

@@ -23,7 +23,7 @@ async function run(
 ): Promise<Ran> {
   const ui = new FakeTerminal();
   const requests: ApiRequest[] = [];
-  const code = await dispatch(['consul', ...argv], {
+  const code = await dispatch(argv[0] === 'setup' ? argv : ['consul', ...argv], {
     ui,
     env,
     cwd,
@@ -154,4 +154,25 @@ test('CONSUL_NAMESPACE and -namespace select the namespace of a request', async 
     (await run(['intention', 'create', ...flags, 'web', 'db'], { env })).requests[0]?.path;
   assert.equal(await pathOf(), '/v1/connect/intentions?ns=b');
   assert.equal(await pathOf('-namespace=c'), '/v1/connect/intentions?ns=c');
+});
+
+test('setup consul writes only what is missing, and only with -y and an explicit address', async () => {
+  const writes = async (flags: readonly string[], body = '[]'): Promise<string[]> => {
+    const { requests } = await run(['setup', 'consul', ...flags], { body });
+    return requests.filter(({ method }) => method !== 'GET').map(({ method, path }) => `${method} ${path}`);
+  };
+  const address = '-http-addr=consul.test:8500';
+  for (const flags of [['-y'], [address], [address, '-y', '-check']])
+    assert.deepEqual(await writes(flags), []);
+  const puts = (...kinds: string[]): string[] => kinds.map((kind) => `PUT /v1/acl/${kind}`);
+  assert.deepEqual(
+    await writes([address, '-y']),
+    puts('auth-method', 'binding-rule', 'binding-rule', 'policy', 'role'),
+  );
+  const existing = JSON.stringify([
+    { ID: '1', Name: 'policy-nomad-tasks' },
+    { Selector: '"nomad_service" in value and value.nomad_namespace == a' },
+  ]);
+  assert.deepEqual(await writes([address, '-y'], existing), puts('auth-method', 'binding-rule', 'role'));
+  assert.deepEqual(await writes([address, '-y', '-destroy'], existing), ['DELETE /v1/acl/policy/1']);
 });

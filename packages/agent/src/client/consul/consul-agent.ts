@@ -15,13 +15,24 @@ export interface ClientConsulOptions {
   readonly timeoutMs: number;
 }
 
-/** Returns the headers that authenticate a request to the local Consul agent. */
-export function consulHeaders(options: ClientConsulOptions): Readonly<Record<string, string>> {
-  const [token, auth] = [options.token?.reveal() ?? '', options.auth?.reveal() ?? ''];
+/** Returns the headers that authenticate a request to the local Consul agent, by default with the agent's token. */
+export function consulHeaders(
+  options: ClientConsulOptions,
+  token = options.token?.reveal() ?? '',
+): Readonly<Record<string, string>> {
+  const auth = options.auth?.reveal() ?? '';
   return {
     ...(token === '' ? {} : { 'X-Consul-Token': token }),
     ...(auth === '' ? {} : { Authorization: `Basic ${Buffer.from(auth).toString('base64')}` }),
   };
+}
+
+interface ConsulRequest {
+  readonly method: 'GET' | 'PUT' | 'POST';
+  readonly path: string;
+  readonly body?: unknown;
+  /** Undefined for the agent's token, and empty for none. */
+  readonly token: string | undefined;
 }
 
 /** An HTTP client for the local Consul agent. */
@@ -41,7 +52,12 @@ export class ConsulAgent {
   }
 
   /** Sends a request and returns the JSON response. @throws AppError `unavailable`, or `invalid` or `denied` if Consul rejects it */
-  async call(method: 'GET' | 'PUT', path: string, body?: unknown): Promise<unknown> {
+  call(method: 'GET' | 'PUT', path: string, body?: unknown): Promise<unknown> {
+    return this.send({ method, path, body, token: undefined });
+  }
+
+  /** Like `call`, with a workload's token. An error response has its status in the error's `context.consulStatus`. */
+  async send({ method, path, body, token }: ConsulRequest): Promise<unknown> {
     const late = new AbortController();
     const timer = this.#clock.after(this.#options.timeoutMs, () => late.abort());
     try {
@@ -49,14 +65,18 @@ export class ConsulAgent {
         method,
         path,
         body: body === undefined ? undefined : JSON.stringify(body),
-        headers: consulHeaders(this.#options),
+        headers: consulHeaders(this.#options, token),
         signal: late.signal,
       });
       if (status < 300) return text.trim() === '' ? undefined : JSON.parse(text);
       const code = status === 403 ? 'denied' : status < 500 ? 'invalid' : 'unavailable';
       const hint =
-        status === 403 ? ': give the agent a token, consul { token = "…" }, with service:write' : '';
-      throw new AppError(code, `Consul returned ${status}: ${text.trim().slice(0, 500)}${hint}`);
+        status === 403 && token === undefined
+          ? ': give the agent a token, consul { token = "…" }, with service:write'
+          : '';
+      throw new AppError(code, `Consul returned ${status}: ${text.trim().slice(0, 500)}${hint}`, {
+        context: { consulStatus: status },
+      });
     } finally {
       timer.cancel();
     }

@@ -32,6 +32,8 @@ export interface ConsulLookup {
   /** The index of the last result, or 0 to get the current one at once. */
   readonly index: number;
   readonly waitMs: number;
+  /** The task's token. Undefined for the agent's, and empty for none. */
+  readonly token?: string | undefined;
 }
 
 /** An external Consul's response to a template's lookup. */
@@ -44,7 +46,7 @@ export interface ConsulResult {
   readonly isFiltered: boolean;
 }
 
-/** The HTTP client with which a node's templates read from an external Consul, using the agent's token. */
+/** The HTTP client with which a node's templates read from an external Consul. */
 export class ConsulReader {
   readonly #options: ClientConsulOptions;
   readonly #clock: Clock;
@@ -80,7 +82,10 @@ export class ConsulReader {
       .run(signal, () => this.#send({ ...lookup, index: 0 }, signal));
   }
 
-  async #send({ path, query, index, waitMs }: ConsulLookup, signal: AbortSignal): Promise<ConsulResult> {
+  async #send(
+    { path, query, index, waitMs, token }: ConsulLookup,
+    signal: AbortSignal,
+  ): Promise<ConsulResult> {
     const { server, timeoutMs } = this.#options;
     const blocking = index > 0 ? { index: String(index), wait: `${waitMs}ms` } : {};
     const search = new URLSearchParams(
@@ -93,7 +98,7 @@ export class ConsulReader {
           target,
           signal,
           connection: this.#pool,
-          headers: consulHeaders(this.#options),
+          headers: consulHeaders(this.#options, token),
           retryStale: true,
         },
         timeout: {
@@ -115,14 +120,18 @@ export class ConsulReader {
     // Without an index, the 404 is not Consul's for a missing key, but for example that of a proxy.
     if (status === 404 && newest > 0) return { index: newest, json: null, isFiltered };
     const text = `Consul returned ${status}: ${body.toString().trim().slice(0, 500)}`;
-    if (status === 403) throw consulDenial(text);
+    if (status === 403) throw consulDenial(text, token);
     throw new AppError(status === 400 ? 'invalid' : 'unavailable', text);
   }
 }
 
 /** Creates the error for a template's lookup that an external Consul's ACLs deny. */
-export const consulDenial = (text: string): AppError =>
-  new AppError(
-    'denied',
-    `${text}: templates read with the agent's token, consul { token = "…" }, which needs read access to this`,
-  );
+export function consulDenial(text: string, token: ConsulLookup['token']): AppError {
+  const hint =
+    token === undefined
+      ? `templates read with the agent's token, consul { token = "…" }, which needs read access to this`
+      : token === ''
+        ? 'the task has no Consul token; it needs a consul {} block, and consul.task_identity on the servers'
+        : "the Consul role that the task's login is bound to needs read access to this";
+  return new AppError('denied', `${text}: ${hint}`);
+}

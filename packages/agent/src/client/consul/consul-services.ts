@@ -4,10 +4,12 @@
 
 import { AppError, type Backoff, backoffMs, type Clock, type Logger, Notifier, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
+import { consulServiceIdentityPrefix } from '#model';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ConsulRegistry } from '../services/alloc-services.ts';
 import type { PlannedService } from '../services/service-plan.ts';
 import type { ConsulAgent } from './consul-agent.ts';
+import type { ConsulLogins, ConsulWorkload } from './consul-logins.ts';
 import {
   type ConsulRegistration,
   checkIdOf,
@@ -28,9 +30,21 @@ interface KnownCheck {
   readonly Output: string;
 }
 
+/** The workload behind a service, and the state of its login. */
+interface Owner {
+  readonly workload: ConsulWorkload;
+  /** Adds a task event about the service. */
+  readonly emit: (text: string) => void;
+  /** Absent while the service may not be registered. An undefined token stands for the agent's. */
+  access?: { readonly token: string | undefined };
+  /** The last login problem that was reported. */
+  problem?: string;
+}
+
 /** Keeps this node's services registered with the local Consul agent. */
 export class ConsulServices implements ConsulRegistry {
-  readonly #consul: Pick<ConsulAgent, 'call'>;
+  readonly #consul: Pick<ConsulAgent, 'call' | 'send'>;
+  readonly #logins: Pick<ConsulLogins, 'login'>;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #work: TaskSet;
@@ -38,21 +52,26 @@ export class ConsulServices implements ConsulRegistry {
   readonly #progress = new Notifier();
   /** The desired registrations, by allocation ID. */
   readonly #wanted = new Map<string, readonly ConsulRegistration[]>();
-  /** The JSON that was last sent to Consul, by service ID. */
+  /** The registration and token that were last sent to Consul, by service ID. */
   readonly #settled = new Map<string, string>();
   readonly #removals = new Map<string, string>();
-  /** Reports Consul's rejection of a service to its task, by service ID. */
-  readonly #rejections = new Map<string, (reason: string) => void>();
+  /** By service ID. */
+  readonly #owners = new Map<string, Owner>();
   /** The JSON of rejected registrations, by service ID, so that a retry adds no second task event. */
   readonly #reported = new Map<string, string>();
   #startMs = 0;
   #checks: { readonly atMs: number; readonly all: Promise<Readonly<Record<string, KnownCheck>>> } | undefined;
 
   constructor(
-    consul: Pick<ConsulAgent, 'call'>,
-    dependencies: { readonly clock: Clock; readonly log: Logger },
+    consul: Pick<ConsulAgent, 'call' | 'send'>,
+    dependencies: {
+      readonly clock: Clock;
+      readonly log: Logger;
+      readonly logins: Pick<ConsulLogins, 'login'>;
+    },
   ) {
     this.#consul = consul;
+    this.#logins = dependencies.logins;
     this.#clock = dependencies.clock;
     this.#log = dependencies.log;
     this.#work = new TaskSet(dependencies.log);
@@ -72,17 +91,26 @@ export class ConsulServices implements ConsulRegistry {
     services: readonly PlannedService[],
     onRejected?: Parameters<ConsulRegistry['set']>[2],
   ): void {
-    for (const { ID } of this.#wanted.get(allocId) ?? []) this.#rejections.delete(ID);
-    for (const {
-      task,
-      registration: { ID, ServiceName },
-    } of services)
-      this.#rejections.set(ID, (reason) =>
-        onRejected?.(task, `Service "${ServiceName}" is not registered: ${reason}`),
-      );
     const registrations = services.map(consulRegistration);
     const ids = new Set(registrations.map(({ ID }) => ID));
-    for (const { ID } of this.#wanted.get(allocId) ?? []) if (!ids.has(ID)) this.#removals.set(ID, allocId);
+    for (const { ID } of this.#wanted.get(allocId) ?? []) {
+      if (ids.has(ID)) continue;
+      this.#removals.set(ID, allocId);
+      this.#owners.delete(ID);
+    }
+    for (const { task, service, registration } of services) {
+      const { ID, ServiceName: name } = registration;
+      const given = service.Identity?.Name;
+      const identity = given?.startsWith(consulServiceIdentityPrefix) ? given : undefined;
+      const known = this.#owners.get(ID);
+      if (known && known.workload.identity === identity) continue;
+      const owner: Owner = {
+        workload: { allocId, kind: 'service', name, identity },
+        emit: (text) => onRejected?.(task, `Service "${name}" ${text}`),
+      };
+      this.#owners.set(ID, owner);
+      this.#logIn(owner);
+    }
     for (const ID of ids) this.#removals.delete(ID);
     if (registrations.length === 0) this.#wanted.delete(allocId);
     else this.#wanted.set(allocId, registrations);
@@ -145,25 +173,53 @@ export class ConsulServices implements ConsulRegistry {
 
   #news(): ConsulRegistration[] {
     const all = [...this.#wanted.values()].flat();
-    return all.filter((each) => this.#settled.get(each.ID) !== JSON.stringify(each));
+    return all.filter(
+      (each) => this.#owners.get(each.ID)?.access && this.#settled.get(each.ID) !== this.#stateOf(each),
+    );
+  }
+
+  #stateOf(registration: ConsulRegistration): string {
+    return JSON.stringify([registration, this.#owners.get(registration.ID)?.access]);
+  }
+
+  /** Obtains or verifies a service's token in the background, so that a slow login delays no other service. */
+  #logIn(owner: Owner): void {
+    this.#work.run('consul login', async () => {
+      let problem = '';
+      try {
+        const { token, rejection } = await this.#logins.login(owner.workload);
+        if (rejection) problem = `uses the agent's Consul token: ${rejection}`;
+        const isNew = !owner.access || owner.access.token !== token;
+        owner.access = { token };
+        if (isNew) this.#wake.notify();
+      } catch (error) {
+        problem = `has no Consul token: ${AppError.from(error).message}`;
+      }
+      if (problem !== '' && problem !== owner.problem && !this.#work.signal.aborted) owner.emit(problem);
+      owner.problem = problem;
+    });
   }
 
   /** Registers a service. A rejection is reported but not thrown, so that it does not block the others. */
   async #register(registration: ConsulRegistration): Promise<void> {
+    const owner = this.#owners.get(registration.ID);
+    if (!owner?.access) return;
     try {
-      await this.#consul.call('PUT', 'agent/service/register?replace-existing-checks=true', registration);
+      const path = 'agent/service/register?replace-existing-checks=true';
+      await this.#consul.send({ method: 'PUT', path, body: registration, token: owner.access.token });
     } catch (error) {
       const { code, message } = AppError.from(error);
       if (code !== 'invalid' && code !== 'denied') throw error;
       this.#log.error('Consul rejected a service', { service: registration.ID, error: message });
       const text = JSON.stringify(registration);
-      if (this.#reported.get(registration.ID) !== text) this.#rejections.get(registration.ID)?.(message);
+      if (this.#reported.get(registration.ID) !== text) owner.emit(`is not registered: ${message}`);
       this.#reported.set(registration.ID, text);
     }
   }
 
   async #compare(): Promise<void> {
     const there = (await this.#consul.call('GET', 'agent/services')) as Readonly<Record<string, object>>;
+    for (const owner of this.#owners.values()) if (owner.workload.identity) this.#logIn(owner);
     const wanted = new Set([...this.#wanted.values()].flat().map(({ ID }) => ID));
     const isOver = this.#clock.monotonicMs() - this.#startMs >= probationMs;
     const left = Object.keys(there).filter((ID) => ID.startsWith(consulServicePrefix) && !wanted.has(ID));
@@ -178,8 +234,9 @@ export class ConsulServices implements ConsulRegistry {
     // A service may have been deregistered in Consul by someone else.
     for (const ID of this.#settled.keys()) if (!Object.hasOwn(there, ID)) this.#settled.delete(ID);
     for (const registration of this.#news()) {
+      const state = this.#stateOf(registration);
       await this.#register(registration);
-      this.#settled.set(registration.ID, JSON.stringify(registration));
+      this.#settled.set(registration.ID, state);
     }
   }
 }

@@ -101,7 +101,9 @@ function plan(input: ServicePlanInput, { services, task }: Owner): PlannedServic
   const forScripts = hasScripts ? envOf({ ...input, paths: () => unresolvedPaths }, task).replace(own) : [];
   // In one call, so that the services share one limit on what variables may add.
   return env.replace(own).map((resolved, i) => {
-    const service = withScriptsOf(forScripts[i], resolved);
+    // The servers know an identity by its name before interpolation.
+    const Identity = own[i]?.Identity;
+    const service = withScriptsOf(forScripts[i], Identity ? { ...resolved, Identity } : resolved);
     try {
       const problem = nameProblem(service.Name);
       if (problem === undefined) return planOne(input, service, task);

@@ -5,6 +5,7 @@ import { isAbsolute } from 'node:path';
 import { parseCidr, splitHostPort } from '#base';
 import type { AgentSettings } from '../schema/agent.ts';
 import { protectionKeys, workloadKeys } from '../schema/security.ts';
+import { checkConsulIdentities } from './consul-check.ts';
 import { checkLogSinks } from './log-sinks.ts';
 import { parsePorts } from './port-ranges.ts';
 import type { ConfigProblems } from './problems.ts';
@@ -45,6 +46,7 @@ export const checks: readonly Check[] = [
   checkTelemetry,
   checkConsul,
   checkVault,
+  checkConsulIdentities,
   checkDebug,
   checkWithoutEffect,
 ];

@@ -8,7 +8,6 @@ import type { ConfigProblems } from './problems.ts';
 const within = (block: string, names: string): string[] => names.split(' ').map((name) => `${block}${name}`);
 
 const scrape = 'scrape the agent: telemetry { prometheus_metrics = true }, /v1/metrics?format=prometheus';
-const identityKeys = 'aud env file ttl extra_claims';
 
 /** Advice, and the keys that it applies to. `<name>` stands for a block's label. */
 const groups: readonly (readonly [string, readonly string[]])[] = [
@@ -100,14 +99,11 @@ const groups: readonly (readonly [string, readonly string[]])[] = [
       'in_memory_retention_period use_node_name filter_default prefix_filter disable_allocation_hook_metrics disable_quota_utilization_metrics disable_rpc_rate_metrics_labels',
     ),
   ],
+  ['jobs carry no Consul token; see consul.require_login', ['consul.allow_unauthenticated']],
+  ["a service's identity is not given to tasks", within('consul.service_identity.', 'env file')],
   [
-    'tasks do not log in to an external Consul; services are registered with consul.token',
-    [
-      ...within('consul.', 'allow_unauthenticated service_auth_method task_auth_method'),
-      ...within('consul.service_identity.', identityKeys),
-      ...within('consul.task_identity.', identityKeys),
-      'client.template.use_client_consul_token',
-    ],
+    'only vault.default_identity has extra claims',
+    within('consul.', 'service_identity.extra_claims task_identity.extra_claims'),
   ],
   [
     'the built-in mesh does not use Consul or Envoy',

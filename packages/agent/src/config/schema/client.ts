@@ -51,7 +51,7 @@ const template = {
   vault_retry: block(retry),
   nomad_retry: block(retry),
   vault_default_lease_duration: duration(5 * minute),
-  use_client_consul_token: flag(false),
+  use_client_consul_token: flag(true),
 } satisfies Shape;
 
 const transfer = (): ReturnType<typeof duration> =>

@@ -64,6 +64,8 @@ export const consul = {
   timeout: duration(5 * second),
   service_auth_method: text('nomad-workloads'),
   task_auth_method: text('nomad-workloads'),
+  /** Not in Nomad: services and templates never fall back to the agent's token. */
+  require_login: flag(false),
   service_identity: block(identity),
   task_identity: block(identity),
 } satisfies Shape;

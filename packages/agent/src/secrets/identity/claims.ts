@@ -2,7 +2,7 @@
 // Builds the claims of a workload identity from the registered job. Pure.
 
 import type { Allocation, WorkloadIdentity } from '@serai/api';
-import { findTaskGroup } from '#model';
+import { consulServiceIdentityPrefix, findTaskGroup } from '#model';
 
 /** The JWT claims of a workload identity, with Nomad's names. Times are in Unix seconds. */
 export interface WorkloadClaims {
@@ -143,13 +143,13 @@ export function identitiesOf(alloc: Allocation, taskName: string): readonly Work
   return [own, ...(task.Identities ?? [])];
 }
 
-/** Returns the identities with which a Nomad client logs in to Consul for an allocation's services. */
+/** Returns the identities with which a client logs in to Consul for an allocation's services. */
 export function serviceIdentitiesOf(alloc: Allocation): readonly WorkloadIdentity[] {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   return [group, ...(group?.Tasks ?? [])]
     .flatMap((owner) => owner?.Services ?? [])
     .flatMap(({ Name, Identity }) =>
-      Identity?.Name?.startsWith('consul-service_') ? [{ ...Identity, ServiceName: Name }] : [],
+      Identity?.Name?.startsWith(consulServiceIdentityPrefix) ? [{ ...Identity, ServiceName: Name }] : [],
     );
 }
 

@@ -10,6 +10,7 @@ import {
   formatErrors,
   groupCountError,
   type JobValidation,
+  withConsulIdentities,
   withImpliedConstraints,
 } from '#model';
 import type { StateReader } from '#state';
@@ -117,7 +118,10 @@ export async function withJobDefaults(
     }),
   );
   return withImpliedConstraints({
-    ...withVaultLogins(context, withMeshDefaults(job)),
+    ...withVaultLogins(
+      context,
+      withConsulIdentities(withMeshDefaults(job), context.options.consulIdentities),
+    ),
     ConsulToken: '',
     VaultToken: '',
   });

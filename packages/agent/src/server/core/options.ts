@@ -3,6 +3,7 @@
 
 import type { SchedulerConfiguration } from '@serai/api';
 import type { Secret } from '#base';
+import type { ConsulIdentities } from '#model';
 
 /** Garbage collection settings: how long terminal objects are kept, in milliseconds. */
 export interface GcOptions {
@@ -62,6 +63,8 @@ export interface CoreOptions {
   readonly httpPort?: number;
   /** Whether the built-in catalog lists this server as the service `nomad`. */
   readonly listsItself?: boolean;
+  /** Undefined unless the servers use an external Consul. */
+  readonly consulIdentities?: ConsulIdentities | undefined;
   /** The versions reported in member and node lists. */
   readonly version: { readonly serai: string; readonly nomad: string };
   /** Number of concurrent scheduler workers. */

@@ -147,6 +147,17 @@ export function signStableIdentity(
   return { token: signToken(claims, key), keyId: key.id };
 }
 
+const taskIdentity = (alloc: Allocation, wanted: Wanted): WorkloadIdentity | undefined =>
+  identitiesOf(alloc, wanted.WorkloadIdentifier).find(
+    (each) => workloadIdentityName(each) === wanted.IdentityName,
+  );
+
+/** Finds a service's identity. Names can collide: the service `a-b` of a group, and the service `b` of its task `a`. */
+function serviceIdentity(alloc: Allocation, wanted: Wanted): WorkloadIdentity | undefined {
+  const named = serviceIdentitiesOf(alloc).filter(({ Name }) => Name === wanted.IdentityName);
+  return named.find(({ ServiceName }) => ServiceName === wanted.WorkloadIdentifier) ?? named[0];
+}
+
 function sign(
   context: Pick<KeyringContext, 'clock' | 'random' | 'keyring' | 'options' | 'vaults'>,
   alloc: Allocation,
@@ -154,9 +165,8 @@ function sign(
 ): { readonly JWT: string; readonly Expiration: string } | string {
   const { keyring, options, clock, random } = context;
   const taskName = wanted.WorkloadIdentifier;
-  const isWanted = (each: WorkloadIdentity): boolean => workloadIdentityName(each) === wanted.IdentityName;
-  const ofTask = identitiesOf(alloc, taskName).find(isWanted);
-  const identity = ofTask ?? serviceIdentitiesOf(alloc).find(isWanted);
+  const ofTask = taskIdentity(alloc, wanted);
+  const identity = ofTask ?? serviceIdentity(alloc, wanted);
   if (!identity) return 'identity not found';
   const claims = (ofTask ? workloadClaimsOf : serviceClaimsOf)(
     {

@@ -31,6 +31,8 @@ export interface SetupStep {
   readonly lacks: string;
   /** Undefined if the operator must fix it manually. */
   readonly write: (() => Promise<void>) | undefined;
+  /** What the write did, if it is not "written". */
+  readonly done?: string;
   /** What the operator must know after the write. */
   readonly note?: string;
   /** What the operator must know whether or not anything is written. */

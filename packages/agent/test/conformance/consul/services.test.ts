@@ -82,7 +82,11 @@ test('services in a real Consul', {
       { clock: systemClock },
     );
   const agent = agentOf(consul.token);
-  const services = new ConsulServices(agent, { clock: systemClock, log: nullLogger });
+  const services = new ConsulServices(agent, {
+    clock: systemClock,
+    log: nullLogger,
+    logins: { login: async () => ({}) },
+  });
   t.after(async () => {
     await services.stop();
     agent.close();

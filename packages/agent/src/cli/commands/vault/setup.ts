@@ -3,13 +3,13 @@
 import type { JsonWebKey } from 'node:crypto';
 import { routes } from '@serai/api';
 import { systemRandom, UsageError } from '#base';
-import type { SetupStep, VaultSetup } from '#vault';
+import type { VaultSetup } from '#vault';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
-import { paint } from '../../output/ui.ts';
+import { performSetup } from '../../setup-steps.ts';
 
 /** Maximum size in bytes of the CA file that `vault setup` reads. Larger files are rejected. */
 const maxCaBytes = 1024 * 1024;
@@ -71,7 +71,7 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     const steps = legacy
       ? tokenSetup(caller, token, 'nomad-cluster')
       : identitySetup(caller, token, await setupOf(context, flags));
-    const remaining = await perform(context, steps, changes);
+    const remaining = await performSetup(context, steps, changes);
     if (remaining > 0) {
       const fix = changes ? 'run the commands shown above' : 'run the command without -check and -dry-run';
       context.ui.error(`${remaining} of these need to be fixed: ${fix}.`);
@@ -81,26 +81,6 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     return 0;
   },
 };
-
-/** Returns the number of problems that remain. */
-async function perform(
-  { ui }: CommandContext,
-  steps: AsyncIterable<SetupStep>,
-  changes: boolean,
-): Promise<number> {
-  let remaining = 0;
-  for await (const { what, lacks, write, note, warning } of steps) {
-    const writes = lacks !== '' && changes && write !== undefined;
-    if (writes) await write();
-    else if (lacks !== '') remaining += 1;
-    const state =
-      lacks === '' ? paint(ui, 'green', 'up to date') : writes ? 'written' : paint(ui, 'yellow', lacks);
-    ui.output(`${what}: ${state}`);
-    if (writes && note !== undefined) ui.warn(note);
-    if (warning !== undefined) ui.warn(warning);
-  }
-  return remaining;
-}
 
 async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetup> {
   const api = connect(context, flags);

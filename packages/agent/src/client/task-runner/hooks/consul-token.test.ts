@@ -7,7 +7,11 @@ import { mockAlloc, mockNode, mockTask, VirtualClock } from '#testing';
 import type { TaskContext } from '../task-hook.ts';
 import { consulTokenHook } from './consul-token.ts';
 
-async function start(task: Partial<Task>, Attributes: Record<string, string> = { 'consul.builtin': 'true' }) {
+async function start(
+  task: Partial<Task>,
+  Attributes: Record<string, string> = { 'consul.builtin': 'true' },
+  external = {},
+) {
   const effects: string[] = [];
   const context = {
     alloc: mockAlloc(),
@@ -18,7 +22,7 @@ async function start(task: Partial<Task>, Attributes: Record<string, string> = {
     redact: () => undefined,
   } as unknown as TaskContext;
   const identities = { sign: async () => [{ name: 'default', token: 'jwt', expiresMs: undefined }] };
-  const hook = consulTokenHook({ identities, clock: new VirtualClock() });
+  const hook = consulTokenHook({ identities, clock: new VirtualClock(), ...external });
   return { ...(await hook.prestart?.(context, emptyTaskSetup)), effects };
 }
 const Consul = { Namespace: '' };
@@ -31,7 +35,12 @@ test("a task's consul block provides its identity as a token, without replacing 
   assert.deepEqual((await start({ Consul, Env: { CONSUL_HTTP_TOKEN: 'own' } })).env, { CONSUL_TOKEN: 'jwt' });
 });
 
-test('a task gets no token without the block, or for an external Consul', async () => {
+test('with an external Consul, the token comes from a login', async () => {
+  const consul = { logins: { loginTask: async () => ({ token: 'login' }) } };
+  assert.equal((await start({ Consul }, {}, { consul })).env?.['CONSUL_TOKEN'], 'login');
+});
+
+test('a task gets no token without the block, or without any Consul', async () => {
   assert.deepEqual(await start({}), { effects: [] });
   assert.deepEqual(await start({ Consul }, {}), { effects: ['event'] });
 });

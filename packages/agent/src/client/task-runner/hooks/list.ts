@@ -13,7 +13,7 @@ import type { CsiVolumes } from '../../volumes/open-csi.ts';
 import type { TaskHook } from '../task-hook.ts';
 import { type ArtifactHookDependencies, artifactsHook } from './artifacts.ts';
 import { type ConnectNativeDependencies, connectNativeHook } from './connect-native.ts';
-import { consulTokenHook } from './consul-token.ts';
+import { type ConsulTokenDependencies, consulTokenHook } from './consul-token.ts';
 import { csiPluginHook } from './csi-plugin.ts';
 import { type JobDependencyHookDependencies, jobDependenciesHook } from './dependencies.ts';
 import { devicesHook } from './devices.ts';
@@ -40,6 +40,7 @@ export interface TaskHookDependencies
   extends ArtifactHookDependencies,
     ConnectNativeDependencies,
     JobDependencyHookDependencies,
+    ConsulTokenDependencies,
     SecretsHookDependencies,
     TemplateDependencies,
     ResolverHookDependencies {

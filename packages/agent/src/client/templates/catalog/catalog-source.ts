@@ -93,9 +93,13 @@ export function catalogSource(
   const { blockQueryWaitMs } = templates;
   if (consul)
     return {
-      consul: ({ alloc }) =>
+      consul: ({ alloc, task }) =>
         new ExternalConsulSource(
-          { namespace: alloc.Namespace, blockQueryWaitMs },
+          {
+            namespace: alloc.Namespace,
+            blockQueryWaitMs,
+            token: () => consul.logins.templateToken(alloc.ID, task),
+          },
           { reader: consul.reader, clock },
         ),
     };

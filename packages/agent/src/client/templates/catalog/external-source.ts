@@ -34,6 +34,13 @@ const minQueryIntervalMs = 100;
 /** Polling interval in milliseconds for the list of datacenters, which has no blocking query. */
 const datacentersMs = 60_000;
 
+interface SourceOptions {
+  readonly namespace: string;
+  readonly blockQueryWaitMs: number;
+  /** Returns the current token of the task's lookups. */
+  readonly token: () => Promise<string | undefined>;
+}
+
 interface Request {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
@@ -50,12 +57,12 @@ const pairsOf = (json: unknown): readonly KvPair[] =>
 
 /** Watches the services, nodes and keys of an external Consul for one task's templates. */
 export class ExternalConsulSource implements TemplateSource {
-  readonly #options: { readonly namespace: string; readonly blockQueryWaitMs: number };
+  readonly #options: SourceOptions;
   readonly #reader: Pick<ConsulReader, 'read'>;
   readonly #clock: Clock;
 
   constructor(
-    options: { readonly namespace: string; readonly blockQueryWaitMs: number },
+    options: SourceOptions,
     { reader, clock }: { readonly reader: Pick<ConsulReader, 'read'>; readonly clock: Clock },
   ) {
     this.#options = options;
@@ -70,12 +77,13 @@ export class ExternalConsulSource implements TemplateSource {
     const { path, query, view } = await this.#request(dependency, signal);
     // Readings are counted here, because Consul's index goes back when it is restored or restarted in dev mode.
     for (let [known, count, knownDigest] = [0, 0, '']; !signal.aborted; ) {
+      const token = await this.#options.token();
       const { index, json, isFiltered } = await this.#reader.read(
-        { namespace, path, query, index: known, waitMs },
+        { namespace, path, query, index: known, waitMs, token },
         signal,
       );
       if (isFiltered && Object.keys(json ?? {}).length === 0)
-        throw consulDenial("Consul's ACLs hide all results");
+        throw consulDenial("Consul's ACLs hide all results", token);
       const value = view(json);
       const digest = createHash('sha256').update(JSON.stringify(value)).digest('base64');
       if (digest !== knownDigest) yield { index: ++count, value };
@@ -147,7 +155,7 @@ function oneNodeView(json: unknown): object | null {
   return found && nodeServicesView(found.Node, Object.values(found.Services ?? {}));
 }
 
-/** Escapes a name from a template for a URL path. The request carries the agent's token, so it must stay on its route. */
+/** Escapes a name from a template for a URL path. The request may carry the agent's token, so it must stay on its route. */
 function escaped(name: string): string {
   const parts = name.split('/');
   if (parts.some((part) => part === '.' || part === '..'))

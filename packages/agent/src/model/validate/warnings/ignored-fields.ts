@@ -17,7 +17,6 @@ export const ignoredJobFields: ReadonlyMap<string, readonly [name: string, conse
   ['Consul.Cluster', ['consul.cluster', noConsulTenancy]],
   ['Consul.Partition', ['consul.partition', noConsulTenancy]],
   ['Service.Cluster', ['service.cluster', noConsulTenancy]],
-  ['Service.Identity', ['service.identity', "an external Consul gets the service with the agent's token"]],
   ['Service.Kind', ['service.kind', 'it is registered as an ordinary service']],
   ['ServiceCheck.Advertise', ['check.advertise', "the check uses the service's address"]],
 ]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-import type { Task } from '@serai/api';
+import type { Service, Task } from '@serai/api';
 import { reservedClaims, workloadIdentityName } from '#secrets';
 import { operatorClaims, vaultIdentityName } from '#vault';
 import type { AdmissionInput, AdmissionRule } from '../rule.ts';
@@ -13,6 +13,7 @@ export const identityRule: AdmissionRule = {
   skipForDerivedJobs: true,
   check: (job, cluster) => {
     const tasks = (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []);
+    const services = [...(job.TaskGroups ?? []), ...tasks].flatMap(({ Services }) => Services ?? []);
     const logsIn = tasks.some(
       ({ Vault, Identities }) =>
         Vault && Identities?.some(({ Name }) => Name === vaultIdentityName(Vault.Cluster ?? '')),
@@ -23,9 +24,29 @@ export const identityRule: AdmissionRule = {
             `job ID ${JSON.stringify(job.ID)} can't be used with Vault, where "*" and "+" are wildcards in policy paths: rename the job`,
           ]
         : [];
-    return { errors, warnings: tasks.flatMap((task) => ignoredClaims(task, cluster)) };
+    return {
+      errors,
+      warnings: [
+        ...tasks.flatMap((task) => ignoredClaims(task, cluster)),
+        ...serviceWarnings(services, cluster),
+      ],
+    };
   },
 };
+
+function serviceWarnings(services: readonly Service[], { options }: AdmissionInput): string[] {
+  const warnings = services.flatMap(({ Identity, Provider }) => {
+    if (!Identity) return [];
+    if (Provider !== 'consul' || !options.consulIdentities)
+      return [
+        'service.identity has no effect: it needs the provider "consul", and servers with an external Consul',
+      ];
+    return Identity.Audience?.length
+      ? []
+      : ['service.identity has no audience: set aud, such as ["consul.io"]'];
+  });
+  return [...new Set(warnings)];
+}
 
 function ignoredClaims(task: Task, { vaults }: AdmissionInput): string[] {
   return [...(task.Identity ? [task.Identity] : []), ...(task.Identities ?? [])].flatMap((each) => {

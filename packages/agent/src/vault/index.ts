@@ -17,6 +17,7 @@ export {
   VaultClusters,
   type VaultClustersDependencies,
 } from './servers/vault-clusters.ts';
+export { identityRemoval } from './setup/removal-steps.ts';
 export type { SetupStep, VaultSetup } from './setup/setup-step.ts';
 export { identitySetup, tokenSetup, unsafeVaultRoles } from './setup/vault-setup.ts';
 export { ClientVaultConfig, type ClientVaultOptions } from './tasks/client-config.ts';

@@ -17,6 +17,7 @@ import {
   Operator_SnapshotRestore,
   Operator_SnapshotSave,
   Operator_TransferLeadershipToPeer,
+  Operator_UpgradeCheckVaultWorkloadIdentity,
 } from '../rpc/operator.ts';
 import { Posture_Report } from '../rpc/posture.ts';
 import { bool } from '../schema.ts';
@@ -137,6 +138,18 @@ export const operatorRoutes = {
     blocking: false,
     paginated: false,
     security: { ...readOperator, audit: 'rescue' },
+  }),
+  vaultUpgradeCheck: route({
+    name: 'operator.vault-upgrade-check',
+    by: Operator_UpgradeCheckVaultWorkloadIdentity,
+    methods: read,
+    path: '/v1/operator/upgrade-check/vault-workload-identity',
+    query: {},
+    request: noBody,
+    response: json(Operator_UpgradeCheckVaultWorkloadIdentity.reply),
+    blocking: false,
+    paginated: false,
+    security: readOperator,
   }),
   schedulerConfiguration: route({
     name: 'operator.scheduler-configuration',

@@ -3,7 +3,8 @@
 
 import { AutopilotConfig, OperatorHealthReply } from '../objects/autopilot.ts';
 import { ImportReport } from '../objects/import.ts';
-import { SchedulerConfiguration } from '../objects/node.ts';
+import { JobListStub } from '../objects/job.ts';
+import { NodeListStub, SchedulerConfiguration } from '../objects/node.ts';
 import { manages, reads, readsShared, rescues, writes } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
@@ -26,6 +27,29 @@ export const Operator_SchedulerGetConfiguration = method(
     request: GenericRequest,
     reply: struct('SchedulerConfigurationResponse', {
       SchedulerConfig: ptr(SchedulerConfiguration),
+      ...queryMeta,
+    }),
+  },
+);
+/** RPC that lists the jobs, nodes and tokens that still depend on the servers' Vault token. */
+export const Operator_UpgradeCheckVaultWorkloadIdentity = method(
+  'Operator.UpgradeCheckVaultWorkloadIdentity',
+  reads('operator:read'),
+  {
+    request: GenericRequest,
+    reply: struct('UpgradeCheckVaultWorkloadIdentityResponse', {
+      JobsWithoutVaultIdentity: list(JobListStub),
+      OutdatedNodes: list(NodeListStub),
+      VaultTokens: list(
+        struct('VaultAccessor', {
+          AllocID: str,
+          Task: str,
+          NodeID: str,
+          Accessor: str,
+          CreationTTL: int,
+          CreateIndex: int,
+        }),
+      ),
       ...queryMeta,
     }),
   },

@@ -46,8 +46,11 @@ export const agentFlags: FlagSpecs = {
     kind: 'bool',
     help: 'Like -dev, but on an address that is reachable from tasks in network namespaces.',
   },
-  'dev-consul': { kind: 'bool', help: 'Like -dev, for testing with Consul.', hidden: true },
-  'dev-vault': { kind: 'bool', help: 'Like -dev, for testing with Vault.', hidden: true },
+  'dev-consul': { kind: 'bool', help: 'Like -dev, with workload identities for a Consul at 127.0.0.1:8500.' },
+  'dev-vault': {
+    kind: 'bool',
+    help: 'Like -dev, with a workload identity for a Vault at http://127.0.0.1:8200.',
+  },
   meta: { kind: 'list', hint: 'key=value', help: 'Node metadata of the client.' },
   servers: {
     kind: 'list',

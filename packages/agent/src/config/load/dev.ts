@@ -40,3 +40,29 @@ plugin "docker" {
   }
 }
 `;
+
+/** The configuration that `-dev-consul` and `-dev-vault` add to that of `-dev`, by flag. */
+export const devIntegrations: Readonly<Record<string, string>> = {
+  'dev-consul': `
+consul {
+  service_identity {
+    aud = ["consul.io"]
+    ttl = "1h"
+  }
+  task_identity {
+    aud = ["consul.io"]
+    ttl = "1h"
+  }
+}
+`,
+  'dev-vault': `
+vault {
+  enabled = true
+  address = "http://127.0.0.1:8200"
+  default_identity {
+    aud = ["vault.io"]
+    ttl = "1h"
+  }
+}
+`,
+};

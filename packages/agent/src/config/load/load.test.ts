@@ -354,6 +354,16 @@ test('the environment feeds the defaults, files win over it', () => {
   );
 });
 
+test('-dev-consul and -dev-vault each configure workload identity', () => {
+  const { consul, usesConsul, vault } = good({ flags: { 'dev-consul': true } });
+  assert.deepEqual([usesConsul, consul.taskIdentity.aud, vault.enabled], [true, ['consul.io'], false]);
+  const other = good({ flags: { 'dev-vault': true } });
+  assert.deepEqual(
+    [other.usesConsul, other.vault.defaultIdentity.aud, other.vault.enabled],
+    [false, ['vault.io'], true],
+  );
+});
+
 test('a token for the catalog in the environment does not send services to a Consul', () => {
   const environment = { CONSUL_HTTP_TOKEN: 'of-the-shell' };
   const catalog = 'catalog {\n enabled = true\n}\n';

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { Diagnostics, type OpaquePath, opaqueRange, parseHcl, type Range, Scope } from '#hcl';
 import { agentShape } from '../schema/agent.ts';
-import { devConfig } from './dev.ts';
+import { devConfig, devIntegrations } from './dev.ts';
 import { type Environment, environmentLayer } from './environment.ts';
 import { type ConfigFiles, configFilesOf, diskFiles, readConfigFile } from './files.ts';
 import { type AgentFlags, flagLayer } from './flags.ts';
@@ -44,10 +44,12 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
   const scope = Scope.root({ diagnostics, unknown: 'text' });
   const flags = options.flags ?? {};
   const devConnect = isOn(flags['dev-connect']);
-  const dev = devConnect || isOn(flags['dev']) || isOn(flags['dev-consul']) || isOn(flags['dev-vault']);
+  const integrations = Object.entries(devIntegrations).filter(([flag]) => isOn(flags[flag]));
+  const dev = devConnect || isOn(flags['dev']) || integrations.length > 0;
   const read: string[] = [];
   const layers = [environmentLayer(options.environment ?? {}, scope)];
   if (dev) layers.push(parseConfig({ name: '-dev', text: devConfig }, diagnostics));
+  for (const [flag, text] of integrations) layers.push(parseConfig({ name: `-${flag}`, text }, diagnostics));
   for (const path of options.paths) {
     const { files: found, skipped } = configFilesOf(path, files);
     for (const name of skipped)

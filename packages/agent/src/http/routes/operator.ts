@@ -15,6 +15,7 @@ import {
   Operator_SnapshotRestore,
   Operator_SnapshotSave,
   Operator_TransferLeadershipToPeer,
+  Operator_UpgradeCheckVaultWorkloadIdentity,
   Posture_Report,
   type routes,
   type SnapshotSaveResponse,
@@ -88,6 +89,11 @@ export const operatorHandlers: HandlersOf<typeof routes.operator> = {
       LastContact: formatDuration(server.LastContact),
     }));
     return { kind: 'json', value: { ...reply, Servers }, status: reply.Healthy ? 200 : 429 };
+  },
+
+  vaultUpgradeCheck: async (call) => {
+    const reply = await call.services.rpc.call(Operator_UpgradeCheckVaultWorkloadIdentity, call.read(), call);
+    return json(reply, reply);
   },
 
   schedulerConfiguration: async (call) => {

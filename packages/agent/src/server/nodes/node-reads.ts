@@ -117,7 +117,8 @@ function listedAttributes({ Attributes }: Node): Record<string, string> {
   };
 }
 
-function nodeListStub(node: Node, fields: { resources: boolean; os: boolean }): NodeListStub {
+/** Returns a node as it appears in lists. */
+export function nodeListStub(node: Node, fields: { resources: boolean; os: boolean }): NodeListStub {
   return {
     Address: node.HTTPAddr.replace(/:\d+$/, ''),
     ID: node.ID,

@@ -22,6 +22,7 @@ import {
 import { queryMetaAt } from '../core/query.ts';
 import type { OperatorContext } from './context.ts';
 import { restoreSnapshot, saveSnapshot } from './snapshot-stream.ts';
+import { vaultUpgradeCheckEndpoint } from './vault-upgrade-check.ts';
 
 /** Returns the RPC endpoints for scheduler configuration, garbage collection and job summary reconciliation. */
 export function operatorEndpoints(context: OperatorContext): readonly Endpoint[] {
@@ -34,6 +35,7 @@ export function operatorEndpoints(context: OperatorContext): readonly Endpoint[]
       };
     }),
     endpoint(Operator_SchedulerSetConfiguration, (args) => setConfiguration(context, args)),
+    vaultUpgradeCheckEndpoint(context),
     endpoint(System_GarbageCollect, async () => {
       await context.collectAll();
       return { Index: context.store.index };

@@ -10,6 +10,7 @@ import {
   Job_Revert,
   make,
   Node_DeriveVaultToken,
+  Operator_UpgradeCheckVaultWorkloadIdentity,
   Vault,
 } from '@serai/api';
 import { AppError, Secret } from '#base';
@@ -61,6 +62,24 @@ const jobOf = (...names: readonly string[]) =>
       mockTaskGroup({ Name: 'web', Count: 1, Tasks: names.map((Name) => mockTask({ Name, Vault: block })) }),
     ],
   });
+
+test('the upgrade check lists jobs, tokens and nodes without workload identity', async (t) => {
+  const { cluster, derive } = await scene(t);
+  await cluster.run(jobOf('web'));
+  await cluster.run(mockJob({ ID: 'without-vault' }));
+  for (const alloc of cluster.live('shop')) await derive(alloc);
+  await cluster.addNode({ Name: 'old', Attributes: { 'nomad.version': '1.6.5' } });
+  await cluster.addNode({ Attributes: { 'nomad.version': '1.6.5', 'serai.version': '0.2.0' } });
+  const reply = await cluster.call(Operator_UpgradeCheckVaultWorkloadIdentity, {});
+  assert.deepEqual(
+    [
+      reply.JobsWithoutVaultIdentity?.map(({ ID }) => ID),
+      reply.VaultTokens?.map(({ Task }) => Task),
+      reply.OutdatedNodes?.map(({ Name }) => Name),
+    ],
+    [['shop'], ['web'], ['old']],
+  );
+});
 
 test('a token is made for one task, and revoked when its allocation is over', async (t) => {
   const { cluster, vault, derive } = await scene(t);

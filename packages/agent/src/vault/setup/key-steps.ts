@@ -15,6 +15,10 @@ const what = 'keys that verify identities';
 /** Lifetime in seconds of the token with which the servers update their keys in Vault. */
 const syncTokenSeconds = 60;
 
+/** Returns the name of the Vault policy with which the servers update the keys of an auth method. */
+export const keySyncPolicyName = (mount: string): string =>
+  `${vaultKeySyncName}-${mount.replaceAll('/', '-')}`.toLowerCase();
+
 /**
  * Yields the steps of `serai vault setup` that give Vault's JWT auth method the region's public keys, or the URL that
  * serves them.
@@ -79,7 +83,7 @@ function replacedKeys(
 
 /** Yields the policy and role with which the servers copy new keys to Vault. */
 async function* syncSteps(vault: VaultAdmin, mount: string): AsyncIterable<SetupStep> {
-  const name = `${vaultKeySyncName}-${mount.replaceAll('/', '-')}`.toLowerCase();
+  const name = keySyncPolicyName(mount);
   const parameters = ['jwt_validation_pubkeys', ...keptJwtSettings].map((each) => `    "${each}" = []\n`);
   const policy = `path "auth/${mount}/config" {
   capabilities = ["read", "update"]

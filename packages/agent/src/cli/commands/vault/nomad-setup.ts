@@ -13,7 +13,7 @@ Configures Vault for workload identity, like "serai vault setup". Nomad's comman
 changes Vault only with -y.`,
   flags: { ...setup.flags, y: { kind: 'bool', help: 'Confirm the changes to Vault.' } },
   run: async (context, flags, args) => {
-    if (!['y', 'check', 'dry-run'].some((name) => flags.bool(name)))
+    if (!['y', 'check', 'dry-run', 'destroy'].some((name) => flags.bool(name)))
       throw new UsageError('pass -check to see what is missing in Vault, or -y to configure it');
     return await setup.run(context, flags, args);
   },

@@ -32,6 +32,11 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
   flags: {
     check: { kind: 'bool', help: 'Report what is missing in Vault without changing anything.' },
     'dry-run': { kind: 'bool', help: 'Same as -check.' },
+    destroy: {
+      kind: 'bool',
+      help: 'Delete the auth method and its policies, which revokes the tokens and leases of running tasks. Requires -y.',
+    },
+    y: { kind: 'bool', help: 'Confirm -destroy.' },
     'jwks-url': {
       kind: 'text',
       hint: 'url',
@@ -64,10 +69,19 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 0, '');
-    const { identitySetup, tokenSetup, vaultOf } = await import('#vault');
+    const { identityRemoval, identitySetup, tokenSetup, vaultOf } = await import('#vault');
     const { caller, token, address } = vaultOf(context.env, { clock: context.clock, random: systemRandom });
     const changes = !flags.bool('check') && !flags.bool('dry-run');
     const legacy = flags.bool('legacy');
+    if (flags.bool('destroy')) {
+      if (legacy) throw new UsageError('-destroy removes only the workload identity setup: omit -legacy');
+      if (changes && !flags.bool('y'))
+        throw new UsageError(
+          '-destroy revokes the Vault tokens of running tasks: pass -y to confirm, or -check to see what it deletes',
+        );
+      const names = { mount: plain(flags, 'auth-path'), role: plain(flags, 'role') };
+      return (await performSetup(context, identityRemoval(caller, token, names), changes)) > 0 ? 1 : 0;
+    }
     const steps = legacy
       ? tokenSetup(caller, token, 'nomad-cluster')
       : identitySetup(caller, token, await setupOf(context, flags));
@@ -81,6 +95,8 @@ Exits with 1 if -check finds a problem, or if a problem remains that you have to
     return 0;
   },
 };
+
+const plain = (flags: Flags, name: string): string => flags.text(name).replace(/^\/+|(?<!\/)\/+$/g, '');
 
 async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetup> {
   const api = connect(context, flags);
@@ -101,12 +117,11 @@ async function setupOf(context: CommandContext, flags: Flags): Promise<VaultSetu
         jwks: ((await api.client.value(routes.wellKnown.keys, {})).keys ?? []) as JsonWebKey[],
       }
     : { kind: 'url', url, caPem: caFile === '' ? '' : await context.readInput(caFile, maxCaBytes) };
-  const plain = (name: string): string => flags.text(name).replace(/^\/+|(?<!\/)\/+$/g, '');
   return {
-    mount: plain('auth-path'),
-    role: plain('role'),
+    mount: plain(flags, 'auth-path'),
+    role: plain(flags, 'role'),
     audience: flags.text('audience'),
-    keyValue: plain('kv-path'),
+    keyValue: plain(flags, 'kv-path'),
     reads: flags.list('read').map((path) => path.replace(/^\/+/, '')),
     removedReads: flags.list('remove-read').map((path) => path.replace(/^\/+/, '')),
     keys,

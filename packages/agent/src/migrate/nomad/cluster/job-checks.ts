@@ -153,7 +153,7 @@ function identityFindings(using: NoteOnJobs, keepsIdentities: boolean): Prefligh
             ...servicesOf(job).map(({ Identity }) => Identity),
           ]),
         ),
-      'Serai clients use the catalog, or the token in their consul block, instead. Replace their clients before you submit them again, which can restart their tasks',
+      'Serai clients use the catalog, or log in to the Consul of their consul block; for that, give the new servers consul.service_identity and task_identity. Replace their clients before you submit them again, which can restart their tasks',
     ),
     ...using(
       'whose tasks have an identity',

@@ -108,3 +108,24 @@ test('a start after a reboot is not slow because the allocation is old', () => {
   };
   assert.deepEqual([reportedFromMs('Received'), reportedFromMs('Started')], [121_000, 1_120_000]);
 });
+
+test('a crash is reported throughout a reschedule delay, and until its replacement has stayed up', () => {
+  const job = mockJob();
+  const Events = [make(TaskEvent, { Type: 'Terminated', ExitCode: 3, Time: 1e9 })];
+  const TaskStates = { web: make(TaskState, { State: 'dead', Failed: true, Events }) };
+  const failed = { ...mockAlloc(), Job: job, ClientStatus: 'failed', FollowupEvalID: 'later', TaskStates };
+  const goneTimes = (...allocs: readonly unknown[]): unknown[] => {
+    const state = {
+      allocsByJob: () => allocs,
+      evalsByJob: () => [],
+      latestDeployment: () => undefined,
+      servicesByAlloc: () => [],
+      deploymentsByJob: () => [],
+    };
+    return jobIssues(state as unknown as StateReader, job).map(({ goneMs }) => goneMs);
+  };
+  assert.deepEqual(goneTimes(failed), [undefined]);
+  assert.deepEqual(goneTimes({ ...failed, DesiredStatus: 'stop' }), [901_000]);
+  const next = { ...mockAlloc(), ID: 'next', Job: job, ClientStatus: 'running', CreateTime: 3_600e9 };
+  assert.deepEqual(goneTimes({ ...failed, NextAllocation: 'next' }, next), [4_500_000]);
+});

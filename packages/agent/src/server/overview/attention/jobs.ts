@@ -98,7 +98,25 @@ function hasStableSuccessor(state: StateReader, job: Job, version: number): bool
   );
 }
 
-function crashIssue({ state, job, allocs, live }: JobView): Issue | undefined {
+/**
+ * Returns when a job's crashes stop being reported. A reschedule delay can exceed `calmMs`, so the time counts from the
+ * last replacement, and not at all while one is still due.
+ */
+function crashExpiry(
+  view: JobView,
+  failed: readonly Allocation[],
+  lastCrashMs: number,
+): Pick<Issue, 'goneMs'> {
+  const isDue = (alloc: Allocation): boolean =>
+    alloc.NextAllocation === '' && alloc.DesiredStatus === 'run' && isMissing(alloc, view);
+  if (view.job.Status !== 'dead' && failed.some(isDue)) return {};
+  const next = new Set(failed.map(({ NextAllocation }) => NextAllocation));
+  const replacedMs = view.live.filter(({ ID }) => next.has(ID)).map(({ CreateTime }) => CreateTime / 1e6);
+  return { goneMs: Math.max(lastCrashMs, ...replacedMs) + calmMs };
+}
+
+function crashIssue(view: JobView): Issue | undefined {
+  const { state, job, allocs, live } = view;
   const crashes: { readonly failure: TaskFailure; readonly restarts: number }[] = [];
   const firstExitsMs: number[] = [];
   let waits = false;
@@ -146,7 +164,7 @@ function crashIssue({ state, job, allocs, live }: JobView): Issue | undefined {
     ),
     sinceMs: first,
     count: crashes.length,
-    ...(waits ? {} : { goneMs: last.atMs + calmMs }),
+    ...(waits ? {} : crashExpiry(view, replaced, last.atMs)),
   };
 }
 

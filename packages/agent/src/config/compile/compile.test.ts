@@ -250,6 +250,11 @@ const refused: Readonly<Record<string, readonly [string, AgentFlags, RegExp]>> =
     base,
     /without a password/,
   ],
+  'a wildcard in the namespaces of a log sink': [
+    'client {\n log_sink "a" {\n  address = "tcp://127.0.0.1:514"\n  namespaces = ["shop", "*"]\n }\n}\n',
+    base,
+    /"\*" is not a namespace name/,
+  ],
   'a CA for a log sink without TLS': [
     'client {\n log_sink "a" {\n  address = "tcp://127.0.0.1:514"\n  ca_file = "ca.pem"\n }\n}\n',
     base,

@@ -6,8 +6,13 @@ import type { ConfigProblems } from './problems.ts';
 
 /** Checks that each `log_sink` block has an address that fits its type, and no key without effect. */
 export function checkLogSinks({ client }: AgentSettings, problems: ConfigProblems): void {
-  for (const [name, { type, address, caFile, authorization }] of Object.entries(client.logSink)) {
+  for (const [name, { type, address, caFile, authorization, namespaces }] of Object.entries(client.logSink)) {
     const key = `client.log_sink.${name}`;
+    for (const namespace of namespaces.filter((each) => !/^[a-zA-Z0-9-]{1,128}$/.test(each)))
+      problems.error(
+        `${key}.namespaces`,
+        `${JSON.stringify(namespace)} is not a namespace name; list exact names, or omit namespaces to ship all logs`,
+      );
     const isSyslog = type === 'syslog';
     const form = isSyslog ? /^(tcp|tls):\/\/[^/@?#]+:\d+$/ : /^https?:\/\/[^/@?#]+(\/.*)?$/;
     const url = form.test(address) ? URL.parse(address) : null;

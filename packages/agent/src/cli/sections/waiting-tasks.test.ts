@@ -24,3 +24,10 @@ test('tasks that wait for their templates are named, those that run are not', ()
   );
   assert.equal(waitingTasksText([], shown), '');
 });
+
+test('a task that waits for another job is listed', () => {
+  const Events = [{ Type: 'Waiting for Dependency', DisplayMessage: 'waiting for job "db"' }];
+  const allocs = [{ ID: 'a', TaskStates: { web: { State: 'pending', Events } } }];
+  const text = waitingTasksText(allocs as never, { ui: {} as never, verbose: false });
+  assert.equal(text, 'Waiting Tasks\nTask "web" of allocation "a": waiting for job "db"');
+});

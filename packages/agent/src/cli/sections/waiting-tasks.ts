@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reports tasks that are blocked on variables or secrets that their templates need.
+// Reports tasks that are blocked on another job, or on variables or secrets that their templates need.
 
 import type { AllocListStub } from '@serai/api';
 import { shortId } from '../output/format.ts';
 import { type DisplayOptions, heading } from './job.ts';
 
-/** Formats the "Waiting Tasks" section of the CLI's status output, or '' if no task is blocked on a template. */
+/** Formats the "Waiting Tasks" section of the CLI's status output, or '' if no task is blocked. */
 export function waitingTasksText(
   allocs: readonly Pick<AllocListStub, 'ID' | 'TaskStates'>[],
   { ui, verbose }: Pick<DisplayOptions, 'ui' | 'verbose'>,
@@ -13,7 +13,8 @@ export function waitingTasksText(
   const lines = allocs.flatMap(({ ID, TaskStates }) =>
     Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
       const last = Events?.at(-1);
-      if (State !== 'pending' || last?.Type !== 'Template') return [];
+      if (State !== 'pending' || (last?.Type !== 'Template' && last?.Type !== 'Waiting for Dependency'))
+        return [];
       return [`Task ${JSON.stringify(task)} of allocation "${shortId(ID, verbose)}": ${last.DisplayMessage}`];
     }),
   );

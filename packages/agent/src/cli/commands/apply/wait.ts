@@ -13,6 +13,8 @@ import { hintIfInterrupted } from '../../monitor/interrupted.ts';
 const pollMs = 500;
 /** Number of checks in a row that must find a dependency dead or absent before the job that waits for it is given up. */
 const maxHopelessPolls = 20;
+/** Number of checks for which an unplaced job may wait for the ports and capacity that pruned jobs release. */
+const maxReleasePolls = 30;
 /** Interval for checking the jobs that an earlier `serai apply` left deploying, in milliseconds. */
 const replanMs = 2_000;
 
@@ -25,11 +27,15 @@ export async function waitForAppliedJobs(
   changes: readonly ApplyChange[],
 ): Promise<boolean> {
   const failed = new Set<string>();
+  const hasPruned = changes.some(({ Action, Kind }) => Action === 'remove' && Kind === 'job');
+  const release = hasPruned ? { polls: maxReleasePolls } : undefined;
   for (const change of changes.filter(({ EvalID }) => EvalID !== '')) {
     context.signal.throwIfAborted();
     const name = `${change.Namespace}/${change.ID}`;
     context.ui.output(`\n==> Waiting for job ${name}`);
-    const waiting = waitForJob(api, context, { change, failed }).then((isDeployed) => (isDeployed ? 0 : 1));
+    const waiting = waitForJob(api, context, { change, failed, release }).then((isDeployed) =>
+      isDeployed ? 0 : 1,
+    );
     if ((await hintIfInterrupted(context, interruptedHint, waiting)) !== 0) failed.add(name);
   }
   if (failed.size > 0) context.ui.error(`Not deployed: ${[...failed].join(', ')}`);
@@ -84,18 +90,25 @@ async function pollUnchangedJobs(
 
 const failuresOf = (evaluation: Evaluation) => Object.values(evaluation.FailedTGAllocs ?? {});
 
+interface AppliedJob {
+  readonly change: ApplyChange;
+  readonly failed: ReadonlySet<string>;
+  /** The checks that are left for pruned jobs to stop. All jobs of an apply share them. */
+  readonly release: { polls: number } | undefined;
+}
+
 async function waitForJob(
   api: Api,
   context: CommandContext,
-  { change, failed }: { readonly change: ApplyChange; readonly failed: ReadonlySet<string> },
+  { change, failed, release }: AppliedJob,
 ): Promise<boolean> {
   const { client } = api;
   const { signal } = context;
   const of = (id: string) => ({ params: { id }, options: { namespace: change.Namespace }, signal });
-  const { DependsOn } = await client.value(routes.jobs.get, of(change.ID));
+  const DependsOn = (await client.value(routes.jobs.get, of(change.ID))).DependsOn ?? [];
   const explain = async (id: string): Promise<boolean> =>
     (await new EvaluationMonitor(api, context, { verbose: false }).follow(id)) === 0;
-  if (!DependsOn?.length) return await explain(change.EvalID);
+  if (DependsOn.length === 0 && !release) return await explain(change.EvalID);
   for (let hopeless = 0; ; await context.clock.sleep(pollMs, signal)) {
     const evaluations = ((await client.value(routes.jobs.evaluations, of(change.ID))) ?? [])
       .filter(({ CreateIndex }) => CreateIndex >= change.JobModifyIndex)
@@ -103,6 +116,7 @@ async function waitForJob(
     const latest = evaluations.find(({ Status }) => Status === 'complete' || Status === 'failed');
     if (!latest) continue;
     if (!failuresOf(latest).some(({ WaitingFor }) => WaitingFor)) {
+      if (failuresOf(latest).length > 0 && release && release.polls-- > 0) continue;
       const deployments = (await client.value(routes.jobs.deployments, of(change.ID))) ?? [];
       const own = deployments.find(({ JobSpecModifyIndex }) => JobSpecModifyIndex === change.JobModifyIndex);
       if (!own || failuresOf(latest).length > 0) return await explain(latest.ID);

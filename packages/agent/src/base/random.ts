@@ -77,6 +77,33 @@ export function seededRandom(seed: number | string): Random {
   };
 }
 
+/** Pseudorandom bytes that depend only on seed and name. A change here would re-render the files of running tasks. */
+export function seededBytes(seed: Uint8Array, name: string): (count: number) => Uint8Array {
+  let calls = 0;
+  return (count) => {
+    calls += 1;
+    const parts: Buffer[] = [];
+    for (let at = 0; at < count; at += 32)
+      parts.push(crypto().createHmac('sha256', seed).update(`${calls} ${at} ${name}`).digest());
+    return Buffer.concat(parts).subarray(0, count);
+  };
+}
+
+/** Returns a deterministic Random whose values can't be predicted without the key. */
+export function keyedRandom(key: string): Random {
+  const bytes = seededBytes(Buffer.from(key), '');
+  const float = (): number => Buffer.from(bytes(6)).readUIntBE(0, 6) / 2 ** 48;
+  return {
+    float,
+    int: (bound) => (bound <= 1 ? 0 : Math.floor(float() * bound)),
+    bytes,
+    uuid: () => {
+      const source = bytes(uuidBytes).values();
+      return uuidOf(() => source.next().value as number);
+    },
+  };
+}
+
 /** Returns the 32-bit FNV-1a hash of a string. */
 export function hash32(text: string): number {
   let h = 0x811c9dc5;

@@ -52,9 +52,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
     if (errors.length >= maxErrors) break;
     if (!jobName.test(path) && !otherName.test(basename(path))) {
       if (path.endsWith('.hcl') && !varFiles.has(path))
-        warnings.push(
-          `${path} is ignored: its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl`,
-        );
+        warnings.push(`${path} is ignored: ${whyIgnored(path)}`);
       continue;
     }
     try {
@@ -78,6 +76,11 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
 }
 
 const varFileOf = (jobPath: string): string => jobPath.replace(jobName, '.vars.hcl');
+
+const whyIgnored = (path: string): string =>
+  path.endsWith('.vars.hcl')
+    ? `there is no job file ${path.replace(/vars\.hcl$/, 'nomad.hcl')}`
+    : 'its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl';
 
 function listFiles(root: string, warnings: string[]): string[] {
   const files: string[] = [];

@@ -17,7 +17,7 @@ test("a repository's files can read each other, but no other file and no environ
   const evaluate = (expression: string): unknown => {
     const text = `variable "v" { default = "unset" }\njob "a" {\n meta { x = ${expression} }\n}`;
     writeFileSync(join(checkout, 'jobs/a.nomad.hcl'), text);
-    const [job] = readRepository({ checkout, path: 'jobs' }).objects;
+    const [job] = readRepository({ checkout, path: 'jobs', seed: 'a' }).objects;
     return (job as { Spec: { Meta: { x: string } } }).Spec.Meta.x;
   };
   assert.equal(evaluate('file("../inside.txt")'), 'inside');
@@ -31,7 +31,30 @@ test("a repository's files can read each other, but no other file and no environ
   process.env['NOMAD_VAR_v'] = 'set';
   t.after(() => delete process.env['NOMAD_VAR_v']);
   assert.equal(evaluate('var.v'), 'unset');
-  assert.throws(() => readRepository({ checkout, path: 'up' }), /has no directory "up"/);
+  assert.throws(() => readRepository({ checkout, path: 'up', seed: 'a' }), /has no directory "up"/);
   symlinkSync(join(directory, 'outside.txt'), join(checkout, 'jobs/leak.policy.hcl'));
   assert.throws(() => evaluate('1'), /leak\.policy\.hcl/);
+});
+
+test('random functions depend only on the seed', (t) => {
+  const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
+  t.after(() => rmSync(checkout, { recursive: true }));
+  const text = 'job "a" {\n meta {\n x = uuidv4()\n y = uuidv4()\n z = bcrypt("z", 4)\n }\n}';
+  writeFileSync(join(checkout, 'a.nomad.hcl'), text);
+  const values = (seed: string): unknown[] => {
+    const [job] = readRepository({ checkout, path: '', seed }).objects;
+    return Object.values((job as { Spec: { Meta: object } }).Spec.Meta);
+  };
+  assert.deepEqual(values('a'), values('a'));
+  assert.equal(new Set([...values('a'), ...values('b')]).size, 6);
+});
+
+test('the warning about an unused variable file names the missing job file', (t) => {
+  const checkout = mkdtempSync(join(tmpdir(), 'serai-repository-'));
+  t.after(() => rmSync(checkout, { recursive: true }));
+  writeFileSync(join(checkout, 'a.nomad.hcl'), 'job "a" {}');
+  writeFileSync(join(checkout, 'b.vars.hcl'), '');
+  assert.deepEqual(readRepository({ checkout, path: '', seed: 'a' }).warnings, [
+    'b.vars.hcl is ignored: there is no job file b.nomad.hcl',
+  ]);
 });

@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join, matchesGlob, relative, resolve } from 'node:path';
-import { AppError, type Clock, installPaths, systemRandom } from '#base';
+import { AppError, type Clock, installPaths, keyedRandom } from '#base';
 import { type FileAccess, runInWorker } from '#hcl';
 import { type DeclaredObjects, readDeclaredObjects } from './directory.ts';
 
@@ -14,6 +14,8 @@ const repositoryParseTimeoutMs = 60_000;
 export interface RepositoryInput {
   readonly checkout: string;
   readonly path: string;
+  /** The secret that determines the results of `uuidv4()` and `bcrypt()`. */
+  readonly seed: string;
 }
 
 /** Parses a Git source's files in a worker thread. @throws AppError with the errors of all files */
@@ -26,12 +28,15 @@ export async function readRepositoryAsync(
 }
 
 /** Parses a Git source's files, without environment variables or access to files outside the checkout. */
-export function readRepository({ checkout, path }: RepositoryInput): DeclaredObjects {
+export function readRepository({ checkout, path, seed }: RepositoryInput): DeclaredObjects {
   const root = realpathSync(checkout);
   const directory = realPathInside(root, join(root, path));
   if (directory === undefined || !statSync(directory).isDirectory())
     throw new AppError('invalid', `the repository has no directory ${JSON.stringify(path)}`);
-  return readDeclaredObjects(directory, { random: systemRandom, filesAt: (from) => filesInside(root, from) });
+  return readDeclaredObjects(directory, {
+    random: keyedRandom(seed),
+    filesAt: (from) => filesInside(root, from),
+  });
 }
 
 /** Returns undefined both for a path that does not exist and for one outside the root, which must not be told apart. */

@@ -177,6 +177,15 @@ test('a repeated apply waits for an earlier deployment, and keeps failing after 
   await exits(2, 'apply -check -namespace=shop again', tenant);
 });
 
+test('apply waits for a renamed job that needs the port of the pruned one', async () => {
+  const withPort = (name: string): string =>
+    job(name).replace('count = 1', 'network {\n port "http" { static = 18099 }\n }');
+  write({ 'rename/a.nomad.hcl': withPort('before') });
+  await ok('apply -detach -namespace=shop rename', tenant);
+  write({ 'rename/a.nomad.hcl': withPort('after') });
+  assert.match(await ok('apply -prune -namespace=shop rename', tenant), /Deployment "\w+" successful/);
+});
+
 /** Commits the files of the repository `site`, signed with an SSH key, and returns the commit. */
 function commit(files: Readonly<Record<string, string | null>>, key = 'trusted'): string {
   write(Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name}`, text])));
@@ -200,7 +209,10 @@ test('a Git source deploys signed commits with its own token, and holds a versio
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(directory, key)]);
   write({ password: 's3cret-password\n' });
   const web = async () => JSON.parse(await ok('job inspect -namespace=shop web')).Job;
-  const first = commit({ 'jobs/web.nomad.hcl': job('web'), 'jobs/extra.nomad.hcl': idle('extra') });
+  const first = commit({
+    'jobs/web.nomad.hcl': job('web'),
+    'jobs/extra.nomad.hcl': idle('extra', 'meta { run = uuidv4() }'),
+  });
   const create = `git create -namespace=shop -policy=shop -prune -path=jobs -interval=1h -url=http://${host}:8418/site -username=ci -password-file=password -signers=trusted.pub site`;
   assert.match(await exits(1, create, tenant), /Permission denied/);
   assert.match(await ok(create), /Status += synced/);
@@ -210,6 +222,9 @@ test('a Git source deploys signed commits with its own token, and holds a versio
     async () => (await web()).Stable || undefined,
   );
   assert.deepEqual((await web()).Origin, { Source: 'git:site', Path: 'web.nomad.hcl', Commit: first });
+  await ok('git update -interval=2h site');
+  const extra = JSON.parse(await ok('job inspect -namespace=shop extra')).Job;
+  assert.equal(extra.Version, 0, 'parsing the same commit again changes nothing');
 
   const fails = async (message: RegExp): Promise<void> =>
     assert.match(await exits(1, 'git sync site', tenant), message);
@@ -229,6 +244,10 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   assert.match(await ok('git sync site', tenant), /Held: job shop\/web: its deployment failed/);
   commit({});
   assert.match(await ok('git sync site', tenant), /Status += synced/);
+
+  await ok(`acl token delete ${/^git:site .* (\S{36}) /m.exec(await ok('acl token list'))?.[1]}`);
+  await fails(/"serai git update site" creates a new one/);
+  await ok('git update site');
 
   server.close().closeAllConnections();
   await fails(/git failed to clone/);

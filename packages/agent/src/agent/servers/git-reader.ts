@@ -34,7 +34,7 @@ export function gitSourceReader(
   // Leaves a parser thread free for requests.
   const parsing = new Semaphore(1);
   let cleaned: Promise<void> | undefined;
-  return async ({ url, path, ...checkout }, signal) => {
+  return async ({ url, path, seed, ...checkout }, signal) => {
     cleaned ??= rm(stateDir, { recursive: true, force: true });
     await cleaned;
     await mkdir(stateDir, { recursive: true, mode: 0o700 });
@@ -54,7 +54,7 @@ export function gitSourceReader(
         .catch(reword);
       const commit = await readFile(join(directory, fetchCommitName), 'utf8');
       if (commit === checkout.knownCommit) return { commit };
-      const input = { checkout: join(directory, fetchResultName), path };
+      const input = { checkout: join(directory, fetchResultName), path, seed: `${seed} ${commit}` };
       return await parsing
         .run(signal, () => readRepositoryAsync(input, { clock, signal }))
         .then(

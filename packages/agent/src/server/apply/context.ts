@@ -25,6 +25,7 @@ export interface CommitObjects {
 /**
  * Fetches the newest commit of a Git source, and returns what it declares or why its files are invalid. For
  * `knownCommit` it returns neither. Throws if the commit can't be fetched or lacks a required signature.
+ * The same `seed` and commit give the same objects on every server, even if the files call `uuidv4()`.
  */
 export type ReadGitSource = (
   request: Readonly<
@@ -38,6 +39,7 @@ export type ReadGitSource = (
       | 'knownHosts'
       | 'caCertPem'
       | 'signers'
+      | 'seed'
       | 'knownCommit',
       string
     >

@@ -88,6 +88,7 @@ async function putSource(
     Password: Password || (kept?.Password ?? ''),
     SSHKey: SSHKey || (kept?.SSHKey ?? ''),
     Token: token.SecretID,
+    Seed: old?.Seed || context.random.uuid(),
   };
   const { index } = await writes
     .write('put Git source', (tx) =>

@@ -12,7 +12,7 @@ const maxGitSettingsLength = 65_536;
 /** Bounds and default of the time between two syncs of a Git source, in nanoseconds. */
 const interval = { min: 5e9, default: 60e9, max: 24 * 3_600e9 } as const;
 
-const Secrets = struct('GitSourceSecrets', { Password: str, SSHKey: str, Token: str });
+const Secrets = struct('GitSourceSecrets', { Password: str, SSHKey: str, Token: str, Seed: str });
 
 /** Encrypts a Git source's credentials and ACL token for its row. */
 export const sealGitSecrets = (keyring: Keyring, name: string, secrets: Static<typeof Secrets>): string =>

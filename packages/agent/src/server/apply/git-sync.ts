@@ -4,7 +4,7 @@
 import { Apply_Run, type GitSource, make, zeroTime } from '@serai/api';
 import { AppError, KeyedSemaphore, must, type TaskSet } from '#base';
 import { equalObjects } from '#model';
-import { appliedObjectId, type GitSourceRow } from '#state';
+import { aclToken, appliedObjectId, type GitSourceRow } from '#state';
 import type { ApplyContext, CommitObjects } from './context.ts';
 import { openGitSecrets } from './git-settings.ts';
 
@@ -19,7 +19,7 @@ const maxMessages = 20;
 interface SourceProgress {
   readonly modifyIndex: number;
   dueMs: number;
-  /** Each commit is parsed once, so that functions such as `uuidv4()` do not change a job at every sync. */
+  /** The newest commit, which is not fetched and parsed again. */
   parsed?: CommitObjects & { readonly commit: string };
 }
 
@@ -77,12 +77,13 @@ export class GitSourceSync {
 
   async #apply(source: GitSourceRow, signal: AbortSignal): Promise<SyncStatus> {
     const { keyring, readGitSource, store, options, clock, self } = this.#context;
-    const { Password, SSHKey, Token } = openGitSecrets(keyring, source);
+    const { Password, SSHKey, Token, Seed } = openGitSecrets(keyring, source);
     const progress = this.#progressOf(source);
     const request = {
       ...{ url: source.URL, branch: source.Branch, path: source.Path, signers: source.Signers },
       ...{ username: source.Username, password: Password, caCertPem: source.CACertPEM },
       ...{ sshKey: SSHKey, knownHosts: source.KnownHosts, knownCommit: progress.parsed?.commit ?? '' },
+      seed: Seed || Token,
     };
     const { commit, declared, error } = await must(readGitSource, 'Git support')(request, signal);
     const failed = (text: string): SyncStatus => ({
@@ -94,6 +95,10 @@ export class GitSourceSync {
     // The source may have been paused, changed or deleted during the fetch.
     if (store.snapshot().get('gitSources', source.Name)?.ModifyIndex !== source.ModifyIndex)
       return { Error: '' };
+    if (source.AccessorID !== '' && !aclToken(store.snapshot(), source.AccessorID))
+      return failed(
+        `the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`,
+      );
     const { objects, warnings } = must(progress.parsed, 'the parsed commit');
     const Apply = {
       Source: `git:${source.Name}`,

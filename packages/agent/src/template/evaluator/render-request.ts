@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Parses and renders one request. Time and memory are unbounded here: outside of tests, only evaluator processes call it.
 
-import { createHmac } from 'node:crypto';
 import { deserialize } from 'node:v8';
-import { AppError } from '#base';
+import { AppError, seededBytes } from '#base';
 import type { FetchedValue } from '../consul/data.ts';
 import { type RenderedTemplate, TaskTemplate } from '../consul/task-template.ts';
 import { type Dependency, dependencyKey } from '../source/dependency.ts';
@@ -52,18 +51,6 @@ export function renderRequest(request: RenderRequest, host: RenderHost): RenderR
 function restore({ bytes, exists }: StoredValue): FetchedValue {
   const last: unknown = bytes ? deserialize(bytes) : null;
   return { value: exists ? last : null, last };
-}
-
-/** Pseudorandom bytes that depend only on seed and name. A change here would re-render the files of running tasks. */
-function seededBytes(seed: Uint8Array, name: string): (count: number) => Uint8Array {
-  let calls = 0;
-  return (count) => {
-    calls += 1;
-    const parts: Buffer[] = [];
-    for (let at = 0; at < count; at += 32)
-      parts.push(createHmac('sha256', seed).update(`${calls} ${at} ${name}`).digest());
-    return Buffer.concat(parts).subarray(0, count);
-  };
 }
 
 /** Errors of go-sockaddr quote their input, so they are shown only if the input is written in the template. */

@@ -16,6 +16,8 @@ export const MeshIntention = struct('MeshIntention', {
   /** `allow` or `deny`. */
   Action: str,
   Meta: map(str),
+  /** The metadata of the destination's `service-intentions` entry, if one was written. All its intentions have a copy. */
+  EntryMeta: opt(map(str)),
   /** Of the intentions that match a connection, the one with the highest precedence decides. */
   Precedence: int,
   /** The job that declares it in a service's `mesh_allow` metadata. Absent for a stored intention. */

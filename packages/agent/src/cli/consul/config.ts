@@ -17,6 +17,25 @@ const name = {
   help: 'Name of the entry: a service, as name or namespace/name.',
 } as const;
 
+const casFlags = {
+  cas: { kind: 'bool', help: 'Change the entry only if its ModifyIndex equals -modify-index.' },
+  'modify-index': {
+    kind: 'int',
+    help: 'Index that -cas compares with. 0 means that the entry must not exist.',
+  },
+} as const;
+
+function casQuery({ flags }: ConsulCall): { readonly cas?: string } {
+  if (flags.bool('cas') !== flags.has('modify-index'))
+    throw new UsageError('-cas and -modify-index must be used together');
+  return flags.bool('cas') ? { cas: String(flags.int('modify-index')) } : {};
+}
+
+async function requireApplied({ flags }: ConsulCall, response: Promise<unknown>): Promise<void> {
+  if ((await response) === false)
+    throw new Error(`its ModifyIndex is not ${flags.int('modify-index')}: read it again`);
+}
+
 function pathOf({ flags, args }: ConsulCall, parts: readonly string[]): string {
   exactArgs(args, 0, '');
   for (const part of parts)
@@ -28,7 +47,9 @@ function pathOf({ flags, args }: ConsulCall, parts: readonly string[]): string {
 export const write = consulCommand({
   usage: 'config write [options] <file>',
   help: 'Writes a service-intentions entry from an HCL or JSON file, or from standard input with "-". It replaces all stored intentions of that destination.',
-  run: async ({ context, api, args, print }) => {
+  flags: casFlags,
+  run: async (call) => {
+    const { context, api, args, print } = call;
     exactArgs(args, 1, '<file>');
     const { parseConsul } = await import('#consul');
     const text = await context.readInput(args[0] ?? '');
@@ -38,7 +59,10 @@ export const write = consulCommand({
     });
     const field = (key: string): unknown => config[key] ?? config[key.toLowerCase()];
     const entry = `${field('Kind')}/${field('Name')}`;
-    await attempting(`Error writing config entry ${entry}`, api.put('config', { body: config }));
+    await attempting(
+      `Error writing config entry ${entry}`,
+      requireApplied(call, api.put('config', { body: config, query: casQuery(call) })),
+    );
     print(`Config entry written: ${entry}`);
     return 0;
   },
@@ -78,9 +102,12 @@ export const list = consulCommand({
 export const remove = consulCommand({
   usage: 'config delete [options]',
   help: 'Deletes a configuration entry.',
-  flags: { kind, name },
+  flags: { kind, name, ...casFlags },
   run: async (call) => {
-    await attempting('Error deleting config entry', call.api.delete(pathOf(call, ['kind', 'name'])));
+    await attempting(
+      'Error deleting config entry',
+      requireApplied(call, call.api.delete(pathOf(call, ['kind', 'name']), { query: casQuery(call) })),
+    );
     call.print(`Config entry deleted: ${call.flags.text('kind')}/${call.flags.text('name')}`);
     return 0;
   },

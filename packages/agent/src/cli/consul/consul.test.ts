@@ -49,6 +49,23 @@ function directory(t: TestContext): string {
   return path;
 }
 
+test('config write and delete fail if their check-and-set does', async (t) => {
+  const file = join(directory(t), 'entry.json');
+  writeFileSync(file, '{"Kind":"service-intentions","Name":"db"}');
+  for (const [verb = '', ...rest] of [
+    ['write', file],
+    ['delete', '-kind=service-intentions', '-name=db'],
+  ]) {
+    const { code, ui, requests } = await run(['config', verb, '-cas', '-modify-index=7', ...rest], {
+      body: 'false',
+    });
+    assert.equal(code, 1);
+    assert.match(ui.err, /ModifyIndex is not 7/);
+    assert.match(JSON.stringify(requests), /cas=7/);
+    assert.deepEqual((await run(['config', verb, '-modify-index=7', ...rest])).requests, []);
+  }
+});
+
 test('the certificates of the guide, with the flag that Consul never had', async (t) => {
   const cwd = directory(t);
   assert.equal((await run(['tls', 'ca', 'create'], { cwd })).code, 0);

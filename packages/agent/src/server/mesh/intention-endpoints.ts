@@ -23,7 +23,14 @@ import {
   parseSpiffeId,
   splitMeshKey,
 } from '#mesh';
-import { intentionOfPair, putIntention, type StateReader, type Tx, type WatchSet } from '#state';
+import {
+  deleteIntention,
+  intentionOfPair,
+  putIntention,
+  type StateReader,
+  type Tx,
+  type WatchSet,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { parseServiceName } from '../consul/service-owners.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -190,7 +197,7 @@ function apply(tx: Tx, args: Args<typeof Mesh_ApplyIntentions>, writer: Writer):
   if (mode === 'delete')
     return given.map((each) => {
       const row = existing(tx, each, writer);
-      tx.delete('meshIntentions', row.ID);
+      deleteIntention(tx, row);
       return row;
     });
   if (mode !== 'replace') throw new AppError('invalid', `unknown mode ${JSON.stringify(mode)}`);
@@ -209,7 +216,7 @@ function apply(tx: Tx, args: Args<typeof Mesh_ApplyIntentions>, writer: Writer):
     return undefined;
   for (const row of rows)
     if (!sources.has(meshKey(intentionSource(row)))) tx.delete('meshIntentions', row.ID);
-  return wanted.map(upsert);
+  return wanted.map((each) => upsert({ ...each, EntryMeta: each.Meta ?? {} }));
 }
 
 /** Resolves an intention's services, and requires permission to change those of its destination. */

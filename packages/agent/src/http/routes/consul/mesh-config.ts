@@ -12,6 +12,7 @@ import { rawBody } from './body.ts';
 import { get, put, remove, requiredParam } from './entry.ts';
 import { applyIntentions, readIntentions, rejectUnsupportedIntention } from './mesh-intentions.ts';
 import { json, readResponse } from './rpc-call.ts';
+import { requestedNamespace } from './scope.ts';
 
 const intentionsKind = 'service-intentions';
 
@@ -42,10 +43,14 @@ const unsupported = (what: string): AppError =>
     { status: 501 },
   );
 
-/** The namespace is left out where it is the caller's, as Consul without namespaces does. */
+/**
+ * Returns a destination's intentions as an entry that can be written back. The namespace is left out, as Consul without
+ * namespaces does, only if both the entry and the request are in `default`.
+ */
 function entryView([first, ...others]: readonly MeshIntention[], home: string) {
   const all = first ? [first, ...others] : [];
-  const namespace = (name = home) => (name === home ? {} : { Namespace: name });
+  const namespace = (name = home) => (name === 'default' && home === 'default' ? {} : { Namespace: name });
+  const Meta = first?.EntryMeta ?? {};
   return {
     Kind: intentionsKind,
     Name: first?.DestinationName,
@@ -54,7 +59,7 @@ function entryView([first, ...others]: readonly MeshIntention[], home: string) {
       ...{ Name, ...(SourceNS !== first?.DestinationNS && { Namespace: SourceNS }) },
       ...{ Action, Precedence, Type: 'consul', ...(Description !== '' && { Description }) },
     })),
-    ...(Object.keys(first?.Meta ?? {}).length > 0 && { Meta: first?.Meta }),
+    ...(Object.keys(Meta).length > 0 && { Meta }),
     CreateIndex: Math.min(...all.map(({ CreateIndex }) => CreateIndex)),
     ModifyIndex: Math.max(...all.map(({ ModifyIndex }) => ModifyIndex)),
   };
@@ -70,11 +75,14 @@ async function readEntries(call: Call): Promise<Outcome> {
   const { found, all, home } = await readIntentions(call);
   const stored = kind === intentionsKind ? all.filter(({ JobID }) => JobID === undefined) : [];
   const entries = Map.groupBy(stored, (each) => meshKey(intentionDestination(each)));
-  if (name === '')
+  if (name === '') {
+    const scope = requestedNamespace(call) || '*';
+    const listed = [...entries.values()].filter(([first]) => scope === '*' || first?.DestinationNS === scope);
     return readResponse(
-      [...entries.values()].map((each) => entryView(each, home)),
+      listed.map((each) => entryView(each, home)),
       found,
     );
+  }
   const entry = entries.get(meshKey(splitMeshKey(name, home)));
   if (entry) return readResponse(entryView(entry, home), found);
   const { Index, KnownLeader, LastContact } = found.reply;

@@ -109,7 +109,7 @@ export async function readIntentions(call: Call) {
   return { found, all: found.reply.Intentions ?? [], home };
 }
 
-function view({ JobID, Meta, ...intention }: MeshIntention) {
+function view({ JobID, Meta, EntryMeta: _entryMeta, ...intention }: MeshIntention) {
   const origin = { 'external-source': 'nomad', 'nomad-job': JobID };
   return {
     ...intention,

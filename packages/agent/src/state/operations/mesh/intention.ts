@@ -48,18 +48,39 @@ export function putIntention(tx: Tx, intention: MeshIntention): MeshIntention {
       `${destinationOf(intention)} has ${maxDestinationIntentions} intentions already: delete some, or use wildcards`,
     );
   const before = tx.get('meshIntentions', ID);
+  const EntryMeta = intention.EntryMeta ?? firstOfDestination(tx, intention)?.EntryMeta;
   const row = {
     ...intention,
+    ...(EntryMeta && { EntryMeta }),
     CreatedAt: before?.CreatedAt ?? intention.UpdatedAt,
     CreateIndex: before?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   };
   tx.put('meshIntentions', row);
+  if (before && destinationOf(before) !== destinationOf(row)) touchDestination(tx, before);
   return row;
+}
+
+/** Deletes a stored mesh intention, and advances the check-and-set index of its destination. */
+export function deleteIntention(tx: Tx, intention: MeshIntention): void {
+  tx.delete('meshIntentions', intention.ID);
+  touchDestination(tx, intention);
+}
+
+function firstOfDestination(state: StateReader, of: MeshIntention): MeshIntention | undefined {
+  const [first] = state.byIndex('meshIntentions', 'destination', destinationOf(of));
+  return first;
+}
+
+/** Records that a destination lost an intention. Its check-and-set index is the highest ModifyIndex of those that remain. */
+function touchDestination(tx: Tx, removed: MeshIntention): void {
+  const remaining = firstOfDestination(tx, removed);
+  if (remaining) tx.put('meshIntentions', { ...remaining, ModifyIndex: tx.index });
 }
 
 /** Deletes the mesh intentions from and to a namespace, so that a later one with its name inherits no access. */
 export function deleteIntentionsOfNamespace(tx: Tx, namespace: string): void {
-  for (const { ID, SourceNS, DestinationNS } of [...tx.list('meshIntentions')])
-    if (SourceNS === namespace || DestinationNS === namespace) tx.delete('meshIntentions', ID);
+  for (const row of [...tx.list('meshIntentions')])
+    if (row.DestinationNS === namespace) tx.delete('meshIntentions', row.ID);
+    else if (row.SourceNS === namespace) deleteIntention(tx, row);
 }

@@ -89,7 +89,8 @@ export async function updateMeshAuthority(
   const { row, isSaved } = await save(context, before, {
     ...next,
     Trust: { ...next.Trust, LeafTTL: LeafTTL || next.Trust.LeafTTL },
-    LongerLeavesUntilMs: leavesUntilMs(context, before),
+    // A new root has signed nothing yet.
+    LongerLeavesUntilMs: Rotate ? 0 : leavesUntilMs(context, before),
   });
   if (!isSaved) throw new AppError('conflict', 'the mesh CA was changed by another request: try again');
   return row;
@@ -109,7 +110,7 @@ async function rotated(
   if (kept.length >= maxMeshRoots)
     throw new AppError(
       'conflict',
-      `the mesh trusts ${maxMeshRoots} roots already: wait until the oldest retires at ${kept[0]?.RetiresAt}, or force the rotation`,
+      `the mesh trusts ${maxMeshRoots} roots already: wait until one retires at ${kept.flatMap(({ RetiresAt }) => RetiresAt ?? []).sort()[0]}, or force the rotation`,
     );
   const TrustDomain =
     trust.TrustDomain || configuredTrustDomain(context) || `${context.random.uuid()}.consul`;
@@ -135,7 +136,7 @@ async function rotated(
       Generation: trust.Generation + Number(force),
     },
     SealedKey: context.keyring.seal(der, caKeyPurpose(`mesh ${root.id}`)),
-    LongerLeavesUntilMs: row?.LongerLeavesUntilMs ?? 0,
+    LongerLeavesUntilMs: 0,
   };
 }
 

@@ -125,7 +125,7 @@ export function explainMeshEdge(
   const Problems: { Problem: string; Fix: string }[] = [];
   if (!decision.allowed)
     Problems.push({
-      Problem: 'The intentions deny it.',
+      Problem: `The intentions deny it.${nativeCaveat(input, destination)}`,
       Fix: `serai mesh allow ${shellQuote(Source)} ${shellQuote(Destination)}`,
     });
   else Problems.push(...versionProblems(input, ruleSets, { source, destination }));
@@ -163,6 +163,17 @@ export function explainMeshEdge(
         : `the intentions of namespace "${destination.namespace}" decide`,
     Problems,
   };
+}
+
+/** Returns a warning that no proxy enforces a native destination's intentions, or ''. */
+function nativeCaveat({ state, sees }: MeshGraphInput, destination: MeshIdentity): string {
+  const isNative = [...declaredServices(state)].some(
+    ({ namespace, service }) =>
+      namespace === destination.namespace && service.Name === destination.name && service.Connect?.Native,
+  );
+  return isNative && sees(destination.namespace)
+    ? ` ${meshKey(destination)} is a native service: calls still succeed unless it checks /v1/agent/connect/authorize.`
+    : '';
 }
 
 /** Reports the versions of an allowed destination whose instances deny the caller. */

@@ -179,6 +179,11 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
     assert.equal(await count({ ...asBlue, Namespace: '*' }), 0);
   });
 
+  await t.test('a denial by a native service is explained as its own responsibility', async () => {
+    const { Explanation } = await call(Mesh_Explain, { Source: 'blue/web', Destination: 'red/api' });
+    assert.match(Explanation.Problems?.[0]?.Problem ?? '', /red\/api is a native service/);
+  });
+
   await t.test("only the destination's namespace decides who may call it", async () => {
     assert.deepEqual(
       [await isAllowed('red/web', 'red/api'), await isAllowed('blue/web', 'red/api')],
@@ -225,8 +230,34 @@ test('mesh identities and intentions belong to namespaces', async (t) => {
         [forced.Roots?.length, forced.Generation, forced.TrustDomain],
         [1, 1, before.TrustDomain],
       );
+      const [shortLived] = (await rootsAfter({ Rotate: true })).Roots ?? [];
+      assert.ok(Date.parse(shortLived?.RetiresAt ?? '') < cluster.clock.nowMs() + 3_600_000);
     },
   );
+});
+
+test('check-and-set fails after a destination has lost a source', async (t) => {
+  const cluster = await TestCluster.start(t, { options: { catalog: true } });
+  await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'red' })] });
+  const Intentions = ['red/web', 'web'].map((SourceName) =>
+    make(MeshIntention, { SourceName, Action: 'allow' }),
+  );
+  const entry = { Mode: 'replace', Destination: 'db', Intentions };
+  const removals: ((row: MeshIntention) => Promise<unknown>)[] = [
+    (row) => cluster.call(Mesh_ApplyIntentions, { Mode: 'delete', Intentions: [row] }),
+    (row) =>
+      cluster.call(Mesh_ApplyIntentions, {
+        Mode: 'update',
+        Intentions: [{ ...row, DestinationName: 'other' }],
+      }),
+    () => cluster.call(Namespace_DeleteNamespaces, { Namespaces: ['red'] }),
+  ];
+  for (const remove of removals) {
+    const row = must((await cluster.call(Mesh_ApplyIntentions, entry)).Intentions?.[0], 'intention');
+    await remove(row);
+    const stale = await cluster.call(Mesh_ApplyIntentions, { ...entry, CheckIndex: row.ModifyIndex });
+    assert.equal(stale.Applied, false);
+  }
 });
 
 test('the servers can fix the trust domain, or disable the mesh', async (t) => {

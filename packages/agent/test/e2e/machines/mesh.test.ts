@@ -173,6 +173,29 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
     assert.deepEqual(new Set(taskLines(client, 'red')), new Set(['lost']));
   });
 
+  await t.test('audit search names a denied caller', async () => {
+    assert.match(await server.ok(['audit', 'search', '-operation=mesh.connect']), /red\/web +mesh\.connect/);
+  });
+
+  await t.test('explain names the permission that it needs', async () => {
+    assert.match((await blue.serai('mesh', 'explain', 'red/web', 'red/api')).stderr, /requires read-job/);
+  });
+
+  await t.test('a config entry keeps its namespace and metadata', async () => {
+    const file = join(server.data, 'entry.json');
+    const entry = { Kind: 'service-intentions', Name: 'db', Namespace: 'red', Meta: { owner: 'shop' } };
+    writeFileSync(file, JSON.stringify({ ...entry, Sources: [{ Name: 'web', Action: 'allow' }] }));
+    await server.ok(['consul', 'config', 'write', file]);
+    await red.ok('mesh', 'deny', 'web', 'db');
+    const config = (...args: string[]) =>
+      server.ok(['consul', 'config', ...args, '-kind=service-intentions']);
+    const [read, listed] = await Promise.all([
+      config('read', '-namespace=red', '-name=db'),
+      config('list', '-namespace=blue'),
+    ]);
+    assert.partialDeepStrictEqual({ ...JSON.parse(read), listed: listed.trim() }, { ...entry, listed: '' });
+  });
+
   await t.test("one command allows it, only in the tenant's own namespace", async () => {
     assert.match(
       (await blue.serai('mesh', 'allow', 'web', 'red/api')).stderr,

@@ -116,7 +116,7 @@ function tableOf(calls: readonly LoggedCall[]): string {
   const head = ['Time', 'Accessor', 'Operation', 'Object', 'Namespace', 'Outcome', 'Address'];
   const rows = calls.map((call) => [
     call.time,
-    call.accessorId.includes('-') ? shortId(call.accessorId) : call.accessorId,
+    callerText(call),
     call.operation,
     objectText(call) || '-',
     call.namespace,
@@ -131,4 +131,14 @@ function outcomeText(call: LoggedCall): string {
   if (outcome === undefined) return 'running';
   if (outcome === 'ok') return outcome;
   return call.explanationId === '' ? call.error : `${call.error} (${call.explanationId})`;
+}
+
+/** Returns the caller's short accessor ID, or the service name of a mesh caller, which has no token. */
+function callerText({
+  operation,
+  name,
+  accessorId,
+}: Readonly<Record<'operation' | 'name' | 'accessorId', string>>): string {
+  if (operation === 'mesh.connect') return name;
+  return accessorId.includes('-') ? shortId(accessorId) : accessorId;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai mesh status` and `serai mesh explain`.
 
-import { type MeshEdge, type MeshGraph, routes } from '@serai/api';
+import { ApiError, type MeshEdge, type MeshGraph, routes } from '@serai/api';
 import type { Command } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { CommandFailure } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatBytes, formatDuration, formatTime } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
@@ -63,15 +64,24 @@ export const explain: Command = {
   usage: 'mesh explain [options] <source> <destination>',
   help: `
 Explains whether one mesh service can reach another: the intention that decides, what else is in the way, and the last
-error that a proxy saw. A service is written name or namespace/name. Exits with 2 if something is in the way.`,
+error that a proxy saw. A service is written name or namespace/name. Exits with 2 if something is in the way.
+Requires read-job in the namespace of either service.`,
   flags: dataFlags,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 2, '<source> <destination>');
     const [source = '', destination = ''] = args;
-    const value = await connect(context, flags).client.value(routes.mesh.explain, {
-      query: { source, destination },
-    });
+    const value = await connect(context, flags)
+      .client.value(routes.mesh.explain, {
+        query: { source, destination },
+      })
+      .catch((error: unknown) => {
+        if (!(error instanceof ApiError && error.status === 403)) throw error;
+        throw new CommandFailure(
+          `Explaining ${source} => ${destination} requires read-job in the namespace of either service (write namespace/name, or set -namespace)`,
+          error,
+        );
+      });
     const { Edge: edge, Reason, Problems } = value;
     const [open, total, denied, failed] = counts(edge);
     const lines = [

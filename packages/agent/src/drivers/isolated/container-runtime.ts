@@ -2,8 +2,10 @@
 // Finds and invokes the host's OCI runtime. All of the runtime's files for a task are in the task's state directory, and
 // are removed with it.
 
+import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { decode, list, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import type { ContainerRuntime } from '#supervisor';
 import { findInPath } from '../supervised/command-path.ts';
@@ -96,6 +98,18 @@ export function containerExecCommand(stateDir: string, runtime: string): Contain
  */
 export async function readSeccompFilter(stateDir: string): Promise<string | undefined> {
   return (await readFile(join(stateDir, files.seccompFilter), 'latin1')) || undefined;
+}
+
+const StoredConfig = struct('OciConfig', {
+  linux: struct('OciLinux', { namespaces: list(struct('OciNamespace', { type: str })) }),
+});
+
+/** Returns the types of the namespaces that a task's container was created with, or undefined if it has no container. */
+export function containerNamespaces(stateDir: string): string[] | undefined {
+  const path = join(stateDir, files.config);
+  if (!existsSync(path)) return undefined;
+  const { linux } = decode(StoredConfig, JSON.parse(readFileSync(path, 'utf8')));
+  return (linux.namespaces ?? []).map(({ type }) => type);
 }
 
 /** Removes the OCI runtime's files for a sandboxed task's container, in which nothing may be running anymore. */

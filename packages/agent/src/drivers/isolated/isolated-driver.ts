@@ -29,6 +29,7 @@ import {
   type TaskProcess,
 } from '../supervised/supervised-driver.ts';
 import { sandboxCapabilities } from './capabilities.ts';
+import { containerNamespaces } from './container-runtime.ts';
 import { type IsolationPlugin, taskIsolation } from './isolation-config.ts';
 import { hostMounts, hostPathOf } from './root-mounts.ts';
 import { explainStartFailure, Sandbox, type SandboxSpec } from './sandbox.ts';
@@ -90,7 +91,16 @@ export abstract class IsolatedDriver extends SupervisedDriver {
     super.checkAllowed(task, options);
     const config = task.config as IsolationConfig;
     if (task.user) checkDeniedIds(this.#plugin, task.user);
-    this.#privileges(config, { isRoot: task.user?.uid === 0 });
+    const { hostPids, hostIpc } = this.#privileges(config, { isRoot: task.user?.uid === 0 });
+    // The job does not show what the task got from an earlier default of the client.
+    const own = containerNamespaces(task.paths.stateDir);
+    for (const [type, mayShare] of Object.entries({ pid: hostPids, ipc: hostIpc })) {
+      if (own && !own.includes(type) && !mayShare)
+        throw new AppError(
+          'denied',
+          `it shares the host's ${type.toUpperCase()} namespace, which is no longer the default; restart the task to isolate it`,
+        );
+    }
     if (options.withoutHostAccess)
       taskIsolation(this.name, config, { ...this.#plugin, allow_host_namespaces: false });
   }

@@ -16,6 +16,7 @@ import {
 import { lookUpIdentity, type UserIdentity } from '#supervisor';
 import type { DriverCapabilities, StartedTask, TaskStart } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
+import { containerNamespaces } from '../isolated/container-runtime.ts';
 import { defaultPidsLimit } from '../isolated/isolation-config.ts';
 import { explainStartFailure, Sandbox } from '../isolated/sandbox.ts';
 import { SupervisedDriver, type TaskProcess } from '../supervised/supervised-driver.ts';
@@ -63,6 +64,12 @@ class QemuDriver extends SupervisedDriver {
 
   protected async commandOf(config: unknown): Promise<readonly [string, ...string[]]> {
     return [await findEmulator((config as QemuConfig).emulator)];
+  }
+
+  override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {
+    super.checkAllowed(task, options);
+    if (this.#sandbox && !containerNamespaces(task.paths.stateDir))
+      throw new AppError('denied', 'QEMU was started without a sandbox; restart the task to isolate it');
   }
 
   override async start(task: TaskStart): Promise<StartedTask> {

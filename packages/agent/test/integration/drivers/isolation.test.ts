@@ -181,6 +181,17 @@ test("the agent's files are hidden where they lie in a directory that tasks see"
   assert.equal(sandbox.output().toString(), 'end\n');
 });
 
+test('a running task is denied if it has less isolation than a new one would get', { skip }, async (t) => {
+  const options = { withoutHostAccess: false };
+  const { sandbox, driver, task } = await begin(t, 'exec sleep 60', { plugin: { default_ipc_mode: 'host' } });
+  driver.checkAllowed?.(task, options);
+  assert.throws(() => opener(execDriver)(sandbox).checkAllowed?.(task, options), /host's IPC namespace/);
+  const qemu = opener(qemuDriver)(sandbox);
+  qemu.checkAllowed?.(task, options);
+  const withoutContainer = { ...task, paths: { ...task.paths, stateDir: task.paths.localDir } };
+  assert.throws(() => qemu.checkAllowed?.(withoutContainer, options), /without a sandbox/);
+});
+
 test("a task sees its own files and mounts inside the host's directories", { skip }, async (t) => {
   const sandbox = new TaskSandbox(t);
   const driver = opener(execDriver)(sandbox);

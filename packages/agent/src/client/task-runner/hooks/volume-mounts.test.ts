@@ -13,6 +13,8 @@ interface Scene {
   readonly readOnlyNode?: boolean;
   readonly missing?: string;
   readonly mounts?: boolean;
+  /** Checks a task that is running with these mounts, instead of starting one. */
+  readonly running?: readonly Mount[];
 }
 
 /** What a task gets that mounts the volume `v` of its group: the node's `data`, which is /srv/data. */
@@ -46,8 +48,13 @@ async function mounted(scene: Scene): Promise<readonly Mount[] | undefined> {
     mounts: { mounted: (_: string, name: string) => ({ path: `/csi/${name}`, readOnly: false }) },
   };
   // The hook uses nothing else.
-  return (await volumeMountsHook({ host, csi }).prestart?.(context as unknown as TaskContext, emptyTaskSetup))
-    ?.mounts;
+  const partial = context as unknown as TaskContext;
+  const hook = volumeMountsHook({ host, csi });
+  if (scene.running) {
+    hook.checkAllowed?.(partial, { ...emptyTaskSetup, mounts: scene.running });
+    return scene.running;
+  }
+  return (await hook.prestart?.(partial, emptyTaskSetup))?.mounts;
 }
 
 test('a volume of the node appears where the task wants it', async () => {
@@ -88,4 +95,12 @@ test('what can not be mounted fails the start and says what is wrong', async () 
   await assert.rejects(mounted({ mount: { PropagationMode: 'shared' } }), /"shared" must be private/);
   for (const Destination of ['/', 'a/..', '/x\0'])
     await assert.rejects(mounted({ mount: { Destination } }), /is not a valid destination/);
+});
+
+test('a running task is denied if its host volume was removed, moved or made read-only', async () => {
+  const running = (await mounted({})) ?? [];
+  await mounted({ running });
+  await assert.rejects(mounted({ running, volume: { Source: 'gone' } }), /offers no host volume/);
+  await assert.rejects(mounted({ running, volume: { Source: 'data[2]' } }), /is no longer \/srv\/data/);
+  await assert.rejects(mounted({ running, readOnlyNode: true }), /is now read-only/);
 });

@@ -40,6 +40,25 @@ export const volumeMountsHook = ({
     }
     return { mounts };
   },
+  checkAllowed: (context, { env, mounts }) => {
+    for (const mount of context.task.VolumeMounts ?? []) {
+      const { Type, Source } = requestOf(context.group, mount.Volume);
+      if (Type === 'csi') continue;
+      const Destination = taskEnv(env, context).replace(mount.Destination);
+      const offered = mountOf(context, { ...mount, Destination }, csi.mounts);
+      const held = mounts.find(({ target }) => target === offered.target);
+      if (held && held.source !== offered.source)
+        throw new AppError(
+          'denied',
+          `host volume "${Source}" is no longer ${held.source}, which the task has mounted`,
+        );
+      if (held && !held.readOnly && offered.readOnly)
+        throw new AppError(
+          'denied',
+          `host volume "${Source}" is now read-only, but the task can write to it`,
+        );
+    }
+  },
 });
 
 function mountOf(

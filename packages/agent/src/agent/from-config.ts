@@ -53,9 +53,10 @@ const allSchedulers = ['service', 'batch', 'system', 'sysbatch'];
 const maxWorkers = 4;
 
 /** The agent's files and directories, which sandboxed tasks must not see. */
-function privatePaths({ client, tls, files }: CompiledConfig, dataDir: string): string[] {
+function privatePaths({ client, tls, files, directories }: CompiledConfig, dataDir: string): string[] {
   const paths = [dataDir, client.allocDir, client.stateDir, client.hostVolumesDir, tls.keyFile, ...files];
-  return paths.filter((path) => path !== '').map((path) => resolve(path));
+  // A hidden file reappears in running tasks when an editor replaces it, unless its directory is hidden too.
+  return [...directories, ...paths].filter((path) => path !== '').map((path) => resolve(path));
 }
 
 /** Converts the compiled configuration into the agent's options. @throws AppError if it can't run on this machine */
@@ -115,6 +116,7 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
     discovery: discoveryOptions(config),
     tls,
     configFiles: config.files.map((file) => resolve(file)),
+    configDirectories: config.directories.map((directory) => resolve(directory)),
     allowedDowngrades: config.allowSecurityDowngrade,
     log: {
       level: config.logLevel.toLowerCase() as LogLevel,

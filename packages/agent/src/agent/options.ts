@@ -66,6 +66,8 @@ export interface AgentOptions {
   /** How the agent registers itself with that Consul, and finds servers there. */
   readonly discovery?: DiscoveryOptions | undefined;
   readonly tls: TlsOptions;
+  /** The directories among the `-config` paths. */
+  readonly configDirectories?: readonly string[];
   /** Protections that may be off although the stored data had them. Default: none. */
   readonly allowedDowngrades?: readonly string[];
   /** Absolute paths of the configuration files that these options come from. Default: none. */

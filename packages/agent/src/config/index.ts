@@ -29,7 +29,7 @@ export type { ConfigFiles } from './load/files.ts';
 export { configFilesOf, diskFiles, readConfigFile } from './load/files.ts';
 export { type AgentFlags, configFlags } from './load/flags.ts';
 export { type LoadOptions, loadConfig, parseConfig, pluginConfigRange, type RawConfig } from './load/load.ts';
-export { hideSecrets } from './load/secret-text.ts';
+export { containsSecrets, hideSecrets } from './load/secret-text.ts';
 export { type AgentSettings, agentShape } from './schema/agent.ts';
 export type { AnyField, Compiled, Shape } from './schema/field.ts';
 export { type Protection, protectionKeys, type WorkloadKey } from './schema/security.ts';

@@ -6,7 +6,7 @@ import { AppError, nullLogger } from '#base';
 import { Supervisor } from '#supervisor';
 import { VirtualClock } from '#testing';
 import type { DriverFingerprint } from './contract.ts';
-import { DriverRegistry, type DriverRegistryOptions } from './driver-registry.ts';
+import { DriverRegistry, type DriverRegistryOptions, reloadedPluginConfig } from './driver-registry.ts';
 
 function registry(
   options: Partial<DriverRegistryOptions> = {},
@@ -117,4 +117,10 @@ test('reloaded plugin blocks apply together or not at all; Docker keeps its inst
   assert.equal(await health(), 'undetected');
   // A second instance would remove the containers of the first as dangling.
   assert.equal(drivers.get('docker'), running);
+});
+
+test('a reload withdraws the networks, log drivers and sysctls that containers may use', () => {
+  const running = { allow_networks: ['*'], allow_log_drivers: ['*'], allow_sysctls: ['*'] };
+  for (const name of ['docker', 'podman'])
+    assert.deepEqual(reloadedPluginConfig<Record<string, unknown>>(name, running, {}), {});
 });

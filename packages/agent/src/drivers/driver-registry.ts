@@ -4,12 +4,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AppError, closestMatch } from '#base';
 import type { NetworkNamespaceManager, TaskDriver } from './contract.ts';
+import { parsePluginConfig } from './docker/config/plugin-config.ts';
 import { dockerDriver, reloadableDockerKeys } from './docker/docker-driver.ts';
 import type { DriverDependencies, DriverFactory, PluginConfig } from './driver-factory.ts';
 import { execDriver } from './exec/exec-driver.ts';
 import { javaDriver } from './java/java-driver.ts';
 import { mockDriver } from './mock/mock-driver.ts';
-import { reloadablePodmanKeys } from './podman/plugin-config.ts';
+import { parsePodmanPlugin, reloadablePodmanKeys } from './podman/plugin-config.ts';
 import { podmanDriver } from './podman/podman-driver.ts';
 import { qemuDriver } from './qemu/qemu-driver.ts';
 import { rawExecDriver } from './raw-exec/raw-exec-driver.ts';
@@ -86,6 +87,13 @@ export function reloadedPluginConfig<T extends PluginConfig>(plugin: string, run
   ]) as T;
 }
 
+/** Returns the files with registry credentials and keys that `plugin` blocks name. @throws AppError `invalid` */
+export function pluginCredentialFiles(plugins: DriverRegistryOptions['plugins']): string[] {
+  const docker = parsePluginConfig(plugins['docker'] ?? {});
+  const podman = parsePodmanPlugin(plugins['podman'] ?? {});
+  return [docker.auth.config, docker.tls.key, podman.auth.config].filter((path) => path !== '');
+}
+
 /** A client's task drivers by name, created from its `plugin` blocks. */
 export class DriverRegistry {
   readonly #drivers = new Map<string, TaskDriver>();
@@ -95,7 +103,8 @@ export class DriverRegistry {
   /** @throws AppError `invalid` for an invalid plugin block */
   constructor(options: DriverRegistryOptions, deps: DriverDependencies) {
     const { plugins, ...shared } = options;
-    this.#deps = { ...deps, ...shared };
+    const privatePaths = [...(shared.privatePaths ?? []), ...pluginCredentialFiles(plugins)];
+    this.#deps = { ...deps, ...shared, privatePaths };
     this.#plugins = plugins;
     for (const [name, make] of Object.entries(factories))
       this.#drivers.set(name, make(plugins[name] ?? {}, this.#depsOf(name)));

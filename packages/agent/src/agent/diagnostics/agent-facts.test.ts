@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { AgentTlsStatus, make } from '@serai/api';
 import { seededRandom } from '#base';
+import { loadConfig } from '#config';
 import { testConfig, VirtualClock } from '#testing';
 import { agentOptions } from '../from-config.ts';
 import { agentFacts } from './agent-facts.ts';
@@ -28,4 +32,23 @@ plugin "docker" {
     const { RawExec, Privileged, HostPaths } = await agentFacts(agent, make(AgentTlsStatus, {}));
     assert.deepEqual([RawExec, Privileged, HostPaths], Array(3).fill(value !== 'false'), value);
   }
+});
+
+test('a configuration directory is hidden from tasks, and its current files are audited', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'serai-config-'));
+  t.after(() => rmSync(dir, { recursive: true }));
+  const from = { version: { serai: '0', nomad: '0' }, random: seededRandom(1), cpus: 1 };
+  writeFileSync(join(dir, 'a.hcl'), '# token = "example"\nconsul { token = "" }');
+  const { files, directories } = loadConfig({ paths: [dir] });
+  writeFileSync(join(dir, 'b.json'), '{"consul": {"token": "hush"}}');
+  writeFileSync(join(dir, 'registry'), '{}');
+  const config = testConfig(`plugin "docker" { config { auth { config = "${dir}/registry" } } }`);
+  const options = agentOptions({ ...config, files, directories }, from);
+  assert.ok(options.drivers.privatePaths?.includes(dir));
+  const agent = { options, pending: 'invalid', nodeId: '', clock: new VirtualClock() } as const;
+  const { Files } = await agentFacts(agent, make(AgentTlsStatus, {}));
+  assert.deepEqual(
+    Files?.map(({ Kind, Path }) => `${basename(Path)}: ${Kind}`),
+    ['a.hcl: configuration', 'b.json: configuration with secrets', 'registry: configuration with secrets'],
+  );
 });

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // The security-relevant settings that this agent is running with.
 
-import { realpath, stat } from 'node:fs/promises';
+import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { AgentFacts, type AgentTlsStatus, make, type PostureFile, type PostureTask } from '@serai/api';
 import type { Clock } from '#base';
-import { joinHostPort } from '#config';
-import { parseDockerPlugin, parsePodmanPlugin } from '#drivers';
+import { configFilesOf, containsSecrets, diskFiles, joinHostPort } from '#config';
+import { parseDockerPlugin, parsePodmanPlugin, pluginCredentialFiles } from '#drivers';
 import type { AgentOptions } from '../options.ts';
 import type { PendingConfig } from '../pending-config.ts';
 import { runsRawExec } from '../protections/workload-settings.ts';
@@ -139,7 +139,6 @@ function capabilitiesOf(options: AgentOptions): string[] {
   return [...new Set(allowed)].filter((name) => !defaultCapabilities.has(name));
 }
 
-/** Returns the mode and owner of the agent's sensitive files that exist. */
 async function volumeFacts({
   client,
   dataDir,
@@ -153,8 +152,40 @@ async function volumeFacts({
   return { Volumes: await Promise.all(volumes), DataDir: await real(dataDir) };
 }
 
-async function filesOf({ tls, dataDir, audit }: AgentOptions): Promise<PostureFile[]> {
-  const files: readonly (readonly [kind: string, path: string])[] = [
+type SensitiveFile = readonly [kind: string, path: string];
+
+/** Returns the configuration files, including those that were added to a directory since the agent started. */
+async function configurationFiles({
+  configFiles = [],
+  configDirectories = [],
+  drivers,
+  client,
+}: AgentOptions): Promise<SensitiveFile[]> {
+  const current = configDirectories.flatMap((directory) => {
+    try {
+      return configFilesOf(directory, diskFiles).files;
+    } catch {
+      // The check `config-pending` reports an unreadable configuration.
+      return [];
+    }
+  });
+  const credentials = client ? pluginCredentialFiles(drivers.plugins) : [];
+  const files: SensitiveFile[] = [];
+  for (const path of new Set([...configFiles, ...current, ...credentials])) {
+    // Reading a pipe would block.
+    if (!(await stat(path).catch(() => undefined))?.isFile()) continue;
+    const isSecret =
+      credentials.includes(path) || containsSecrets(await readFile(path, 'utf8').catch(() => ''));
+    files.push([isSecret ? 'configuration with secrets' : 'configuration', path]);
+  }
+  return files;
+}
+
+/** Returns the mode and owner of the agent's sensitive files that exist. */
+async function filesOf(options: AgentOptions): Promise<PostureFile[]> {
+  const { tls, dataDir, audit } = options;
+  const files: readonly SensitiveFile[] = [
+    ...(await configurationFiles(options)),
     ['tls key', tls.keyFile],
     ['state', join(dataDir, 'server')],
     ['state', join(dataDir, 'client')],

@@ -24,6 +24,7 @@ test('each changed setting is reported with its value', () => {
     ['docker', 'allow_host_network = true'],
     ['docker', 'allow_networks = ["*"]'],
     ['docker', 'allow_log_drivers = ["*"]'],
+    ['docker', 'allow_runtimes = ["other"]'],
     ['docker', 'allow_sysctls = ["*"]'],
     ['docker', 'allow_memory_hard_limit = true'],
     ['docker', 'pids_limit = -1'],

@@ -13,6 +13,7 @@ const dockerKeys = [
   'allow_log_drivers',
   'allow_sysctls',
   'allow_memory_hard_limit',
+  'allow_runtimes',
   'pids_limit',
 ] as const;
 

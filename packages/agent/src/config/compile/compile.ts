@@ -44,6 +44,8 @@ export interface CompiledConfig extends AgentSettings {
   readonly reservedPorts: readonly number[];
   /** Files that were read, in order. */
   readonly files: readonly string[];
+  /** The directories among the `-config` paths. */
+  readonly directories: readonly string[];
   /** Services and checks defined in Consul-format configuration files, with the HTTP API's field names. */
   readonly offers?: {
     readonly services: readonly { readonly [key: string]: unknown }[];
@@ -152,6 +154,7 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     usesConsul: settings.catalog.enabled ? raw.namesConsul : raw.root.blocks.has('consul'),
     reservedPorts: typeof reserved === 'string' ? [] : reserved,
     files: raw.files,
+    directories: raw.directories,
   };
 }
 

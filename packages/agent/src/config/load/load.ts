@@ -31,6 +31,8 @@ export interface RawConfig {
   readonly namesConsul: boolean;
   /** The files that were read, in order. */
   readonly files: readonly string[];
+  /** The directories among the `-config` paths. */
+  readonly directories: readonly string[];
   /** Errors and warnings from loading. */
   readonly diagnostics: Diagnostics;
 }
@@ -70,7 +72,8 @@ export function loadConfig(options: LoadOptions, files: ConfigFiles = diskFiles)
   const root = layers.reduce((before, after) =>
     mergeNodes(before, after, { shape: agentShape, diagnostics }),
   );
-  return { root, dev, devConnect, namesConsul, files: read, diagnostics };
+  const directories = options.paths.filter((path) => files.kind(path) === 'directory');
+  return { root, dev, devConnect, namesConsul, files: read, directories, diagnostics };
 }
 
 /** Parses one configuration file as HCL or JSON, detected by content rather than by name. */

@@ -12,17 +12,28 @@ let pattern: RegExp | undefined;
  * redact them.
  */
 export function hideSecrets(source: Source): void {
-  pattern ??= new RegExp(
-    `\\b(?:${[...secretKeys(agentShape)].join('|')})"?[ \\t]*[=:][ \\t]*("?[^\\n]*)`,
-    'g',
-  );
-  for (const match of source.text.matchAll(pattern)) {
+  for (const match of source.text.matchAll(secretPattern())) {
     const value = match[1] ?? '';
     const start = match.index + match[0].length - value.length;
     // The closing quote, or else the rest of the line.
     const close = value.startsWith('"') ? value.indexOf('"', 1) : -1;
     source.hide({ start, end: start + (close < 0 ? value.length : close + 1) });
   }
+}
+
+/** Whether the text of an agent configuration file gives a secret key a value, outside comment lines. */
+export function containsSecrets(text: string): boolean {
+  // One key per line, because a match extends to the end of its line.
+  const settings = text.replace(/^[ \t]*(#|\/\/).*/gm, '').replace(/[{,]/g, '$&\n');
+  return [...settings.matchAll(secretPattern())].some(([, value = '']) => /^("[^"]|<<)/.test(value));
+}
+
+function secretPattern(): RegExp {
+  pattern ??= new RegExp(
+    `\\b(?:${[...secretKeys(agentShape)].join('|')})"?[ \\t]*[=:][ \\t]*("?[^\\n]*)`,
+    'g',
+  );
+  return pattern;
 }
 
 /** Only secrets have no default at all. */

@@ -52,8 +52,12 @@ const lostExitCode = 255;
 export const reloadableDockerKeys: readonly string[] = [
   'allow_caps',
   'allow_host_network',
+  'allow_log_drivers',
+  'allow_memory_hard_limit',
+  'allow_networks',
   'allow_privileged',
   'allow_runtimes',
+  'allow_sysctls',
   'disable_log_collection',
   'extra_labels',
   'logging',

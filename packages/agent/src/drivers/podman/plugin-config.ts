@@ -67,7 +67,10 @@ export type PodmanPluginConfig = ConfigOf<typeof fields>;
 export const reloadablePodmanKeys: readonly string[] = [
   'allow_caps',
   'allow_host_network',
+  'allow_log_drivers',
+  'allow_networks',
   'allow_privileged',
+  'allow_sysctls',
   'disable_log_collection',
   'dns_servers',
   'extra_labels',

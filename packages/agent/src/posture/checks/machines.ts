@@ -5,6 +5,8 @@ import type { AgentFacts, PostureFile } from '@serai/api';
 import { agentCheck, type CheckFinding, type SecurityCheck } from '../check.ts';
 import { hostVolumeCheck } from './host-volumes.ts';
 
+const configurationKinds = ['configuration', 'configuration with secrets'];
+
 /** Whether a file's mode has any of these permission bits. */
 const isOpen = ({ Mode }: PostureFile, bits: number): boolean => (Mode & bits) !== 0;
 
@@ -186,14 +188,15 @@ export const machineChecks: readonly SecurityCheck[] = [
     severity: 'medium',
     title: 'Other users cannot change the configuration',
     why: 'anyone who can write it can run code as the agent',
-    find: ofFiles(['configuration'], 0o022, 'others may change it'),
+    find: ofFiles(configurationKinds, 0o022, 'others may change it'),
   },
   {
     id: 'file-secrets',
     severity: 'medium',
-    title: 'Only the agent can read secrets in its configuration',
+    title: 'Secrets in the configuration are not world-readable',
     why: 'it contains keys and tokens',
-    find: ofFiles(['configuration with secrets'], 0o077, 'others may read the secrets in it'),
+    // The packages let the service's user read the configuration through its group.
+    find: ofFiles(['configuration with secrets'], 0o007, 'others may read the secrets in it'),
   },
   {
     id: 'file-audit',
@@ -210,7 +213,9 @@ export const machineChecks: readonly SecurityCheck[] = [
     find: ({ agents }) =>
       agents.flatMap(({ Name, UserID, Files }) =>
         (Files ?? [])
-          .filter((file) => file.UserID !== UserID && file.UserID !== 0)
+          .filter(
+            (file) => !configurationKinds.includes(file.Kind) && file.UserID !== UserID && file.UserID !== 0,
+          )
           .map((file) => ({
             where: `agent ${Name}`,
             what: `${file.Path} belongs to user ${file.UserID}`,

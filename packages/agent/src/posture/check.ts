@@ -8,6 +8,7 @@ import type {
   ACLRole,
   ACLToken,
   AgentFacts,
+  HostVolume,
   Job,
   Namespace,
   Node,
@@ -38,6 +39,8 @@ export interface ClusterFacts {
   readonly quotas?: readonly QuotaSpec[];
   readonly nodes: readonly Node[];
   readonly jobs: readonly Job[];
+  /** Dynamic host volumes. Agents report their static ones. */
+  readonly hostVolumes?: readonly HostVolume[];
   readonly sentinelPolicies: readonly SentinelPolicy[];
   /** The region's built-in CAs. */
   readonly cas: readonly {

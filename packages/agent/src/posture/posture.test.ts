@@ -170,6 +170,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
     'all',
     'namespace "*" { variables { path "*" { capabilities = ["read"] } } }',
   ),
+  'policy-host-paths': withPolicy('paths', 'namespace "dev" { capabilities = ["host-volume-write"] }'),
   'policy-host-shell': withPolicy('shell', 'namespace "dev" { capabilities = ["alloc-node-exec"] }'),
   'policy-operator': withPolicy('ops', 'operator { policy = "write" }'),
   'policy-override': withPolicy('over', 'namespace "dev" { capabilities = ["sentinel-override"] }'),

@@ -181,6 +181,19 @@ export const accessChecks: readonly SecurityCheck[] = [
     ),
   },
   {
+    id: 'policy-host-paths',
+    severity: 'medium',
+    title: 'Only management tokens can register host directories as volumes',
+    why: 'whoever can register and mount any directory controls the machine; host-volume-create is enough to create volumes',
+    find: ofPolicies(
+      (rule) => rule.grants.has('host-volume-register') || rule.grants.has('host-volume-write'),
+      (block, policy) => ({
+        what: `${block} has host-volume-register or host-volume-write`,
+        fix: apply(policy),
+      }),
+    ),
+  },
+  {
     id: 'policy-operator',
     severity: 'medium',
     title: 'Only management tokens have operator write access',

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AgentFacts, make } from '@serai/api';
+import { AgentFacts, HostVolume, make } from '@serai/api';
 import type { ClusterFacts } from '../check.ts';
 import { hostVolumeCheck } from './host-volumes.ts';
 
@@ -20,4 +20,22 @@ test('system directories are reported if they are writable, and dedicated ones n
   assert.deepEqual([isReported('/usr', false), isReported('/usr', true)], [true, false]);
   for (const path of ['/srv/serai-data', '/etc/ssl/certs', '/var/log', '/var/lib/postgresql'])
     assert.ok(!isReported(path, false), path);
+});
+
+test('registered volumes are reported, but not those created in the data directory', () => {
+  const volume = (ID: string, HostPath: string, PluginID = ''): HostVolume =>
+    make(HostVolume, { ID, Namespace: 'a', NodeID: 'n', HostPath, PluginID });
+  const facts: Pick<ClusterFacts, 'agents' | 'hostVolumes'> = {
+    agents: [make(AgentFacts, { NodeID: 'n', DataDir: '/srv/serai' }), make(AgentFacts, { NodeID: 'other' })],
+    hostVolumes: [
+      volume('etc', '/srv/../etc/'),
+      volume('state', '/srv/serai/client', 'mkdir'),
+      volume('db', '/srv/db'),
+      volume('made', '/srv/serai/host_volumes/made', 'mkdir'),
+    ],
+  };
+  assert.deepEqual(
+    hostVolumeCheck.find(facts as ClusterFacts).map(({ fix }) => fix.split(' ').at(-1)),
+    ['etc', 'state'],
+  );
 });

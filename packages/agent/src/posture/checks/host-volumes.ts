@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
-// The security check of static host volumes.
+// The security check of host volumes.
 
-import type { AgentFacts } from '@serai/api';
+import { posix } from 'node:path';
+import type { AgentFacts, HostVolume } from '@serai/api';
 import type { CheckFinding, SecurityCheck } from '../check.ts';
 
 /** Directories that give control of a machine to whoever can write there. */
@@ -19,31 +20,61 @@ const privatePaths = [
 const overlaps = (a: string, b: string): boolean =>
   `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 
-function volumeFindings({ Name: agent, Volumes, DataDir }: AgentFacts): CheckFinding[] {
+/** Returns what a task gains by reading a path, or undefined if that is harmless. */
+function exposure(path: string, dataDir: string | undefined): string | undefined {
+  if (runtimeSocket.test(path)) return 'which controls the container runtime';
+  if (dataDir && overlaps(path, dataDir)) return "which exposes the agent's data directory";
+  const exposed = /^\/root$|\/(\.ssh|containerd)(\/|$)/.test(path)
+    ? path
+    : privatePaths.find((each) => overlaps(path, each));
+  return exposed ? `which exposes ${exposed}` : undefined;
+}
+
+function staticFindings({ Name: agent, Volumes, DataDir }: AgentFacts): CheckFinding[] {
   return (Volumes ?? []).flatMap(({ Name, Path, ReadOnly }) => {
     const path = Path.replace(/\/$/, '');
     const finding = (problem: string, fix: string): CheckFinding[] => [
       { where: `agent ${agent}`, what: `host volume "${Name}" is ${Path}, ${problem}`, fix },
     ];
     const remove = `remove host_volume "${Name}" or give it a dedicated directory; read_only does not help`;
-    if (runtimeSocket.test(path)) return finding('which controls the container runtime', remove);
-    if (DataDir && overlaps(path, DataDir))
-      return finding("which exposes the agent's data directory", remove);
-    const exposed = /^\/root$|\/(\.ssh|containerd)(\/|$)/.test(path)
-      ? path
-      : privatePaths.find((each) => overlaps(path, each));
-    if (exposed) return finding(`which exposes ${exposed}`, remove);
+    const exposed = exposure(path, DataDir);
+    if (exposed) return finding(exposed, remove);
     return !ReadOnly && systemDirectory.test(path)
       ? finding('and writable', `host_volume "${Name}" { read_only = true }, or a dedicated directory`)
       : [];
   });
 }
 
-/** The security check for static host volumes that give tasks control of their machine or its secrets. */
+function dynamicFindings(
+  { ID, Name, Namespace, HostPath, PluginID }: HostVolume,
+  agent: AgentFacts | undefined,
+): CheckFinding[] {
+  if (!agent || HostPath === '') return [];
+  const path = posix.normalize(HostPath).replace(/\/$/, '');
+  // Plugins create dedicated directories, by default inside the data directory.
+  if (PluginID !== '' && (path.endsWith(`/${ID}`) || path.includes('/host_volumes/'))) return [];
+  const problem = systemDirectory.test(path) ? 'a system directory' : exposure(path, agent.DataDir);
+  if (!problem) return [];
+  return [
+    {
+      where: `agent ${agent.Name}`,
+      what: `dynamic host volume "${Name}" (${Namespace}) is ${HostPath}, ${problem}`,
+      fix: `use a dedicated directory, and delete this volume; to see what uses it: serai volume status -namespace=${Namespace} ${ID}`,
+    },
+  ];
+}
+
+/** The security check for host volumes that give tasks control of their machine or its secrets. */
 export const hostVolumeCheck: SecurityCheck = {
   id: 'host-volume-machine',
   severity: 'high',
   title: 'No host volume exposes system directories',
   why: 'a task that mounts one can control the machine or read its secrets',
-  find: ({ agents }) => agents.flatMap(volumeFindings),
+  find: ({ agents, hostVolumes = [] }) => {
+    const byNode = new Map(agents.map((agent) => [agent.NodeID, agent]));
+    return [
+      ...agents.flatMap(staticFindings),
+      ...hostVolumes.flatMap((volume) => dynamicFindings(volume, byNode.get(volume.NodeID))),
+    ];
+  },
 };

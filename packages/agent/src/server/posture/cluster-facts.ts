@@ -27,6 +27,7 @@ export function auditInputFromState(state: StateReader): OfState {
     quotas: [...state.list('quotaSpecs')],
     nodes: [...state.list('nodes')],
     jobs: [...state.list('jobs')],
+    hostVolumes: [...state.list('hostVolumes')],
     meshBypasses: [...state.list('jobs')]
       .filter(({ Stop, ParentID }) => !Stop && ParentID === '')
       .flatMap((job) =>

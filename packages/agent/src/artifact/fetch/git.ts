@@ -15,6 +15,8 @@ const sizeCheckIntervalMs = 2_000;
 const maxRepositoryEntries = 1_000_000;
 /** Maximum number of characters of Git's error output shown to users. The rest is cut off. */
 const maxErrorOutputLength = 500;
+/** The temporary ref that holds the requested branch or tag until it is checked out. */
+const fetchedRef = 'refs/serai/fetched';
 
 /** The source, destination and limits for cloning a Git repository as a task's artifact. */
 export interface CloneRequest {
@@ -49,9 +51,12 @@ export async function cloneRepository(request: CloneRequest, clock: Clock): Prom
   const work = async (): Promise<void> => {
     await run('init', '--quiet', into);
     await run(...inside, 'remote', 'add', 'origin', source.url.href);
-    const wanted = isCommit ? ['--tags', 'origin'] : [...shallow, 'origin', ref === '' ? 'HEAD' : ref];
+    // With a destination, a shallow fetch includes the tags that point into its history, as a shallow clone does.
+    const refspec = isCommit ? [] : [`${ref === '' ? 'HEAD' : ref}:${fetchedRef}`];
+    const wanted = [...(shallow.length > 0 ? shallow : ['--tags']), 'origin', ...refspec];
     await run(...inside, 'fetch', '--quiet', ...wanted);
-    await run(...inside, 'checkout', '--quiet', isCommit ? ref : 'FETCH_HEAD');
+    await run(...inside, 'checkout', '--quiet', isCommit ? ref : fetchedRef);
+    await run(...inside, 'update-ref', '-d', fetchedRef);
     await run(...inside, 'submodule', '--quiet', 'update', '--init', '--recursive', ...shallow);
   };
   try {

@@ -200,6 +200,11 @@ test('a repository is cloned at a branch, tag or commit', async (t) => {
   assert.equal(readFileSync(join(await get(t, source), 'dir/file'), 'utf8'), 'two');
   for (const ref of ['v1', commits[0] ?? '', (commits[0] ?? '').slice(0, 8)])
     assert.equal(readFileSync(join(await get(t, `${source}//dir?ref=${ref}`), 'file'), 'utf8'), 'one', ref);
+  for (const query of ['', '?ref=v1'])
+    assert.match(
+      String(execFileSync('git', ['-C', await get(t, source + query), 'describe', '--tags'])),
+      /^v1\b/,
+    );
   await assert.rejects(get(t, `${source}?ref=--upload-pack=x`), /not a valid branch/);
   const tiny = { limits: { downloadBytes: 100, unpackedBytes: 0, files: 0 } };
   await assert.rejects(

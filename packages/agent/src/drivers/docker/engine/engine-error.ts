@@ -65,12 +65,12 @@ function messageOf(body: string): string {
 export function connectionError(error: unknown, { text, isPodman }: DockerEndpoint): AppError {
   if (error instanceof AppError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  const cause = { cause: error };
+  const options = { cause: error, context: { daemonUnreachable: true } };
   const say = (why: string): AppError =>
     new AppError(
       'unavailable',
       `no connection to ${isPodman ? 'Podman' : 'Docker'} at ${text}: ${why}`,
-      cause,
+      options,
     );
   if (isPodman && code === 'EACCES')
     return say("the agent's user may not open it; run the agent as root or as its owner");

@@ -9,6 +9,7 @@ import type { CommandContext } from './command.ts';
 import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
 import type { Flags } from './flags.ts';
+import { templateProblems } from './template-problems.ts';
 
 /** Maximum size in bytes of a job file that the CLI reads, the same as the API's limit. Larger files are rejected. */
 const maxFileBytes = 4 * 1024 * 1024;
@@ -19,6 +20,8 @@ export interface JobFile {
   readonly warnings: readonly string[];
   /** Unknown keys of a JSON job, which are ignored. Servers warn about them too. */
   readonly leftOut: readonly string[];
+  /** Syntax errors in inline templates. `warnings` has them too, since servers accept such a job. */
+  readonly templateErrors: readonly string[];
   /** The source and variables, submitted with the job so that they can be shown later. */
   readonly submission: Input<JobSubmission>;
   /** Adds the file position to each mistake in a driver's `config` that a server's errors or warnings name. */
@@ -47,9 +50,11 @@ export async function readJobFile(context: CommandContext, flags: Flags, path: s
       { random: systemRandom, files: localFiles(directory), locatesConfigProblems: true },
     ),
   );
+  const templateErrors = await templateProblems(parsed.job);
   return {
     job: parsed.job,
-    warnings: [...warnings, ...parsed.warnings],
+    warnings: [...warnings, ...parsed.warnings, ...templateErrors],
+    templateErrors,
     leftOut: parsed.leftOut ?? [],
     withPositions: (text) => withPositions(text, parsed.configPositions ?? new Map()),
     submission: {

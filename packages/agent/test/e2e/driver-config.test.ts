@@ -53,6 +53,20 @@ test('mistakes in jobs, plugin blocks and volumes are reported where the user ma
     }
   });
 
+  await t.test("a template's syntax, by validate", async () => {
+    const template = (name: string, rest = ''): string =>
+      `template {\ndestination = "${name}"\ndata = "{{ nope }}"\n${rest}\n}\n`;
+    const blocks = template('local/a') + template('local/b', 'left_delimiter = "[["');
+    const file = stage.file(
+      'template.nomad.hcl',
+      jobWith('command = "x"').replace('config {', `${blocks}config {`),
+    );
+    const { code, stderr } = await agent.serai(['job', 'validate', file]);
+    assert.equal(code, 1);
+    assert.match(stderr, /task "t" in group "g": template: local\/a:1:4: function "nope" not defined/);
+    assert.doesNotMatch(stderr, /local\/b/);
+  });
+
   await t.test('every plugin block, by config validate', async () => {
     const docker = 'plugin "docker" {\n  config {\n    gc {\n      imag = true\n    }\n  }\n}\n';
     const exec = 'plugin "exec" {\n  config {\n    allow_caps = ["chown", "flying"]\n  }\n}\n';

@@ -140,6 +140,8 @@ export const AllocRestart = struct('AllocRestart', {
   Automatic: bool,
   /** Whether the allocation is replaced instead of restarted in place. */
   Replace: bool,
+  /** Set in a client's request if the template lists the allocation's own service, which each replacement would change. */
+  InPlace: opt(bool),
   /** The tasks to restart in place. Empty for all running ones. */
   Tasks: list(str),
   AllTasks: bool,

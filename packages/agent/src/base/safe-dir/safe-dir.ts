@@ -250,10 +250,16 @@ export class SafeDir {
   /**
    * Makes a directory; with `recursive` also what is missing above it, and one that exists is fine.
    * Mode and owner are given to directories that are made, not to those that were there.
+   * `preferredOwner` is ignored if the process or the file system can't set it.
    */
   async mkdir(
     path: string,
-    options: { recursive?: boolean; mode?: number; owner?: SafeOwner } = {},
+    options: {
+      recursive?: boolean;
+      mode?: number;
+      owner?: SafeOwner;
+      preferredOwner?: SafeOwner | undefined;
+    } = {},
   ): Promise<void> {
     const names = splitSafePath(path);
     const from = options.recursive ? 1 : names.length;
@@ -270,7 +276,11 @@ export class SafeDir {
           return;
         }
         await using made = await openChildDirectory(place.directory, name);
-        if (options.owner) await chown(`${selfPath(made)}/.`, options.owner.uid, options.owner.gid);
+        const owner = options.owner ?? options.preferredOwner;
+        if (owner)
+          await chown(`${selfPath(made)}/.`, owner.uid, owner.gid).catch((error: unknown) => {
+            if (options.owner) throw error;
+          });
         await chmod(`${selfPath(made)}/.`, options.mode ?? 0o755);
       });
     }

@@ -105,7 +105,7 @@ export class AllocRunner {
       work: this.#work,
       tasks: this.#tasks,
       alloc: () => this.#alloc,
-      checks: () => this.#services.health,
+      services: () => this.#services,
       restartAll: (reason) => this.#restartAll(reason),
       onChange: () => {
         this.#keeper.saveSoon();
@@ -463,7 +463,7 @@ export class AllocRunner {
         allocDir: this.dir,
         onChange: ({ urgent }) => this.#onTaskChange(urgent),
         networkStatus: () => this.#setup.networkStatus,
-        requestRestart: (exited) => this.#rolling.request(taskName, exited),
+        requestRestart: (exited, listed) => this.#rolling.request(taskName, exited, listed),
         onStopping: (signal) => this.#services.withdrawTask(taskName, signal),
       },
     );

@@ -5,7 +5,7 @@
 import { type Allocation, AllocRestart, allocRestartStatus, make, minute, second } from '@serai/api';
 import { AppError, type Clock, type Random, type TaskSet } from '#base';
 import { findTaskGroup, isAllocRestarting, isAllocRestartQueued } from '#model';
-import type { CheckHealth } from '../checks/check-runner.ts';
+import type { AllocServices } from '../services/alloc-services.ts';
 import type { AllocTasks } from './alloc-tasks.ts';
 import { type HealthPolicy, healthVerdict } from './health-verdict.ts';
 
@@ -24,7 +24,7 @@ export interface RollingRestartDependencies {
   readonly work: TaskSet;
   readonly tasks: AllocTasks;
   readonly alloc: () => Allocation;
-  readonly checks: () => readonly CheckHealth[];
+  readonly services: () => Pick<AllocServices, 'health' | 'names'>;
   readonly restartAll: (reason: string) => void;
   /** Stores and reports the allocation. */
   readonly onChange: () => void;
@@ -36,8 +36,8 @@ export interface RollingRestartDependencies {
  */
 export class RollingRestart {
   readonly #deps: RollingRestartDependencies;
-  /** The tasks whose current process has outdated templates. */
-  readonly #outdated = new Set<string>();
+  /** The tasks whose current process has outdated templates, with the services that those list. */
+  readonly #outdated = new Map<string, readonly string[]>();
   #requestId = '';
   #latest: AllocRestart | undefined;
   #watch: AbortController | undefined;
@@ -61,18 +61,24 @@ export class RollingRestart {
       (isAllocRestartQueued(alloc) && !alloc.DesiredTransition.Restart?.Automatic);
     if (this.#outdated.size === 0 || isBusy) return latest;
     if (latest?.ID === this.#requestId) return latest;
+    const { names } = this.#deps.services();
     return make(AllocRestart, {
       ID: this.#requestId,
       Status: allocRestartStatus.queued,
-      Tasks: [...this.#outdated],
+      Tasks: [...this.#outdated.keys()],
+      ...(this.#listedServices.some((name) => names.includes(name)) && { InPlace: true }),
     });
   }
 
+  get #listedServices(): string[] {
+    return [...this.#outdated.values()].flat();
+  }
+
   /** Requests a turn for a task. `exited` withdraws the request, since a new process has the current templates. */
-  request(task: string, exited: AbortSignal): void {
+  request(task: string, exited: AbortSignal, listedServices: readonly string[]): void {
     if (!this.#outdated.has(task))
       exited.addEventListener('abort', () => this.#outdated.delete(task), { once: true });
-    this.#outdated.add(task);
+    this.#outdated.set(task, [...new Set([...(this.#outdated.get(task) ?? []), ...listedServices])]);
     this.#requestId = this.#deps.random.uuid();
     this.#deps.onChange();
   }
@@ -100,12 +106,13 @@ export class RollingRestart {
     const named = (name: string): boolean => !restart.Tasks?.length || restart.Tasks.includes(name);
     const running = tasks.all.filter((task) => task.isRunning && named(task.name));
     const restarts = new Map(running.map(({ name, state }) => [name, state.Restarts]));
+    const kept = { keepsGroupServices: false, listedServices: this.#listedServices };
     this.#latest = restart;
     this.#watch?.abort();
     try {
       if (restart.AllTasks) restartAll(reason);
       else if (running.length === 0 && !restart.Automatic) throw new AppError('invalid', 'Task not running');
-      else for (const task of running) task.restart(reason);
+      else for (const task of running) task.restart(reason, { kept });
       this.#startWatch(restart, restarts);
     } catch (error) {
       this.#latest = {
@@ -133,7 +140,7 @@ export class RollingRestart {
     restarts: ReadonlyMap<string, number>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { clock, tasks, checks, alloc, onChange } = this.#deps;
+    const { clock, tasks, services, alloc, onChange } = this.#deps;
     const isOld = (): boolean =>
       tasks.all.some(({ name, state }) => state.State !== 'dead' && state.Restarts === restarts.get(name));
     while (isOld()) await clock.sleep(pollMs, signal);
@@ -144,7 +151,7 @@ export class RollingRestart {
       const verdict = healthVerdict({
         policy,
         tasks: tasks.hooked,
-        checks: policy.useChecks ? checks() : [],
+        checks: policy.useChecks ? services().health : [],
         nowMs,
         beganMs,
       });
@@ -155,7 +162,7 @@ export class RollingRestart {
       const isSuperseded =
         this.#outdated.size > 0 &&
         nowMs - beganMs >= supersedeAfterMs &&
-        checks().some(({ healthySinceMs }) => healthySinceMs === undefined);
+        services().health.some(({ healthySinceMs }) => healthySinceMs === undefined);
       const Description =
         verdict.kind === 'unhealthy' ? verdict.reason : 'its checks fail, and a template has changed again';
       if (verdict.kind === 'unhealthy') beganMs = nowMs;

@@ -82,6 +82,11 @@ export class CheckRunner {
     });
   }
 
+  /** The time of the latest result, in Unix milliseconds. */
+  get resultMs(): number {
+    return this.#atMs;
+  }
+
   /** The status in Consul's terms, in which a check that has not run yet is critical. */
   get status(): string {
     return this.#state.kind === 'pending' ? 'critical' : this.#state.kind;

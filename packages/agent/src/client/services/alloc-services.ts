@@ -196,6 +196,7 @@ export class AllocServices {
             each.obstacle === undefined &&
             isServiceReady({
               tasks,
+              name: each.registration.ServiceName,
               task: each.task,
               stopping: this.#stopping,
               isRestarting,
@@ -248,6 +249,11 @@ export class AllocServices {
     return input ? interpolateGroupServices(input) : [];
   }
 
+  /** The names of the allocation's services, registered or not. */
+  get names(): readonly string[] {
+    return this.#planned.map(({ registration }) => registration.ServiceName);
+  }
+
   /** By check id. */
   get results(): Record<string, CheckQueryResult> {
     return Object.fromEntries([...this.#checks].map(([id, check]) => [id, check.result]));
@@ -259,7 +265,14 @@ export class AllocServices {
     return this.#planned
       .flatMap(({ checks }) => checks)
       .filter(({ check }) => check.OnUpdate !== 'ignore')
-      .map(({ id }) => this.#checks.get(id)?.health ?? waiting);
+      .map(({ id, target }) => {
+        const runner = this.#checks.get(id);
+        // A service that stayed registered through a rolling restart may still have the previous process's result.
+        const isStale =
+          isAllocRestarting(this.#served.alloc()) &&
+          (runner?.resultMs ?? 0) < (this.#served.startedMs(target) ?? 0);
+        return isStale ? waiting : (runner?.health ?? waiting);
+      });
   }
 
   #handOver(ready: readonly PlannedService[]): void {

@@ -1,34 +1,54 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Alloc_SignIdentities, make, ServiceRegistration_GetService, Template } from '@serai/api';
+import {
+  Alloc_SignIdentities,
+  AllocRestart,
+  make,
+  ServiceRegistration_GetService,
+  Template,
+} from '@serai/api';
 import { ClientHarness, fakeAlloc, fakeTask, mockService } from '#testing';
 
-test("a template that lists its group's service restarts the task without deregistering the service", async (t) => {
-  const bench = await ClientHarness.create(t);
-  const { rpc, services, serviceCalls } = bench.server;
-  rpc.on(Alloc_SignIdentities, () => make(Alloc_SignIdentities.reply, {}));
-  rpc.on(ServiceRegistration_GetService, async ({ MinQueryIndex }, options) => {
-    while (serviceCalls.length < MinQueryIndex) await bench.clock.sleep(100, options?.signal);
-    return make(ServiceRegistration_GetService.reply, {
-      Index: serviceCalls.length + 1,
-      Services: [...services.values()],
+for (const [level, ChangeMode] of [
+  ['group', 'restart'],
+  ['task', 'restart'],
+  ['group', 'rolling_restart'],
+  ['task', 'rolling_restart'],
+] as const)
+  test(`a template that lists its ${level}'s service keeps it registered during a ${ChangeMode}`, async (t) => {
+    const bench = await ClientHarness.create(t);
+    const { rpc, services, serviceCalls } = bench.server;
+    rpc.on(Alloc_SignIdentities, () => make(Alloc_SignIdentities.reply, {}));
+    rpc.on(ServiceRegistration_GetService, async ({ MinQueryIndex }, options) => {
+      while (serviceCalls.length < MinQueryIndex) await bench.clock.sleep(100, options?.signal);
+      return make(ServiceRegistration_GetService.reply, {
+        Index: serviceCalls.length + 1,
+        Services: [...services.values()],
+      });
     });
-  });
-  const EmbeddedTmpl = '{{ len (nomadService "peer") }}';
-  const Templates = [
-    make(Template, { EmbeddedTmpl, DestPath: 'local/peers', ChangeMode: 'restart', Perms: '0644' }),
-  ];
-  const Services = [mockService({ Name: 'peer', PortLabel: '' })];
-  const alloc = fakeAlloc([fakeTask('web', { Templates })], { group: { Services } });
-  bench.server.put(alloc);
-  await bench.untilStatus(alloc.ID, 'running');
-  await bench.until(() => bench.events(alloc.ID, 'web').filter((type) => type === 'Started').length >= 2);
-  assert.equal(serviceCalls.length, 1);
+    const EmbeddedTmpl = '{{ len (nomadService "peer") }}';
+    const Templates = [make(Template, { EmbeddedTmpl, DestPath: 'local/peers', ChangeMode, Perms: '0644' })];
+    const Services = [mockService({ Name: 'peer', PortLabel: '' })];
+    const alloc =
+      level === 'task'
+        ? fakeAlloc([fakeTask('web', { Templates, Services })])
+        : fakeAlloc([fakeTask('web', { Templates })], { group: { Services } });
+    bench.server.put(alloc);
+    await bench.untilStatus(alloc.ID, 'running');
+    if (ChangeMode === 'rolling_restart') {
+      const request = () => bench.server.last(alloc.ID)?.DesiredTransition.Restart;
+      await bench.until(() => request()?.Status === 'queued');
+      assert.equal(request()?.InPlace, true);
+      const Restart = make(AllocRestart, { ...request(), Status: 'restarting', Automatic: true });
+      bench.server.put({ ...alloc, DesiredTransition: { ...alloc.DesiredTransition, Restart } });
+    }
+    await bench.until(() => bench.events(alloc.ID, 'web').filter((type) => type === 'Started').length >= 2);
+    assert.equal(serviceCalls.length, 1);
 
-  bench.tasks.exit('web', 1);
-  await bench.until(() => serviceCalls.length > 1);
-});
+    bench.tasks.exit('web', 1);
+    await bench.until(() => serviceCalls.length > 1);
+  });
 
 test("a task's services use the variables of its env templates, and follow them across a restart", async (t) => {
   const bench = await ClientHarness.create(t);

@@ -8,6 +8,7 @@ import type { Logger } from '#base';
 import type { DriverNetwork, ExecSession, TaskDriver, TaskExec, TaskPaths, TaskSetup } from '#drivers';
 import type { AllocDir } from '../task/alloc-dir.ts';
 import type { TaskEventDraft } from '../task/task-events.ts';
+import type { PlannedRestart } from '../task/task-view.ts';
 import type { RenewedVariables } from './renewed-variables.ts';
 
 /**
@@ -48,10 +49,10 @@ export interface TaskRun {
   readonly renewed?: RenewedVariables;
   /** Controls the process. */
   readonly process: {
-    /** With `keepsGroupServices`, its group's services stay registered meanwhile. */
-    restart(reason: string, options?: { readonly keepsGroupServices?: boolean }): void;
+    /** `kept` selects services that stay registered meanwhile. */
+    restart(reason: string, options?: { readonly kept?: PlannedRestart }): void;
     /** Restarts it when the servers grant its allocation a turn, unless `exited` is aborted first. */
-    restartInTurn?(exited: AbortSignal): void;
+    restartInTurn?(exited: AbortSignal, listedServices?: readonly string[]): void;
     signal(signal: string): Promise<void>;
     exec(options: Pick<TaskExec, 'command' | 'terminal'>): Promise<ExecSession>;
     /** Returns its address in the driver's network, or why it has none. */

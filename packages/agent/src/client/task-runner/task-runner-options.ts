@@ -35,7 +35,7 @@ export interface TaskRunnerDependencies {
   /** The addresses of the group's own network, once it is set up. */
   readonly networkStatus?: () => Allocation['NetworkStatus'];
   /** Requests a turn in a rolling restart. `exited` is aborted when the current process exits. */
-  readonly requestRestart?: (exited: AbortSignal) => void;
+  readonly requestRestart?: (exited: AbortSignal, listedServices: readonly string[]) => void;
   /** Called and awaited before the process is stopped, whether permanently or for a restart. */
   readonly onStopping?: (signal: AbortSignal) => Promise<void>;
 }

@@ -7,7 +7,7 @@ import type { DriverNetwork, ExecSession } from '#drivers';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
-import { phaseOf, type TaskView } from '../task/task-view.ts';
+import { type PlannedRestart, phaseOf, type TaskView } from '../task/task-view.ts';
 import { TaskLaunch } from './task-launch.ts';
 import { TaskLoop } from './task-loop.ts';
 import { type ExecCommand, noNetworksReason, TaskProcess } from './task-process.ts';
@@ -144,21 +144,24 @@ export class TaskRunner {
   }
 
   /** Restarts the process. With `failure`, the restart counts against the restart policy. */
-  restart(reason: string, { failure = false, keepsGroupServices = false } = {}): void {
+  restart(
+    reason: string,
+    { failure = false, kept }: { readonly failure?: boolean; readonly kept?: PlannedRestart } = {},
+  ): void {
     this.#process.assertRunning();
     if (this.#requests.kill) return;
     this.#requests.restart = { failure };
-    this.#requests.plannedRestart = failure ? undefined : { keepsGroupServices };
+    this.#requests.plannedRestart = failure ? undefined : (kept ?? { keepsGroupServices: false });
     this.#machine.publish(taskEvents.restartSignaled(reason));
     this.#stopProcess();
   }
 
   /** Restarts the process when it is the allocation's turn in a rolling restart. */
-  restartInTurn(exited: AbortSignal): void {
+  restartInTurn(exited: AbortSignal, listedServices: readonly string[] = []): void {
     this.#machine.publish(
       taskEvents.template('Template re-rendered; waiting for its turn in a rolling restart'),
     );
-    this.#deps.requestRestart?.(exited);
+    this.#deps.requestRestart?.(exited, listedServices);
   }
 
   /** Returns why the client would refuse to start this running task now, or undefined if it would not. */

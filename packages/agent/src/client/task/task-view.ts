@@ -31,6 +31,8 @@ export interface TaskView {
 export interface PlannedRestart {
   /** Whether the group's services stay registered meanwhile. */
   readonly keepsGroupServices: boolean;
+  /** The names of the services that its templates list, which stay registered too. `*` stands for all unpublished ones. */
+  readonly listedServices?: readonly string[];
 }
 
 /** Returns the phase and sidecar flag from a task's `lifecycle` block. */

@@ -19,13 +19,6 @@ const renderingsPerFetch = 16;
 const referenceBytes = 128;
 /** Number of missing dependencies that a message names. The rest are counted. */
 const namedMissing = 3;
-const serviceKinds = new Set<Dependency['kind']>([
-  'nomad.service',
-  'nomad.services',
-  'consul.service',
-  'consul.services',
-  'consul.connect',
-]);
 
 function listLabels(labels: readonly string[]): string {
   const rest = labels.length - namedMissing;
@@ -140,10 +133,9 @@ export class TaskRenderer {
     return this.#entries.some(({ used }) => used.values().some(({ kind }) => kind === 'local.file'));
   }
 
-  /** Whether a template's output depends on which services are registered. */
-  readsServices(name: string): boolean {
-    const entry = this.#entries.find(({ of }) => of.name === name);
-    return entry?.used.values().some(({ kind }) => serviceKinds.has(kind)) ?? false;
+  /** Returns the data that a template's latest rendering read. */
+  dependenciesOf(name: string): Dependency[] {
+    return [...(this.#entries.find(({ of }) => of.name === name)?.used.values() ?? [])];
   }
 
   bytesOf(name: string): Buffer | undefined {

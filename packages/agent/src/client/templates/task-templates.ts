@@ -18,6 +18,7 @@ import { DependencyWatcher } from './dependency-watcher.ts';
 import { maxTemplateEnvBytes, parseEnvText } from './files/env-file.ts';
 import { sourceReader } from './files/source-reader.ts';
 import { type FileTarget, TaskFiles } from './files/task-files.ts';
+import { keptServices } from './kept-services.ts';
 import { forTemplate, type NamespaceBudgets, TaskBudget } from './memory-budget.ts';
 import { NotifiedDigests } from './notified-digests.ts';
 import { RenderTimes } from './render-times.ts';
@@ -386,13 +387,10 @@ export class TaskTemplates {
     const { clock, random } = this.#deps;
     if (splayMs > 0) await clock.sleep(splayMs * random.float(), context.signal);
     context.signal.throwIfAborted();
-    // A deregistration could change this template again, or that of a peer, and the restarts would never end.
-    const keepsGroupServices = files.some(
-      ({ name, of }) => of.ChangeMode === 'restart' && this.#renderer.readsServices(name),
-    );
-    if (restart) run.process.restart('Template with change_mode restart re-rendered', { keepsGroupServices });
+    const kept = keptServices(files, (name) => this.#renderer.dependenciesOf(name));
+    if (restart) run.process.restart('Template with change_mode restart re-rendered', { kept });
     else if (changed.some(({ ChangeMode }) => ChangeMode === 'rolling_restart'))
-      run.process.restartInTurn?.(context.signal);
+      run.process.restartInTurn?.(context.signal, kept.listedServices);
     for (const signal of signals) await this.#signal(signal, context, run);
     await runChangeScripts(scripts, context, run, clock);
     // A restart records its own digests in `prepare`.
@@ -460,6 +458,7 @@ function targetOf(of: Template, { context, setup, files }: TaskInputs): FileTarg
     mode,
     owner,
     isOwnerRequired: isOwned,
+    directoryOwner: setup.user ?? undefined,
     inPlace: isMountedAlone(context, inTask, taskEnv(setup.env, context).replace),
   };
 }

@@ -28,7 +28,7 @@ test('each file keeps its own permissions and owner; rights of the agent are not
     const { mode, uid, gid } = await stat(path(name));
     return [(mode & 0o7777).toString(8), uid, gid];
   };
-  assert.deepEqual(await facts('local/deep'), ['755', 0, 0]);
+  assert.deepEqual(await facts('local/deep'), ['755', 12_345, 23_456], 'the task can write there');
   assert.deepEqual(await facts('local/deep/a'), ['644', 0, 0]);
   assert.deepEqual(await facts('local/deep/b'), ['755', 0, 0], 'no setuid');
   assert.deepEqual(await facts('secrets/c'), ['600', 12_345, 23_456], 'else the task could not read it');
@@ -65,6 +65,7 @@ test('an agent without the right to give files away says so where that was asked
     ['written', ['x'], agent],
     'it would be the user of the task',
   );
+  assert.deepEqual(await write({ DestPath: 'local/x/y' }), ['written', ['x'], agent]);
   const [refused, left] = await write({ Uid: 7, Gid: 8 });
   assert.match(refused, /"web\/local\/x" can't be given to user 7 and group 8, .*: remove uid and gid/);
   assert.deepEqual(left, []);

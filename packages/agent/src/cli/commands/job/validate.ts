@@ -22,16 +22,21 @@ valid and 1 otherwise.`,
   usesApi: true,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the path of the job file');
-    const { job, warnings, leftOut, withPositions } = await readJobFile(context, flags, args[0] ?? '');
+    const { job, warnings, leftOut, templateErrors, withPositions } = await readJobFile(
+      context,
+      flags,
+      args[0] ?? '',
+    );
     const api = connectForJob(context, flags, job);
     const response = await attempting(
       'Error validating job',
       api.client.value(routes.jobs.validate, { body: { Job: withVaultToken(job, context, flags) } }),
     );
-    for (const warning of warnings) context.ui.warn(warning);
-    if (response.Error !== '' || (response.ValidationErrors?.length ?? 0) > 0 || leftOut.length > 0) {
+    const localErrors = [...leftOut, ...templateErrors];
+    for (const warning of warnings) if (!localErrors.includes(warning)) context.ui.warn(warning);
+    if (response.Error !== '' || (response.ValidationErrors?.length ?? 0) > 0 || localErrors.length > 0) {
       context.ui.error('Job validation errors:');
-      for (const line of [...leftOut, ...errorLines(response)])
+      for (const line of [...localErrors, ...errorLines(response)])
         context.ui.error(`  * ${withPositions(line)}`);
       return 1;
     }

@@ -163,3 +163,6 @@ export function keysView(pairs: readonly KvPair[], prefix: string): readonly Con
     Session: pair.Session ?? '',
   }));
 }
+
+/** Returns the service name in an argument of the `service` template function, or '' if it is invalid. */
+export const queriedServiceName = (text: string): string => grammar.exec(text)?.[2] ?? '';

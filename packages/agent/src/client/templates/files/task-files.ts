@@ -26,6 +26,8 @@ export interface FileTarget {
   readonly owner: SafeOwner | undefined;
   /** True if the template sets `uid` or `gid`. Otherwise, setting the owner is best effort. */
   readonly isOwnerRequired: boolean;
+  /** The task's user, who gets the directories that are created for the file, so that the task can write there. */
+  readonly directoryOwner: SafeOwner | undefined;
   /** True if a container bind-mounts this file, and so would not see a replacement. */
   readonly inPlace: boolean;
 }
@@ -117,7 +119,11 @@ export class TaskFiles implements TemplateSource {
       await this.#put(target, data).catch(async (error: unknown) => {
         if (AppError.from(error).code !== 'not-found') throw error;
         const above = this.#resolve(posix.dirname(path));
-        await above.dir.mkdir(above.path, { recursive: true, mode: 0o755 });
+        await above.dir.mkdir(above.path, {
+          recursive: true,
+          mode: 0o755,
+          preferredOwner: target.directoryOwner,
+        });
         await this.#put(target, data);
       });
     } catch (error) {

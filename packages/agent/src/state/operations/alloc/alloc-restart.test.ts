@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Allocation, AllocRestart, DesiredTransition, make, Template } from '@serai/api';
-import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
+import { mockAlloc, mockJob, mockTask, mockTaskGroup, mockUpdate } from '#testing';
 import { withRestartReport } from './alloc-restart.ts';
 
-function allocWith(ChangeMode: string, known?: Partial<AllocRestart>): Allocation {
+function allocWith(ChangeMode: string, known?: Partial<AllocRestart>, Surge = 0): Allocation {
   const Tasks = [mockTask({ Name: 'web', Templates: [make(Template, { ChangeMode })] })];
   const transition = make(DesiredTransition, known ? { Restart: make(AllocRestart, known) } : {});
   return mockAlloc({
-    Job: mockJob({ TaskGroups: [mockTaskGroup({ Tasks })] }),
+    Job: mockJob({ TaskGroups: [mockTaskGroup({ Tasks, Update: mockUpdate({ Surge }) })] }),
     DesiredTransition: transition,
   });
 }
@@ -34,4 +34,10 @@ test('a client cannot take its turn early, or finish a restart other than the cu
   const restarting = allocWith('rolling_restart', { ID: 'r', Status: 'restarting' });
   assert.equal(merged(restarting, { ID: 'old', Status: 'complete' })?.Status, 'restarting');
   assert.equal(merged(restarting, { ID: 'r', Status: 'complete' })?.Status, 'complete');
+});
+
+test('a group with surge restarts in place if its template lists its own service', () => {
+  const alloc = allocWith('rolling_restart', undefined, 1);
+  assert.equal(merged(alloc, { ID: 'r', Status: 'queued' })?.Replace, true);
+  assert.equal(merged(alloc, { ID: 'r', Status: 'queued', InPlace: true })?.Replace, false);
 });

@@ -34,7 +34,7 @@ function requested(alloc: Allocation, report: AllocRestart): AllocRestart | unde
   // The client repeats its request after a restart that is under way.
   const isBusy = isAllocRestarting(alloc) || (isAllocRestartQueued(alloc) && !known?.Automatic);
   if (known?.ID === ID || isBusy || isTerminal(alloc) || !hasRollingTemplate(group)) return undefined;
-  const Replace = Boolean(group?.Update?.Surge);
+  const Replace = Boolean(group?.Update?.Surge) && !report.InPlace;
   return make(AllocRestart, {
     ID,
     Status: allocRestartStatus.queued,

@@ -8,7 +8,7 @@ import { Select } from '../design/index.ts';
 import { useLive } from '../live/index.ts';
 import { listStrings, serviceStrings as strings } from '../strings/lists.ts';
 
-/** Limits a services page to one namespace, which it keeps in the URL. '' stands for all. */
+/** Limits a list to one namespace, which it keeps in the URL. '' stands for all. */
 export function NamespaceFilter({ value }: { readonly value: string }): JSX.Element {
   const names = (useLive(routes.namespaces.list, {}).value ?? []).map(({ Name }) => Name);
   const options = [...new Set(['', ...names, value])].map((name) => ({

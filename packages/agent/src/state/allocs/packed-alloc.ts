@@ -98,7 +98,8 @@ export class PackedAlloc implements AllocOutline {
   get DesiredTransition(): AllocOutline['DesiredTransition'] {
     const { json, end } = this.#parsed();
     // Without its opening quote, the name starts with a rare character, which is much faster to search for.
-    return json.includes('Restart":{', end) ? this.decode().DesiredTransition : noRestart;
+    const first = json.indexOf('Restart":', end);
+    return first > 0 && json.includes('"Restart":', first - 1) ? this.decode().DesiredTransition : noRestart;
   }
 
   /** Returns the whole allocation as a new object. */

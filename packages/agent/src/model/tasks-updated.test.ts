@@ -116,3 +116,9 @@ test('with surge, a changed check needs a new allocation, and a changed tag does
   assert.equal(reason(web(1, '/health', ['b']), web(1, '/health')), undefined);
   assert.equal(reason(web(0, '/helth'), web(0, '/health')), undefined);
 });
+
+test('with surge only for drains, a changed check is applied in place', () => {
+  const web = (Path: string): Job =>
+    job({}, { Migrate: { Surge: 1 }, Services: [{ Name: 'web', Checks: [{ Type: 'http', Path }] }] });
+  assert.equal(reason(web('/helth'), web('/health')), undefined);
+});

@@ -4,7 +4,6 @@
 import type { Affinity, Job, NetworkResource, Resources, Service, Spread, Task, TaskGroup } from '@serai/api';
 import { equalObjects, equalSets } from './equality.ts';
 import { combinedMeta } from './meta.ts';
-import { groupSurge } from './rollout.ts';
 
 /**
  * Whether a group differs between two job versions in a way that requires new allocations instead of an in-place
@@ -36,7 +35,7 @@ function groupReason(a: TaskGroup, b: TaskGroup): string | undefined {
   if ((a.Consul?.Namespace ?? '') !== (b.Consul?.Namespace ?? '')) return 'consul namespace';
   if (connectUpdated(a.Services, b.Services)) return 'connect services';
   // In place, all instances would leave the catalog at once until the new checks pass, which may be never.
-  if (groupSurge(b) > 0 && !equalObjects(healthOf(a), healthOf(b))) return 'service names or checks';
+  if (b.Update?.Surge && !equalObjects(healthOf(a), healthOf(b))) return 'service names or checks';
   return undefined;
 }
 

@@ -65,6 +65,8 @@ async function load(port: number, seconds: number, protocol: readonly string[]):
   const { stdout } = await promisify(execFile)('h2load', args, { timeout: (seconds + 10) * 1_000 });
   const answered = Number(/(\d+) 2xx, 0 3xx, 0 4xx, 0 5xx/.exec(stdout)?.[1]);
   if (!answered) throw new Error(stdout);
+  if (!protocol.includes('--h1') && !stdout.includes('Application protocol: h2'))
+    throw new Error(`h2load fell back from HTTP/2:\n${stdout}`);
   return answered;
 }
 

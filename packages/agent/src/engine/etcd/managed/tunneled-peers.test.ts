@@ -48,3 +48,22 @@ test('members that were known last are reached before etcd says a word', async (
   assert.deepEqual(asked.at(-1), { listenUrl, others: [] });
   assert.equal(asked.length, 4);
 });
+
+test('a member that is added during a membership check gets one tunnel', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'routes-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const carried: (readonly string[])[] = [];
+  const routes = new PeerRoutes(
+    { directory, listenUrl: 'https://10.0.0.1:8302' },
+    {
+      carry: async ({ others }) => void carried.push(others),
+      members: { list: async () => [] },
+      clock: new VirtualClock(),
+      log: nullLogger,
+    },
+  );
+  const members = ['unix://10.0.0.1:8302', 'unix://10.0.0.2:8302'];
+  await routes.open('unix://10.0.0.1:8302', []);
+  await Promise.all([routes.learn(members), routes.learn(members)]);
+  assert.deepEqual(carried, [[], ['10.0.0.2:8302']]);
+});

@@ -58,6 +58,7 @@ export class PeerRoutes {
   readonly #with: PeerRoutesDependencies;
   #own = '';
   #known = '';
+  #queue: Promise<void> = Promise.resolve();
 
   constructor(options: PeerRoutesOptions, dependencies: PeerRoutesDependencies) {
     this.#options = options;
@@ -74,7 +75,14 @@ export class PeerRoutes {
     await this.learn(stored === '' ? first : stored.split('\n'));
   }
 
-  async learn(urls: readonly string[]): Promise<void> {
+  /** Updates the tunnels for the given members. Calls run one at a time, so that no socket is opened twice. */
+  learn(urls: readonly string[]): Promise<void> {
+    const updated = this.#queue.then(() => this.#update(urls));
+    this.#queue = updated.catch(() => {});
+    return updated;
+  }
+
+  async #update(urls: readonly string[]): Promise<void> {
     const { directory, listenUrl } = this.#options;
     const others = [...new Set(urls)].sort().filter((url) => url !== this.#own && tunneledAddress(url));
     const known = [this.#own, ...others].join('\n');

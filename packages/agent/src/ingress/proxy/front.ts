@@ -9,6 +9,7 @@ import { createServer as createTlsServer, type SecureContext, type TLSSocket } f
 import { maxIngressHeaderBytes } from './backend.ts';
 import { type Exchange, http1Exchange, http2Exchange, responseHead, upgradeExchange } from './exchange.ts';
 import { clientLimitKey, type RequestOrigin } from './headers.ts';
+import { ingressAlpnProtocols, ingressTlsSettings } from './tls-settings.ts';
 
 /** Maximum number of client connections to one ingress node. Further ones are closed. */
 const maxIngressConnections = 32_768;
@@ -71,9 +72,8 @@ export class Front {
     settings: { maxConcurrentStreams: maxRequestsPerConnection, maxHeaderListSize: maxIngressHeaderBytes },
   });
   readonly #tls = createTlsServer({
-    minVersion: 'TLSv1.2',
-    ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
-    ALPNProtocols: ['h2', 'http/1.1'],
+    ...ingressTlsSettings,
+    ALPNProtocols: ingressAlpnProtocols,
     handshakeTimeout: ingressHeaderTimeoutMs,
     SNICallback: (name, done) => done(null, this.#handlers.contextFor(name.toLowerCase())),
   });
@@ -103,7 +103,7 @@ export class Front {
 
   /** Sets the certificate for clients that send no server name. */
   setDefaultCertificate(cert: string, key: string): void {
-    this.#tls.setSecureContext({ cert, key, minVersion: 'TLSv1.2', ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20' });
+    this.#tls.setSecureContext({ ...ingressTlsSettings, cert, key });
   }
 
   /** Counts a new connection. Closes it and returns false if it exceeds a limit. */

@@ -2,7 +2,7 @@
 // The ingress process: applies the agent's configuration, serves requests, and reports on them.
 
 import { createServer, type Server, type Socket } from 'node:net';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
 import type { IngressBackend, IngressKeyPair } from '@serai/api';
 import { AppError, type Cidr, type Clock, type Timer } from '#base';
 import { meshSecureContext } from '#mesh';
@@ -17,6 +17,7 @@ import { Front, type Peer, peerAddress } from './front.ts';
 import { clientLimitKey, forwardedOrigin, isInNetworks } from './headers.ts';
 import { decideRequest, type RequestRules } from './requests.ts';
 import { parseNetworks, type Route, RouteTable } from './route-table.ts';
+import { ingressSecureContext } from './tls-settings.ts';
 
 /** Maximum number of requests, WebSockets and TCP connections of one namespace on an ingress node. Further ones get 503. */
 const maxRequestsPerNamespace = 4_096;
@@ -113,7 +114,7 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   #contextFor(name: string): SecureContext | undefined {
     const pair = this.#keyPairs.get(name) ?? this.#keyPairs.get(wildcardOfHost(name));
     try {
-      if (pair) pair.context ??= createSecureContext({ cert: pair.CertificatePEM, key: pair.KeyPEM });
+      if (pair) pair.context ??= ingressSecureContext(pair.CertificatePEM, pair.KeyPEM);
       return pair?.context;
     } catch {
       return undefined;

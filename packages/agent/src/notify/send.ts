@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Delivers one notification over HTTP or SMTP. Redirects are not followed, and response bodies are not read.
 
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
 import type { NotifyTarget } from '@serai/api';
 import { AppError, type Clock, openHttp, parseIp, type Secret, systemCaCertificates } from '#base';
 import {
@@ -106,6 +108,16 @@ async function post(
   });
 }
 
+/** Connects with the system's resolver. Nodemailer's own queries DNS before it reads the hosts file. */
+async function connectToMailServer(host: string, port: number): Promise<Socket> {
+  const socket = connect({ host, port, timeout: notifyTimeoutMs });
+  const giveUp = () => socket.destroy(new Error(`no connection within ${notifyTimeoutMs / 1_000} s`));
+  // Nodemailer adds its own error listener only once it has composed the message.
+  socket.once('timeout', giveUp).on('error', () => {});
+  await once(socket, 'connect');
+  return socket.off('timeout', giveUp);
+}
+
 async function sendEmail(receiver: Receiver, notification: Notification): Promise<void> {
   // Loaded on demand, since most clusters send no email.
   const { createTransport } = await import('nodemailer');
@@ -115,21 +127,22 @@ async function sendEmail(receiver: Receiver, notification: Notification): Promis
   const isLocal =
     host === 'localhost' || (parseIp(host) !== undefined && (host === '::1' || host.startsWith('127.')));
   const hasLogin = url.username !== '';
+  const auth = { user: decodeURIComponent(url.username), pass: decodeURIComponent(url.password) };
+  const port = Number(url.port) || (secure ? 465 : 587);
+  const connection = await connectToMailServer(host, port);
   const transport = createTransport({
+    connection,
     host,
-    port: Number(url.port) || (secure ? 465 : 587),
+    port,
     secure,
     // A password never crosses a network unencrypted. A local relay often has a certificate that nobody can verify.
     requireTLS: hasLogin && !isLocal,
     ignoreTLS: isLocal && receiver.CACertPEM === '',
-    ...(hasLogin
-      ? { auth: { user: decodeURIComponent(url.username), pass: decodeURIComponent(url.password) } }
-      : {}),
+    ...(hasLogin ? { auth } : {}),
     tls: { ca: trustedCas(receiver) },
     connectionTimeout: notifyTimeoutMs,
     greetingTimeout: notifyTimeoutMs,
     socketTimeout: notifyTimeoutMs,
-    dnsTimeout: notifyTimeoutMs,
     disableFileAccess: true,
     disableUrlAccess: true,
   });
@@ -147,5 +160,6 @@ async function sendEmail(receiver: Receiver, notification: Notification): Promis
       throw new DeliveryError(`the mail server rejected ${rejected.join(', ')}`, { isPermanent: true });
   } finally {
     transport.close();
+    connection.destroy();
   }
 }

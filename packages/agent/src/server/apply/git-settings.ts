@@ -33,6 +33,7 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
     ...given,
     Namespace: given.Namespace || 'default',
     Interval: given.Interval || interval.default,
+    SSHKey: given.SSHKey.replaceAll('\r\n', '\n'),
   };
   const {
     URL,

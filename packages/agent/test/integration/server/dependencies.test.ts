@@ -211,6 +211,14 @@ test('a deployed allocation that missed healthy_deadline after a reboot counts o
   assert.equal(cluster.live('web').length, 1);
 });
 
+test('a waiting job is no longer reported as soon as its missing dependency is registered', async (t) => {
+  const { cluster } = await start(t);
+  await cluster.run(service('web', ['db']));
+  await cluster.register(service('db'));
+  const { Attention } = await cluster.call(Overview_Attention, { Namespace: 'default' });
+  assert.deepEqual(Attention?.Items?.filter(({ ID }) => ID === 'web') ?? [], []);
+});
+
 for (const job of [service('app'), single(mockSystemJob({ ID: 'app' })), batch('app')])
   test(`a failed ${job.Type} dependency is reported until it is fixed, also after garbage collection`, async (t) => {
     const { cluster, set } = await start(t);

@@ -4,7 +4,7 @@
 import { type Allocation, isRequestedRestart, type Job, type TaskState } from '@serai/api';
 import { shellQuote } from '#base';
 import { isSystemLike } from '#model';
-import { isOrdinaryWait } from '#scheduler';
+import { dependencyWaitMessage, isOrdinaryWait } from '#scheduler';
 import type { StateReader } from '#state';
 import { failingCheckIssue } from './checks.ts';
 import { deploymentIssues } from './deployments.ts';
@@ -61,9 +61,12 @@ function unplacedIssue({ state, job, live }: JobView): Issue | undefined {
   const newest = blocked.at(-1);
   if (!newest) return undefined;
   // If the other job has a problem, it is reported there.
-  const failed = Object.entries(newest.FailedTGAllocs ?? {}).filter(
-    ([, { WaitingFor }]) => !(WaitingFor && isOrdinaryWait(WaitingFor)),
-  );
+  const failed = Object.entries(newest.FailedTGAllocs ?? {}).filter(([, { WaitingFor }]) => {
+    if (!WaitingFor) return true;
+    // The evaluation's own message may be out of date.
+    const Message = dependencyWaitMessage(state, job.Namespace, WaitingFor.JobID);
+    return Message !== undefined && !isOrdinaryWait({ ...WaitingFor, Message });
+  });
   const count = failed.reduce((sum, [, metric]) => sum + metric.CoalescedFailures + 1, 0);
   const [group = ''] = failed.map(([name]) => name).sort();
   if (count === 0) return undefined;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads the directory of `serai apply` or of a Git source. The ending of a file's name says what it declares.
 
-import { readdirSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { type ApplyObject, JobSubmission, make, maxApplyBytes } from '@serai/api';
 import { AppError, decodeTextFile, type Random } from '#base';
 import type { FileAccess } from '#hcl';
@@ -26,6 +26,8 @@ const otherName = /(?:^|\.)(namespace|policy|volume|intentions)\.(?:hcl|json)$/;
 export interface DeclaredObjects {
   readonly objects: readonly ApplyObject[];
   readonly warnings: readonly string[];
+  /** A Git submodule was not fetched. It may declare more objects, so nothing may be pruned. */
+  readonly isPartial: boolean;
 }
 
 /** What reading a directory of specifications may use. */
@@ -33,6 +35,8 @@ interface DirectoryAccess {
   readonly random: Random;
   /** Returns the file access for paths that are relative to a directory. */
   readonly filesAt: (directory: string) => FileAccess;
+  /** Whether an empty directory is a Git submodule. Default: whether a `.gitmodules` file above it says so. */
+  readonly isSubmodule?: (directory: string) => boolean;
   /** The environment for `NOMAD_VAR_*`. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
@@ -45,7 +49,11 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
   const objects: ApplyObject[] = [];
   const warnings: string[] = [];
   const errors: string[] = [];
-  const paths = listFiles(root, warnings);
+  const { paths, emptyDirectories } = listFiles(root, warnings);
+  const { isSubmodule = isInGitmodules } = access;
+  const submodules = emptyDirectories.filter((path) => isSubmodule(resolve(root, path)));
+  for (const path of submodules)
+    warnings.push(`${path} is a Git submodule that was not fetched, so nothing is pruned`);
   const varFiles = new Set(paths.filter((path) => jobName.test(path)).map(varFileOf));
   let bytes = 0;
   for (const path of paths) {
@@ -72,7 +80,16 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
       'invalid',
       ['the directory declares no objects, such as jobs in *.nomad.hcl', ...warnings].join('\n'),
     );
-  return { objects, warnings };
+  return { objects, warnings, isPartial: submodules.length > 0 };
+}
+
+function isInGitmodules(directory: string, above = dirname(directory)): boolean {
+  const file = join(above, '.gitmodules');
+  const entries = (existsSync(file) ? readFileSync(file, 'utf8') : '').matchAll(
+    /^\s*path\s*=\s*"?(.+?)"?\s*$/gm,
+  );
+  if (entries.some(([, path = '']) => resolve(above, path) === directory)) return true;
+  return above !== dirname(above) && isInGitmodules(directory, dirname(above));
 }
 
 const varFileOf = (jobPath: string): string => jobPath.replace(jobName, '.vars.hcl');
@@ -82,13 +99,13 @@ const whyIgnored = (path: string): string =>
     ? `there is no job file ${path.replace(/vars\.hcl$/, 'nomad.hcl')}`
     : 'its name does not end in .nomad.hcl, .namespace.hcl, .policy.hcl, .volume.hcl or .intentions.hcl';
 
-function listFiles(root: string, warnings: string[]): string[] {
+function listFiles(root: string, warnings: string[]): { paths: string[]; emptyDirectories: string[] } {
+  const emptyDirectories: string[] = [];
   const files: string[] = [];
   const directories = [''];
   for (const directory of directories) {
     const entries = readdirSync(join(root, directory), { withFileTypes: true });
-    if (entries.length === 0 && directory !== '')
-      warnings.push(`${directory} is empty; if it is a Git submodule, it was not fetched`);
+    if (entries.length === 0 && directory !== '') emptyDirectories.push(directory);
     for (const entry of entries) {
       if (entry.name.startsWith('.')) continue;
       const path = join(directory, entry.name);
@@ -99,7 +116,7 @@ function listFiles(root: string, warnings: string[]): string[] {
     if (files.length + directories.length > maxApplyEntries)
       throw new AppError('invalid', `the directory has more than ${maxApplyEntries} files`);
   }
-  return files.sort();
+  return { paths: files.sort(), emptyDirectories };
 }
 
 function parseFile(

@@ -36,6 +36,8 @@ export function readRepository({ checkout, path, seed }: RepositoryInput): Decla
   return readDeclaredObjects(directory, {
     random: keyedRandom(seed),
     filesAt: (from) => filesInside(root, from),
+    // Git stores no other empty directories.
+    isSubmodule: () => true,
   });
 }
 

@@ -160,6 +160,35 @@ test('a batch job that was garbage collected runs again only for a job that depe
   ]);
 });
 
+test('apply names a dependency that failed, also after its own evaluation was garbage collected', async () => {
+  const command = `until [ -e ${directory}/collected ]; do sleep 0.1; done; exit 3`;
+  write({
+    'failing/step.nomad.hcl': job('step', { head: 'type = "batch"', command }).replace(
+      /update \{[^}]*\}/,
+      'reschedule { attempts = 0 }',
+    ),
+    'failing/next.nomad.hcl': job('next', { head: 'depends_on = ["step"]' }),
+  });
+  const applying = exits(1, 'apply -namespace=shop failing', tenant);
+  await eventually('the collection of the evaluation', waitTimeoutMs, async () => {
+    await ok('system gc');
+    const evaluations = await ok('eval list -namespace=shop -job=next');
+    return (evaluations.includes('blocked') && !evaluations.includes('job-register')) || undefined;
+  });
+  write({ collected: '' });
+  assert.match(await applying, /shop\/next is not deployed: waiting for job "step", which failed/);
+});
+
+test('apply prunes nothing while a Git submodule is not fetched', async () => {
+  write({ 'parts/main.nomad.hcl': idle('main'), 'parts/team/part.nomad.hcl': idle('part') });
+  await ok('apply -detach -namespace=shop parts', tenant);
+  write({ 'parts/team/part.nomad.hcl': null });
+  const check = 'apply -prune -check -namespace=shop parts';
+  assert.deepEqual(steps(await exits(2, check, tenant)), ['remove job shop/part']);
+  write({ '.gitmodules': '[submodule "team"]\n\tpath = parts/team\n' });
+  assert.deepEqual(steps(await ok(check, tenant)), []);
+});
+
 test('a repeated apply waits for an earlier deployment, and keeps failing after a failure', async () => {
   write({ 'again/late.nomad.hcl': job('late') });
   await ok('apply -detach -namespace=shop again', tenant);
@@ -237,7 +266,13 @@ test('a Git source deploys signed commits with its own token, and holds a versio
   assert.match((await run('attention -namespace=shop', tenant)).stdout, /Git source site cannot be applied/);
   assert.doesNotMatch(await ok('job status -namespace=shop extra'), /stopped/);
 
-  const bad = commit({ 'jobs/x.nomad.hcl': null, 'jobs/web.nomad.hcl': job('web', { command: 'exit 3' }) });
+  execFileSync('git', ['clone', '-q', '.', 'jobs/team'], { cwd: join(directory, 'site') });
+  commit({ 'jobs/x.nomad.hcl': null });
+  assert.match((await run('git sync site', tenant)).stderr, /team is a Git submodule/);
+  assert.doesNotMatch(await ok('job status -namespace=shop extra'), /stopped/);
+  rmSync(join(directory, 'site/jobs/team'), { recursive: true });
+
+  const bad = commit({ 'jobs/web.nomad.hcl': job('web', { command: 'exit 3' }) });
   await ok('git sync site', tenant);
   assert.match(await ok('job status -namespace=shop extra'), /stopped/);
   await eventually('the rollback', waitTimeoutMs, async () => (await web()).Version === 2 || undefined);

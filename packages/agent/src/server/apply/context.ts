@@ -20,6 +20,8 @@ export interface ApplyContext extends JobContext, VolumeContext {
 export interface CommitObjects {
   readonly objects: readonly ApplyObject[];
   readonly warnings: readonly string[];
+  /** Some files were not fetched, so nothing may be pruned. */
+  readonly isPartial?: boolean;
 }
 
 /**

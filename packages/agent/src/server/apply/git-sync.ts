@@ -99,11 +99,11 @@ export class GitSourceSync {
       return failed(
         `the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`,
       );
-    const { objects, warnings } = must(progress.parsed, 'the parsed commit');
+    const { objects, warnings, isPartial } = must(progress.parsed, 'the parsed commit');
     const Apply = {
       Source: `git:${source.Name}`,
       Objects: objects,
-      Prune: source.Prune,
+      Prune: source.Prune && !isPartial,
       DryRun: false,
       PlanID: '',
     };

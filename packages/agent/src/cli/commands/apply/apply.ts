@@ -52,7 +52,7 @@ has failed.`,
     const root = resolve(context.cwd, args[0] ?? '');
     if (!statSync(root, { throwIfNoEntry: false })?.isDirectory())
       throw new UsageError(`${JSON.stringify(args[0])} is not a directory`);
-    const { objects, warnings } = readDeclaredObjects(root, {
+    const { objects, warnings, isPartial } = readDeclaredObjects(root, {
       random: systemRandom,
       filesAt: localFiles,
       env,
@@ -60,7 +60,7 @@ has failed.`,
     const api = connect(context, flags);
     const request = {
       Source: flags.text('source') || `${hostname()}${realpathSync(root)}`,
-      Prune: flags.bool('prune'),
+      Prune: flags.bool('prune') && !isPartial,
     };
     const Objects = objects.map((object) => ({ ...object, Submission: null }));
     const plan = await api.client.value(routes.apply.run, {

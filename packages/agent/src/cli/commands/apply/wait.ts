@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Waits for the jobs that `serai apply` submitted. They deploy at the same time, and are followed in dependency order.
 
-import { type ApplyChange, type ApplyRequest, type Evaluation, routes, type UndeployedJob } from '@serai/api';
+import { type ApplyChange, type ApplyRequest, routes, type UndeployedJob } from '@serai/api';
+import { shellQuote } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { undefinedIfNotFound } from '../../connection/find.ts';
@@ -88,8 +89,6 @@ async function pollUnchangedJobs(
   return 0;
 }
 
-const failuresOf = (evaluation: Evaluation) => Object.values(evaluation.FailedTGAllocs ?? {});
-
 interface AppliedJob {
   readonly change: ApplyChange;
   readonly failed: ReadonlySet<string>;
@@ -108,29 +107,42 @@ async function waitForJob(
   const DependsOn = (await client.value(routes.jobs.get, of(change.ID))).DependsOn ?? [];
   const explain = async (id: string): Promise<boolean> =>
     (await new EvaluationMonitor(api, context, { verbose: false }).follow(id)) === 0;
+  const giveUp = (reason: string): false => {
+    context.ui.error(`Job ${change.Namespace}/${change.ID} is not deployed: ${reason}`);
+    return false;
+  };
   if (DependsOn.length === 0 && !release) return await explain(change.EvalID);
   for (let hopeless = 0; ; await context.clock.sleep(pollMs, signal)) {
     const evaluations = ((await client.value(routes.jobs.evaluations, of(change.ID))) ?? [])
       .filter(({ CreateIndex }) => CreateIndex >= change.JobModifyIndex)
       .toSorted((a, b) => b.ModifyIndex - a.ModifyIndex);
-    const latest = evaluations.find(({ Status }) => Status === 'complete' || Status === 'failed');
-    if (!latest) continue;
-    if (!failuresOf(latest).some(({ WaitingFor }) => WaitingFor)) {
-      if (failuresOf(latest).length > 0 && release && release.polls-- > 0) continue;
+    // A blocked evaluation has the current reason, and is the only kind that garbage collection always keeps.
+    const latest = evaluations.find(({ Status }) => ['complete', 'failed', 'blocked'].includes(Status));
+    if (!latest && evaluations.some(({ Status }) => Status === 'pending')) continue;
+    const failures = Object.values(latest?.FailedTGAllocs ?? {});
+    const awaited = failures.flatMap(({ WaitingFor }) => WaitingFor ?? []);
+    if (awaited.length === 0) {
+      if (failures.length > 0 && release && release.polls-- > 0) continue;
+      if (failures.length > 0 && latest?.Status === 'blocked')
+        return giveUp(
+          `it can't be placed; see "serai job placement -namespace=${change.Namespace} ${shellQuote(change.ID)}"`,
+        );
       const deployments = (await client.value(routes.jobs.deployments, of(change.ID))) ?? [];
       const own = deployments.find(({ JobSpecModifyIndex }) => JobSpecModifyIndex === change.JobModifyIndex);
-      if (!own || failuresOf(latest).length > 0) return await explain(latest.ID);
-      return await new DeploymentMonitor(api, context, { verbose: false }).follow(own.ID);
+      if (own && failures.length === 0)
+        return await new DeploymentMonitor(api, context, { verbose: false }).follow(own.ID);
+      return latest
+        ? await explain(latest.ID)
+        : giveUp('its evaluations were garbage collected; run "serai apply" again');
     }
     const others = await Promise.all(
       DependsOn.map((id) => undefinedIfNotFound(client.value(routes.jobs.get, of(id)))),
     );
-    const awaited = failuresOf(latest).map(({ WaitingFor }) => WaitingFor?.JobID);
     const isStuck = DependsOn.some(
-      (id, at) => awaited.includes(id) && (others[at]?.Status ?? 'dead') === 'dead',
+      (id, at) => awaited.some(({ JobID }) => JobID === id) && (others[at]?.Status ?? 'dead') === 'dead',
     );
     hopeless = isStuck ? hopeless + 1 : 0;
     if (hopeless >= maxHopelessPolls || DependsOn.some((id) => failed.has(`${change.Namespace}/${id}`)))
-      return await explain(latest.ID);
+      return giveUp([...new Set(awaited.map(({ Message }) => Message))].join('; '));
   }
 }

@@ -4,7 +4,7 @@
 import { dirname, resolve } from 'node:path';
 import { ApiError, type Input, type JobSpec, type JobSubmission } from '@serai/api';
 import { AppError, systemRandom, UsageError } from '#base';
-import { localFiles, type ParsedJob, parseJob } from '#jobspec';
+import { localFiles, type ParsedJob, parseJob, submittedVariables } from '#jobspec';
 import type { CommandContext } from './command.ts';
 import { downloadText, fileUrlPath, isRemoteSource, type RemoteFile } from './connection/download.ts';
 import { isCanceled } from './failure.ts';
@@ -36,19 +36,17 @@ export async function readJobFile(context: CommandContext, flags: Flags, path: s
     flags.list('var-file').map(async (name) => ({ name, text: await read(context, name, 'variable file') })),
   );
   const directory = path === '-' || isRemoteSource(path) ? context.cwd : dirname(resolve(context.cwd, path));
+  const input = {
+    source,
+    filename: name,
+    variables: flags.list('var'),
+    varFiles,
+    env: context.env,
+    strict: flags.bool('hcl2-strict'),
+    hcl1: flags.bool('hcl1'),
+  };
   const parsed: ParsedJob = parsedFrom(name, () =>
-    parseJob(
-      {
-        source,
-        filename: name,
-        variables: flags.list('var'),
-        varFiles,
-        env: context.env,
-        strict: flags.bool('hcl2-strict'),
-        hcl1: flags.bool('hcl1'),
-      },
-      { random: systemRandom, files: localFiles(directory), locatesConfigProblems: true },
-    ),
+    parseJob(input, { random: systemRandom, files: localFiles(directory), locatesConfigProblems: true }),
   );
   const templateErrors = await templateProblems(parsed.job);
   return {
@@ -57,12 +55,7 @@ export async function readJobFile(context: CommandContext, flags: Flags, path: s
     templateErrors,
     leftOut: parsed.leftOut ?? [],
     withPositions: (text) => withPositions(text, parsed.configPositions ?? new Map()),
-    submission: {
-      Source: source,
-      Format: parsed.format,
-      VariableFlags: variableFlags(flags),
-      Variables: varFiles.map(({ text }) => text).join('\n'),
-    },
+    submission: { Source: source, Format: parsed.format, ...submittedVariables(input) },
   };
 }
 
@@ -139,13 +132,4 @@ async function read(context: CommandContext, path: string, what: string): Promis
     const reason = error instanceof Error ? error.message : String(error);
     throw new Error(`cannot read the ${what} ${JSON.stringify(path)}: ${reason}`, { cause: error });
   }
-}
-
-function variableFlags(flags: Flags): Record<string, string> {
-  const values: Record<string, string> = {};
-  for (const flag of flags.list('var')) {
-    const at = flag.indexOf('=');
-    if (at > 0) values[flag.slice(0, at)] = flag.slice(at + 1);
-  }
-  return values;
 }

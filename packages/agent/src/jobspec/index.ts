@@ -38,5 +38,6 @@ export {
   parseQuota,
   type SpecFileInput,
 } from './spec-file.ts';
+export { submittedVariables } from './submitted-variables.ts';
 export * from './variable-file.ts';
 export * from './volume-file.ts';

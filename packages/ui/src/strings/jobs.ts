@@ -220,7 +220,8 @@ export const jobEditorStrings = {
   withExample: 'Start with an example',
   formats: 'Or paste a job file in HCL or JSON, or a Docker Compose file.',
   namespaceHint: 'Used unless the job file names a namespace.',
-  flagsHint: 'This version was submitted with these -var flags. They override the values above.',
+  flagsHint:
+    'This version was submitted with these -var flags or NOMAD_VAR_ environment variables. They override the values above.',
   removeFlag: (name: string): string => `Remove -var ${name}`,
   creates: (job: string): string => `This creates job ${job}.`,
   updates: (job: string): string => `This updates job ${job}.`,

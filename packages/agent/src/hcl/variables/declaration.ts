@@ -29,6 +29,7 @@ export interface VariableDeclaration {
   /** Absent: a value must be given. */
   readonly default: Value | undefined;
   readonly description: string;
+  readonly sensitive: boolean;
   readonly validations: readonly Validation[];
 }
 
@@ -74,6 +75,7 @@ function readShortForm(block: Block): VariableDeclaration[] {
     type: anyType,
     default: attribute.evaluate() ?? null,
     description: '',
+    sensitive: false,
     validations: [],
   }));
 }
@@ -92,8 +94,8 @@ function readVariable(block: Block): VariableDeclaration | undefined {
   }
   const content = block.body.content(variableSchema);
   const type = readType(content.attribute('type'), scope);
-  // These two are unused here, but appear in files shared with other tools.
-  content.attribute('sensitive')?.bool();
+  const sensitive = content.attribute('sensitive')?.bool() ?? false;
+  // Unused here, but it appears in files shared with other tools.
   content.attribute('nullable')?.bool();
   return {
     name: label.text,
@@ -101,6 +103,7 @@ function readVariable(block: Block): VariableDeclaration | undefined {
     type,
     default: readDefault(content.attribute('default'), type),
     description: content.attribute('description')?.string() ?? '',
+    sensitive,
     validations: content.blocksOf('validation').flatMap((each) => readValidation(each, label.text)),
   };
 }

@@ -16,8 +16,13 @@ const backendConnectTimeoutMs = 2_000;
 const backendIdleTimeoutMs = 1_500;
 /** Maximum number of idle connections that the ingress keeps to one backend. More are closed. */
 const maxIdleBackendConnections = 128;
-/** Maximum size in bytes of the headers of a request or response through the ingress. Larger ones get 431 or 502. */
+/** Maximum size in bytes of the headers of a request or response through the ingress. Larger ones get 431 or 502, or an HTTP/2 stream error. */
 export const maxIngressHeaderBytes = 32 * 1024;
+/**
+ * Maximum number of fields in an HTTP/2 header block. Each counts as at least 32 bytes, so only the size limit applies.
+ * Node's default of 128 is too low, because browsers send each cookie as its own field.
+ */
+const maxIngressHeaderFields = maxIngressHeaderBytes / 32;
 
 /** The failure of a connection to an ingress backend, before anything was sent. */
 export class ConnectFailure extends Error {}
@@ -144,7 +149,11 @@ export class Backend {
     const forget = (): void => void this.#sessions.delete(pooled);
     const connected = this.connect().then((socket) => {
       const settings = { enablePush: false, maxHeaderListSize: maxIngressHeaderBytes };
-      const session = connectHttp2('http://backend', { createConnection: () => socket, settings });
+      const session = connectHttp2('http://backend', {
+        createConnection: () => socket,
+        settings,
+        maxHeaderListPairs: maxIngressHeaderFields,
+      });
       pooled.session = session;
       pooled.socket = socket;
       return session.on('error', () => session.destroy()).on('close', forget);

@@ -20,6 +20,7 @@ const slowReaderTimeoutMs = 60_000;
 /** Size in bytes up to which a response body fits into the client connection's buffer. */
 const smallBodyBytes = 16 * 1024;
 
+const brokenResponse = 'the service closed the connection or sent an invalid response';
 const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
 /** The methods whose requests need no length if they have no body. */
 const bodiless: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'DELETE', 'TRACE']);
@@ -60,6 +61,8 @@ export class Forwarding {
   #headers: OutgoingHttpHeaders;
   readonly #tried: Backend[] = [];
   #attempts = 0;
+  /** Whether an instance accepted the request and then failed it. */
+  #wasAccepted = false;
   #held: Backend | undefined;
   /** Cancels the current request to a backend. */
   #cancel: (() => void) | undefined;
@@ -84,7 +87,8 @@ export class Forwarding {
     this.#release();
     const backend = this.#attempts < maxBackendAttempts ? this.#route.choose(this.#tried) : undefined;
     if (!backend) {
-      if (this.#attempts > 0)
+      if (this.#wasAccepted) this.#fail({ status: 502, text: brokenResponse });
+      else if (this.#attempts > 0)
         this.#fail({ status: 502, text: 'no instance of this service accepts connections' });
       else
         this.#fail({
@@ -191,8 +195,9 @@ export class Forwarding {
     const isReset = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
     if (this.status === 0 && (error instanceof ConnectFailure || (isRepeatable && (isStale || isReset)))) {
       if (!isStale) this.#tried.push(backend);
+      this.#wasAccepted ||= !isStale && !(error instanceof ConnectFailure);
       this.attempt();
-    } else this.#fail({ status: 502, text: 'the service closed the connection or sent an invalid response' });
+    } else this.#fail({ status: 502, text: brokenResponse });
   }
 
   #sendHttp1(backend: Backend): void {
@@ -209,8 +214,13 @@ export class Forwarding {
     if (upgrade) headers.push('connection', 'upgrade', 'upgrade', 'websocket');
     const request = backend.request(method, this.#path, headers);
     this.#cancel = () => request.destroy();
-    request.on('error', (error) => this.#onError(backend, error, request.reusedSocket));
+    let received: IncomingMessage | undefined;
+    request.on('error', (error) => {
+      // Bytes or a reset after a complete response cost only the connection.
+      if (!(received?.complete && request.writableEnded)) this.#onError(backend, error, request.reusedSocket);
+    });
     request.on('response', (response) => {
+      received = response;
       response.on('error', (error) => this.#onError(backend, error, false));
       response.on('end', () => {
         if (request.writableEnded) this.#cancel = undefined;

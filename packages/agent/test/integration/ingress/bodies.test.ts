@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { routesOf, serve, TestIngress } from './proxy-fixture.ts';
 
@@ -23,4 +24,28 @@ test('small responses arrive whole over one backend connection, and a truncated 
   assert.ok(connections.size < 3, 'a connection is reused');
   assert.equal((await ingress.get('/empty')).status, 200);
   await assert.rejects(ingress.get('/cut'), /NGHTTP2_INTERNAL_ERROR/);
+});
+
+test('bytes after the end of a response are discarded, and its connection is not reused', async (t) => {
+  let connections = 0;
+  const server = createServer((socket) => {
+    connections += 1;
+    socket.on('data', (request) => {
+      const length = Number(/\/(\d+)/.exec(String(request))?.[1]);
+      socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${length}\r\n\r\n${'a'.repeat(length)}surplus`);
+    });
+  });
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [await serve(t, server)]));
+  for (const length of [2, 20_000]) {
+    assert.equal((await ingress.get(`/${length}`)).body, 'a'.repeat(length));
+    const response = await ingress.raw('https', [`GET /${length} HTTP/1.1`, 'Host: shop.test']);
+    assert.equal(response.split('\r\n\r\n')[1], 'a'.repeat(length));
+  }
+  assert.equal(connections, 4);
+});
+
+test('a 502 names a service that closes the connection without responding', async (t) => {
+  const web = await serve(t, ({ socket }) => socket.destroy());
+  const ingress = await TestIngress.start(t, routesOf('host=shop.test', [web]));
+  assert.match((await ingress.get('/')).body, /^502 Bad Gateway: the service closed the connection/);
 });

@@ -58,3 +58,14 @@ test('each backend gets the path and X-Forwarded-Prefix for its own prefix, also
     assert.equal((await (await TestIngress.start(t, routes)).get('/a/b/c')).body, body);
   }
 });
+
+test('an HTTP/2 service may respond with more than 128 headers', async (t) => {
+  const cookies = Array.from({ length: 180 }, (_, i) => `c${i}=1`);
+  const server = createServer((_, response) => response.writeHead(200, { 'set-cookie': cookies }).end());
+  const routes = routesOf('host=shop.test protocol=h2c', [await serve(t, server, 'h2c')]);
+  const response = await (await TestIngress.start(t, routes)).raw('https', [
+    'GET / HTTP/1.1',
+    'Host: shop.test',
+  ]);
+  assert.equal(response.match(/^set-cookie:/gm)?.length, cookies.length);
+});

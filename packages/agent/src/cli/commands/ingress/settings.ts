@@ -87,7 +87,7 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
     'dns-hook': {
       kind: 'text',
       hint: 'url',
-      help: 'Webhook that publishes DNS-01 records for wildcards, or "-" to read it from standard input.',
+      help: 'Webhook (HTTPS, or HTTP on loopback) that publishes DNS-01 records for wildcards, or "-" to read it from standard input.',
     },
     'ui-host': {
       kind: 'text',

@@ -128,7 +128,8 @@ export const ca: Command = {
   usage: 'ingress ca [options]',
   help: `
 Prints the root certificate of the ingress's local CA, which signs for private names and whenever no ACME CA is
-configured. Pass it to clients, as in "curl --cacert", or add it to a browser.`,
+configured. Pass it to clients, as in "curl --cacert", or add it to a browser. It needs read-job in one namespace,
+which -namespace selects; the certificate is the same for all.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

@@ -57,7 +57,7 @@ export const machineChecks: readonly SecurityCheck[] = [
       silent.map(({ name, error }) => ({
         where: `agent ${name}`,
         what: error,
-        fix: 'serai node status, serai server members',
+        fix: 'start the agent; if its machine is gone, serai system gc removes a node, and serai server force-leave a server',
       })),
   },
   {

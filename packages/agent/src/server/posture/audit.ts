@@ -86,11 +86,24 @@ export async function queryAgents(context: PostureContext, call: Call): Promise<
   ];
   const first = await queryAll(context, call, servers);
   const known = new Set(first.agents.map(({ NodeID }) => NodeID));
-  const nodes = [...context.store.snapshot().list('nodes')]
-    .filter(({ ID, Status }) => Status === 'ready' && !known.has(ID))
+  const nodes = [...context.store.snapshot().list('nodes')].filter(({ ID }) => !known.has(ID));
+  const ready = nodes
+    .filter(({ Status }) => Status === 'ready')
     .map(({ ID, Name }) => ({ name: Name, NodeID: ID }));
-  const second = await queryAll(context, call, nodes);
-  return { agents: [...first.agents, ...second.agents], silent: [...first.silent, ...second.silent] };
+  const second = await queryAll(context, call, ready);
+  // These can't be asked, but may still run tasks and hold the cluster's keys.
+  const unreachable = [
+    ...context.servers.members
+      .filter(({ status }) => status === 'failed')
+      .map(({ name }) => ({ name, error: 'its server has failed' })),
+    ...nodes
+      .filter(({ Status }) => Status === 'down' || Status === 'disconnected')
+      .map(({ Name, Status }) => ({ name: Name, error: `its node is ${Status}` })),
+  ];
+  return {
+    agents: [...first.agents, ...second.agents],
+    silent: [...first.silent, ...second.silent, ...unreachable],
+  };
 }
 
 interface Target {

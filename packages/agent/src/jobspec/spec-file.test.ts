@@ -19,6 +19,20 @@ const random = seededRandom(1);
 const hcl = (source: string) => ({ source, filename: 'x.hcl', json: false });
 const json = (source: string) => ({ source, filename: 'x.json', json: true });
 
+test('an unknown entry of a deny list gets a warning', () => {
+  const warnings: string[] = [];
+  const source = `name = "dev"
+capabilities {
+  disabled_task_drivers  = ["docker,exec", "raw_exec"]
+  disabled_network_modes = ["hots", "cni/internal"]
+}`;
+  parseNamespace({ source, filename: 'x.hcl', json: false, warn: (text) => warnings.push(text) }, random);
+  assert.deepEqual(warnings, [
+    'x.hcl: disabled_task_drivers: "docker,exec" is not built in, so it may deny nothing.',
+    'x.hcl: disabled_network_modes: "hots" is not built in, so it may deny nothing. Did you mean "host"?',
+  ]);
+});
+
 test('a misspelled field of a JSON file gets a warning, and free-form keys and empty fields get none', () => {
   const warnings: string[] = [];
   const source = JSON.stringify({

@@ -26,6 +26,7 @@ import {
   schemaOf,
   standardFunctions,
 } from '#hcl';
+import { namespaceWarnings } from '#model';
 import { type BlockSpec, blockSpec, type Fields, many, one } from './decode/block-spec.ts';
 import { Decoder } from './decode/decoder.ts';
 import { unknownFieldMessages } from './unknown-fields.ts';
@@ -121,8 +122,11 @@ export function parseNodePool(input: SpecFileInput, random: Random): NodePool {
 
 /** Parses a namespace specification, which has `name = "dev"` at the top level. */
 export function parseNamespace(input: SpecFileInput, random: Random): Namespace {
-  if (isApiForm(input)) return named(fromJson(Namespace, input), input);
-  return fromHcl(Namespace, { input, random }, (root) => new Decoder().body(root, namespaceSpec));
+  const namespace = isApiForm(input)
+    ? named(fromJson(Namespace, input), input)
+    : fromHcl(Namespace, { input, random }, (root) => new Decoder().body(root, namespaceSpec));
+  for (const warning of namespaceWarnings(namespace)) input.warn?.(`${input.filename}: ${warning}`);
+  return namespace;
 }
 
 /** Parses a quota specification, which has `name = "small"` at the top level and one `limit` block per region. */

@@ -2,7 +2,7 @@
 // Validates namespaces and node pools, and checks jobs against their namespace's restrictions.
 
 import type { Job, Namespace, NodePool, TaskGroup } from '@serai/api';
-import { matchesGlob } from '#base';
+import { didYouMean, matchesGlob } from '#base';
 import { knownDrivers } from '../drivers/advice.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
@@ -21,6 +21,7 @@ export const maxNamespaceOrPoolEntries = 256;
  */
 export const maxNamespaceOrPoolEntryLength = 1_024;
 
+const builtInNetworkModes = ['host', 'bridge', 'none'];
 const namespaceName = /^[a-zA-Z0-9-]{1,128}$/;
 const poolName = /^[a-zA-Z0-9_-]{1,128}$/;
 
@@ -39,7 +40,7 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
   const { Capabilities: capabilities, NodePoolConfiguration: pools } = namespace;
   for (const names of Object.values(capabilities ?? {})) checkNames(errors, 'capabilities', names);
   checkSpelling(errors, capabilities?.DisabledTaskDrivers, Object.keys(knownDrivers));
-  checkSpelling(errors, capabilities?.DisabledNetworkModes, ['host', 'bridge', 'none']);
+  checkSpelling(errors, capabilities?.DisabledNetworkModes, builtInNetworkModes);
   if (pools) {
     checkNames(errors, 'node_pool_config', pools.Allowed);
     checkNames(errors, 'node_pool_config', pools.Denied);
@@ -66,6 +67,22 @@ function checkSpelling(
     const meant = known.find((other) => other !== name && simplify(other) === simplify(name));
     if (meant) errors.add(`capabilities: ${quote(name)} would deny nothing; write ${quote(meant)}`);
   }
+}
+
+/** Returns warnings about restrictions of a valid namespace that probably restrict less than intended. */
+export function namespaceWarnings({ Capabilities: capabilities }: Namespace): readonly string[] {
+  const drivers = Object.keys(knownDrivers);
+  const unknown = (key: string, names: readonly string[], known: readonly string[]): string[] =>
+    names
+      .filter((name) => !known.includes(name))
+      .map(
+        (name) => `${key}: ${quote(name)} is not built in, so it may deny nothing.${didYouMean(name, known)}`,
+      );
+  const modes = (capabilities?.DisabledNetworkModes ?? []).filter((mode) => !mode.startsWith('cni/'));
+  return [
+    ...unknown('disabled_task_drivers', capabilities?.DisabledTaskDrivers ?? [], drivers),
+    ...unknown('disabled_network_modes', modes, builtInNetworkModes),
+  ];
 }
 
 /** Validates a node pool and returns Nomad's error messages, without the prefix that the caller adds. */

@@ -32,6 +32,7 @@ export * from './signals.ts';
 export * from './snappy.ts';
 export * from './tar/index.ts';
 export * from './text/byte-size.ts';
+export * from './text/counted.ts';
 export * from './text/glob.ts';
 export * from './text/log-timestamp.ts';
 export * from './text/regex-size.ts';

@@ -2,10 +2,10 @@
 // size: the list of all commands
 // The table of all commands. A command's module is loaded only when it runs.
 
+import { closestMatch } from '#base';
 import type { Command } from './command.ts';
 import { consulCommands } from './consul/table.ts';
 import { unsupportedConsulCommands } from './consul/unsupported.ts';
-import { closestMatch } from './flags.ts';
 
 /** An entry in the table of CLI commands: the command's name, its one-line description, and how to load it. */
 export interface CommandEntry {

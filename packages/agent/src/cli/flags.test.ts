@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { closestMatch, FlagError, type FlagSpecs, parseFlags } from './flags.ts';
+import { FlagError, type FlagSpecs, parseFlags } from './flags.ts';
 
 const specs: FlagSpecs = {
   'ca-cert': { kind: 'text', help: '' },
@@ -81,17 +81,6 @@ test('what is wrong is named', () => {
       (error) => error instanceof FlagError && message.test(error.message),
     );
   }
-});
-
-test('nearest offers only what is similar', () => {
-  assert.equal(closestMatch('stauts', ['status', 'stop']), 'status');
-  assert.equal(closestMatch('xyz', ['status', 'stop']), undefined);
-});
-
-test('a name with two neighbours swapped is near', () => {
-  assert.equal(closestMatch('jbo', ['job', 'node']), 'job');
-  assert.equal(closestMatch('verbsoe', ['verbose', 'version']), 'verbose');
-  assert.equal(closestMatch('x', ['job']), undefined);
 });
 
 test('flags over more declarations keep their values, the others stand at their defaults', () => {

@@ -3,6 +3,7 @@
 // stops at the first positional argument or after `--`.
 
 import { millisecond, parseDuration } from '@serai/api';
+import { closestMatch } from '#base';
 
 /** Declaration of one command-line flag. */
 export interface FlagSpec {
@@ -185,37 +186,4 @@ class ParsedFlags implements Flags {
 function unknownFlag(name: string, known: readonly string[]): string {
   const near = closestMatch(name, known);
   return `flag provided but not defined: -${name}${near === undefined ? '' : `; did you mean -${near}?`}`;
-}
-
-/** Returns the candidate closest to `word` by edit distance, if it is close enough to be a typo. */
-export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
-  let best: string | undefined;
-  let bestDistance = Math.max(1, Math.floor(word.length / 3)) + 1;
-  for (const candidate of candidates) {
-    const distance = editDistance(word, candidate, bestDistance);
-    if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
-  }
-  return best;
-}
-
-/** Damerau-Levenshtein distance between two strings. Returns `limit` early if their lengths differ that much. */
-function editDistance(a: string, b: string, limit: number): number {
-  if (Math.abs(a.length - b.length) >= limit) return limit;
-  const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, i) => i)];
-  const at = (i: number, j: number): number => rows[i]?.[j] ?? 0;
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i];
-    rows.push(row);
-    for (let j = 1; j <= b.length; j++) {
-      const same = a[i - 1] === b[j - 1] ? 0 : 1;
-      const swapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      row[j] = Math.min(
-        at(i - 1, j) + 1,
-        (row[j - 1] ?? 0) + 1,
-        at(i - 1, j - 1) + same,
-        swapped ? at(i - 2, j - 2) + 1 : limit,
-      );
-    }
-  }
-  return at(a.length, b.length);
 }

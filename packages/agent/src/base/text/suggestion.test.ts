@@ -13,6 +13,8 @@ test('the distance counts slips of the finger', () => {
 
 test('only near names are suggested', () => {
   assert.equal(closestMatch('drvier', ['driver', 'config']), 'driver');
+  assert.equal(closestMatch('jbo', ['job', 'node']), 'job');
+  assert.equal(closestMatch('x', ['job']), undefined);
   assert.equal(closestMatch('Driver', ['driver']), 'driver');
   assert.equal(closestMatch('xyz', ['driver', 'config']), undefined);
   assert.equal(closestMatch('a', ['b']), 'b');

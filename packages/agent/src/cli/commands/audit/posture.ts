@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { type PostureFinding, type PostureReport, routes } from '@serai/api';
+import { counted } from '#base';
 import { scoreOf } from '#posture';
 import type { Command, CommandContext } from '../../command.ts';
 import { exactArgs, readDocument } from '../../common-flags.ts';
@@ -106,7 +107,7 @@ function print(
   }
   const left = count > 0 ? `, ${count} accepted` : '';
   ui.output(
-    `Score ${report.Score} of 100: ${findings.length} findings${left} by ${report.Checks} checks of ${report.Agents} agents.`,
+    `Score ${report.Score} of 100: ${counted(findings.length, 'finding')}${left} by ${report.Checks} checks of ${counted(report.Agents, 'agent')}.`,
   );
   if (skipped !== undefined) ui.output(`Skipped the check for unused permissions: ${skipped}.`);
 }

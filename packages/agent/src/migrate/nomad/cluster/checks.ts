@@ -2,7 +2,8 @@
 // Preflight checks of a cluster migration: what blocks it, and what will be different afterward. Pure.
 
 import { isIP } from 'node:net';
-import { counted, note, ok, type PreflightFinding, stop } from './finding.ts';
+import { counted } from '#base';
+import { note, ok, type PreflightFinding, stop } from './finding.ts';
 import type { NomadInventory, NomadNode } from './inventory.ts';
 import { jobFindings } from './job-checks.ts';
 

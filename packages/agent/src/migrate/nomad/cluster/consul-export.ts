@@ -2,8 +2,8 @@
 // Exports the keys, services, intentions and ACLs of the Consul beside a Nomad cluster. It only reads.
 
 import { ApiError, type ImportKind } from '@serai/api';
-import { AppError } from '#base';
-import { counted, note, noteOn, ok, type PreflightFinding } from './finding.ts';
+import { AppError, counted } from '#base';
+import { note, noteOn, ok, type PreflightFinding } from './finding.ts';
 import type { NomadInventory } from './inventory.ts';
 import { meshNamespaces } from './job-checks.ts';
 import { inParallel, type Json, listOf, memberOf, type NomadApi, stringOf, urlSegment } from './nomad-api.ts';

@@ -15,9 +15,6 @@ export const note = (text: string): PreflightFinding => ({ level: 'note', text }
 /** Creates a preflight finding for a check that passed. */
 export const ok = (text: string): PreflightFinding => ({ level: 'ok', text });
 
-/** Formats a count with its noun, such as `2 jobs`. */
-export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
-
 /** Creates a preflight note that lists the affected objects, or none if there are none. */
 export function noteOn(what: string, names: Iterable<string>, advice: string): PreflightFinding[] {
   const sorted = [...new Set(names)].sort();

@@ -2,7 +2,8 @@
 // Finds what a Nomad cluster's jobs and volumes will do differently after a migration. Pure.
 
 import { decodeInput, JobSpec } from '@serai/api';
-import { counted, note, noteOn, type PreflightFinding } from './finding.ts';
+import { counted } from '#base';
+import { note, noteOn, type PreflightFinding } from './finding.ts';
 import { isAtLeast, jobName, type NomadInventory } from './inventory.ts';
 import { type Json, listOf, memberOf, stringOf } from './nomad-api.ts';
 

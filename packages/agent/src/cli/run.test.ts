@@ -93,6 +93,18 @@ test('general flags reach the request', async () => {
   assert.equal(transport.requests[0]?.headers['x-nomad-token'], 't');
 });
 
+test('a token that may submit a job but not read it is told that the job was accepted', async () => {
+  const answers = {
+    'PUT /v1/jobs': { body: { EvalID: 'e1' } },
+    'GET /v1/evaluation/e1': { status: 403, body: 'Permission denied' },
+  };
+  const source = '{"Job": {"ID": "web"}}';
+  const input = { readInput: async () => source, readBytes: async () => Buffer.from(source) };
+  const { code, ui } = await run('job run -', answers, input);
+  assert.equal(code, 1);
+  assert.match(ui.err, /^The change was accepted, .*\n.*403 \(Permission denied\)/);
+});
+
 test('an error of the agent ends with 1 and says what to do', async () => {
   const { code, ui } = await run('job status', {
     'GET /v1/jobs': { status: 403, body: 'Permission denied' },

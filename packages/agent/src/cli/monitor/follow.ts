@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Implements -detach for commands that create an evaluation.
 
+import { ApiError } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import type { Flags } from '../flags.ts';
@@ -17,6 +18,9 @@ interface FollowOptions {
   readonly printedWarnings?: string;
 }
 
+const unmonitored =
+  'The change was accepted, but this token cannot follow it. That needs read-job; -detach skips it.';
+
 /** Monitors an evaluation, or just prints its ID with `-detach`. Resolves with the exit code. */
 export async function followUnlessDetached(
   api: Api,
@@ -24,10 +28,13 @@ export async function followUnlessDetached(
   options: FollowOptions,
 ): Promise<number> {
   const { flags, evalId, done, printedWarnings } = options;
-  if (evalId !== '' && !flags.bool('detach'))
-    return new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings }).follow(
-      evalId,
-    );
+  if (evalId !== '' && !flags.bool('detach')) {
+    const monitor = new EvaluationMonitor(api, context, { verbose: flags.bool('verbose'), printedWarnings });
+    return monitor.follow(evalId).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status === 403) context.ui.warn(unmonitored);
+      throw error;
+    });
+  }
   if (done !== undefined) context.ui.output(done);
   if (evalId !== '') context.ui.output(done === undefined ? evalId : `Evaluation ID: ${evalId}`);
   return 0;

@@ -30,7 +30,7 @@ export const runningTaskChecks: readonly SecurityCheck[] = [
     severity: 'medium',
     title: 'Running tasks are isolated from their host',
     why: "a task with host access can reach the agent's files or other tenants' tasks",
-    find: reportedTasks(false, 'it uses host access, without which its start would fail'),
+    find: reportedTasks(false, 'it uses host access; a node without that access would reject it with'),
   },
   {
     id: 'alloc-node-pool',
